@@ -82,6 +82,10 @@ void add_forward(const Table& table) {
   }
   chain.add(
       chain.rule().ct_mark_any(kResetMark).oifname(kOverlayDevice).l4proto(IPPROTO_TCP).reject());
+  if (table.family == Family::kIpv4) {  // the reverse of the rule in add_anti_spoofing()
+    nft::Rule reset = chain.rule().iifname(kProbeDevice).l4proto(IPPROTO_TCP).sport(kProbePort);
+    chain.add(reset.saddr_set(table.rules.tunnel_address));
+  }
   // Most packets end here, before the rules of each network.
   for (const char* device : {kTaskDevicePrefix, kOverlayDevice})
     chain.add(chain.rule().oifname(device).ct_state_established().accept());
@@ -165,6 +169,10 @@ void add_anti_spoofing(const Table& table) {
     in.add(in.rule().daddr(kLoopbackRange).iifname(device).drop());
     in.add(in.rule().saddr(kLoopbackRange).iifname(device).drop());
   }
+  // The SYN of another node's probe. Not with DNAT, which firewalld lets pass even while it drops
+  // the packets of tasks.
+  nft::Rule probe = in.rule().daddr(Subnet{table.rules.tunnel_address, 32}).iifname(kOverlayDevice);
+  in.add(probe.l4proto(IPPROTO_TCP).dport(kProbePort).tcp_flags_syn().daddr_set(kProbeAddress));
   // The tunnel uses another source port for each connection in it. Tracked, these would take two
   // thirds of the conntrack table, which is small on a board.
   in.add(in.rule().vxlan_vni(table.rules.tunnel).notrack());

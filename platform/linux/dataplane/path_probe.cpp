@@ -10,6 +10,8 @@
 
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/icmp_echo.h"
+#include "platform/linux/dataplane/probe_namespace.h"
+#include "platform/linux/dataplane/tcp_syn.h"
 #include "platform/linux/os/file.h"
 
 namespace es::dataplane {
@@ -37,6 +39,15 @@ uint32_t default_gateway() {
   return ntohl(gateway);
 }
 
+// A request that cannot be sent is one that gets no answer.
+void send_raw(const loop::Readable& socket, uint32_t to, const std::string& request) {
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(to);
+  sendto(socket.file().get(), request.data(), request.size(), 0,
+         reinterpret_cast<const sockaddr*>(&address), sizeof address);
+}
+
 }  // namespace
 
 PathProbe::PathProbe(loop::Loop& loop)
@@ -55,10 +66,11 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
                       std::function<void(ProbedPaths)> done) {
   done_ = std::move(done);
   result_ = {};
+  without_reset_.clear();
   for (const NodeId node : nodes) result_.nodes.push_back({node, PathState::kUnknown});
   if (!plan) return finish();
-  const auto open = [this](std::optional<loop::Readable>& readable) -> Status {
-    os::FileHandle socket(::socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMP));
+  const auto open = [this](std::optional<loop::Readable>& readable, int protocol) -> Status {
+    os::FileHandle socket(::socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol));
     // A path on which packets are fragmented works.
     const int discovery = IP_PMTUDISC_DONT;
     if (setsockopt(socket.get(), IPPROTO_IP, IP_MTU_DISCOVER, &discovery, sizeof discovery) != 0)
@@ -69,8 +81,11 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
     });
     return {};
   };
-  if (!plan->netns.run([&] { return open(task_socket_); }).ok() || !open(host_socket_).ok())
-    return finish();
+  const auto open_inside = [&]() -> Status {
+    ES_CHECK(open(tcp_socket_, IPPROTO_TCP));
+    return open(task_socket_, IPPROTO_ICMP);
+  };
+  if (!plan->netns.run(open_inside).ok() || !open(host_socket_, IPPROTO_ICMP).ok()) return finish();
 
   nodes_.clear();
   for (const auto& [address, node] : plan->nodes) {
@@ -78,6 +93,7 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
     result_.nodes.at(index).state = PathState::kDead;
     nodes_[address] = index;
   }
+  without_reset_ = nodes_;
   lan_hosts_ = std::move(plan->lan_hosts);
   const uint32_t gateway = default_gateway();
   if (gateway != 0) lan_hosts_.insert(lan_hosts_.begin(), gateway);
@@ -97,6 +113,11 @@ void PathProbe::send_requests() {
     if (state != PathState::kWorks) send(*task_socket_, address, icmp_bytes_);
     if (state == PathState::kDead && !is_first) send(*task_socket_, address, kMinEchoBytes);
   }
+  const auto port = static_cast<uint16_t>(identifier_ | 0x8000);  // never kProbePort
+  for (const auto& [address, index] : without_reset_) {
+    send_raw(*tcp_socket_, address,
+             tcp_syn(kProbeAddress, port, address, kProbePort, static_cast<uint32_t>(cookie_)));
+  }
   for (const uint32_t host : lan_hosts_) {
     if (has_first_host_answered_) break;
     send(*task_socket_, host, icmp_bytes_);
@@ -106,17 +127,23 @@ void PathProbe::send_requests() {
   timer_.after(kEchoInterval);
 }
 
-// A request that cannot be sent is one that gets no answer.
 void PathProbe::send(const loop::Readable& socket, uint32_t to, size_t icmp_bytes) const {
-  const std::string request = echo_request(identifier_, cookie_, icmp_bytes);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(to);
-  sendto(socket.file().get(), request.data(), request.size(), 0,
-         reinterpret_cast<const sockaddr*>(&address), sizeof address);
+  send_raw(socket, to, echo_request(identifier_, cookie_, icmp_bytes));
+}
+
+void PathProbe::receive_resets() {
+  for (int i = 0; i < kMaxEchoReads; ++i) {
+    std::array<char, 128> start;
+    const ssize_t size = recv(tcp_socket_->file().get(), start.data(), start.size(), 0);
+    if (size < 0) break;
+    const auto from =
+        syn_reply_source({start.data(), static_cast<size_t>(size)}, static_cast<uint32_t>(cookie_));
+    if (from) without_reset_.erase(*from);
+  }
 }
 
 void PathProbe::receive() {
+  receive_resets();
   for (const loop::Readable* socket : {&*task_socket_, &*host_socket_}) {
     for (int i = 0; i < kMaxEchoReads; ++i) {
       std::array<char, 128> start;
@@ -142,7 +169,7 @@ void PathProbe::receive() {
 }
 
 bool PathProbe::is_complete() const {
-  return (lan_hosts_.empty() || has_first_host_answered_) &&
+  return (lan_hosts_.empty() || has_first_host_answered_) && without_reset_.empty() &&
          std::ranges::none_of(result_.nodes, has_failed, &NodePath::state);
 }
 
@@ -151,6 +178,8 @@ void PathProbe::finish() {
   timer_.cancel();
   task_socket_.reset();
   host_socket_.reset();
+  tcp_socket_.reset();
+  for (const auto& [address, index] : without_reset_) result_.nodes[index].state = PathState::kDead;
   std::exchange(done_, nullptr)(std::move(result_));
 }
 

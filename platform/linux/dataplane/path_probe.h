@@ -1,6 +1,6 @@
 #pragma once
-// PathProbe: sends echo requests from the probe namespace, and reports which were answered. What
-// follows from that is decided in core/node/membership/path_monitor.h.
+// PathProbe: sends echo requests and SYNs from the probe namespace, and reports which were
+// answered. What follows from that is decided in core/node/membership/path_monitor.h.
 
 #include <cstdint>
 #include <functional>
@@ -29,6 +29,7 @@ class PathProbe {
   void send_requests();
   void send(const loop::Readable& socket, uint32_t to, size_t icmp_bytes) const;
   void receive();
+  void receive_resets();
   bool is_complete() const;
   void finish();
 
@@ -41,9 +42,12 @@ class PathProbe {
   std::function<void(ProbedPaths)> done_;
   std::optional<loop::Readable> task_socket_;  // in the probe namespace
   std::optional<loop::Readable> host_socket_;  // shows whether the LAN answers at all
-  size_t icmp_bytes_ = 0;                      // of a full-size packet
-  std::map<uint32_t, size_t> nodes_;           // by address: the index in result_.nodes
-  std::vector<uint32_t> lan_hosts_;            // the gateway first, if there is one
+  // In the probe namespace. ufw forwards echo requests even while it drops all else.
+  std::optional<loop::Readable> tcp_socket_;
+  std::map<uint32_t, size_t> without_reset_;  // those of nodes_ that have not answered a SYN
+  size_t icmp_bytes_ = 0;                     // of a full-size packet
+  std::map<uint32_t, size_t> nodes_;          // by address: the index in result_.nodes
+  std::vector<uint32_t> lan_hosts_;           // the gateway first, if there is one
   bool has_first_host_answered_ = false;
   int attempts_ = 0;
   ProbedPaths result_;

@@ -50,7 +50,9 @@ constexpr uint32_t kIpv6Source = 8;
 // Offsets from the start of the UDP header (RFC 768), which VXLAN follows (RFC 7348 §5).
 constexpr uint32_t kVxlanVni = 8 + 4;
 constexpr uint32_t kVxlanInnerDestinationMac = 8 + 8;
-constexpr uint32_t kTcpChecksum = 16;  // RFC 9293 §3.1
+constexpr uint32_t kIpv4Checksum = 10;
+constexpr uint32_t kTcpFlags = 13;  // RFC 9293 §3.1
+constexpr uint32_t kTcpChecksum = 16;
 constexpr uint32_t kUdpChecksum = 6;
 
 template <class Number>
@@ -195,6 +197,26 @@ Rule& Rule::set_port(PortField which, uint16_t port) {
     add_u32(message_, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
     add_u32(message_, NFTA_PAYLOAD_CSUM_OFFSET, checksum);
   });
+}
+
+Rule& Rule::set_address(AddressField which, uint32_t address) {
+  ES_ASSERT(family_ == Family::kIpv4);
+  const uint32_t wanted = htonl(address);
+  return immediate(bytes_of(wanted)).add("payload", [&] {
+    add_u32(message_, NFTA_PAYLOAD_SREG, kRegister);
+    add_u32(message_, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
+    add_u32(message_, NFTA_PAYLOAD_OFFSET, offset_of(which));
+    add_u32(message_, NFTA_PAYLOAD_LEN, sizeof address);
+    add_u32(message_, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
+    add_u32(message_, NFTA_PAYLOAD_CSUM_OFFSET, kIpv4Checksum);
+    add_u32(message_, NFTA_PAYLOAD_CSUM_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR);
+  });
+}
+
+Rule& Rule::tcp_flags_syn() {
+  const uint8_t syn = 2;
+  return load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kTcpFlags, sizeof syn, kRegister)
+      .cmp(NFT_CMP_EQ, bytes_of(syn));
 }
 
 Rule& Rule::immediate(std::string_view value) {

@@ -66,6 +66,11 @@ class Rule {
   Rule& dport(uint16_t port) { return has_port(kDestinationPort, port); }
   Rule& sport_set(uint16_t port) { return set_port(kSourcePort, port); }
   Rule& dport_set(uint16_t port) { return set_port(kDestinationPort, port); }
+  // tcp flags == syn. Pre: l4proto(IPPROTO_TCP).
+  Rule& tcp_flags_syn();
+  // ip saddr set ADDRESS, ip daddr set ADDRESS: NAT without conntrack. Only for IPv4.
+  Rule& saddr_set(uint32_t address) { return set_address(kSource, address); }
+  Rule& daddr_set(uint32_t address) { return set_address(kDestination, address); }
   // notrack: conntrack ignores the packet.
   Rule& notrack();
   // ct direction original: the packet is from the client.
@@ -113,6 +118,7 @@ class Rule {
 
   Rule& has_port(PortField which, uint16_t port);
   Rule& set_port(PortField which, uint16_t port);
+  Rule& set_address(AddressField which, uint32_t address);
   template <class Fill>
   Rule& add(const char* expression, Fill fill);
   Rule& load_meta(uint32_t key);
