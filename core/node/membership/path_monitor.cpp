@@ -16,6 +16,11 @@ constexpr Duration kCloseTunnelsTimeout = seconds(2);
 }  // namespace
 
 bool PathMonitor::is_gone(NodeId node) const {
+  const auto path = paths_.find(node);
+  return is_silent(node) && (path == paths_.end() || !is_confirmed(path->second));
+}
+
+bool PathMonitor::is_silent(NodeId node) const {
   const auto member = gossip_.members().find(node);
   return lost_.contains(node) ||
          (member != gossip_.members().end() && !member->second.record.live());
@@ -78,6 +83,7 @@ void PathMonitor::update(Step& step, const agent::UpdateNetwork& change) {
 void PathMonitor::update(Step& step, const wire::PeerRecord& record) {
   if (record.is_self) {
     const wire::PeerRecord before = std::exchange(self_, record);
+    checked_.data_port = record.data_port;  // `doctor` needs it for the firewall, before a check
     if (before.ip != record.ip || before.paths.answers_probes != record.paths.answers_probes ||
         (record.paths.needs_tunnels && !before.paths.needs_tunnels))
       host_changed(step.now);
@@ -98,11 +104,12 @@ void PathMonitor::mark_node(Step& step, NodeId node, bool is_lost) {
   bool is_avoided = false;
   if (const auto found = paths_.find(node); found != paths_.end()) {
     Path& path = found->second;
-    if (is_lost) {
+    if (!is_silent(node)) path.silent_since = kNever;
+    if (is_lost && !is_confirmed(path)) {
       record_result(step.now, node, path, PathState::kUnknown);
       path.is_avoided = false;
       is_report_stale_ = true;
-    } else if (was_lost) {
+    } else if (was_lost && !is_lost) {
       changed(step.now, path);
     }
     is_avoided = path.is_avoided;
@@ -184,6 +191,7 @@ void PathMonitor::probed(Step& step, const ProbedPaths& result) {
 
 // `node`: empty for the LAN.
 void PathMonitor::record_result(Instant now, NodeId node, Path& path, PathState result) {
+  path.silent_since = is_silent(node) ? earlier(path.silent_since, now) : kNever;
   if (is_gone(node)) result = PathState::kUnknown;
   if (!has_failed(result)) {
     path.state = result;
@@ -196,7 +204,8 @@ void PathMonitor::record_result(Instant now, NodeId node, Path& path, PathState 
   }
   const auto member = gossip_.members().find(node);
   const bool is_seen = member != gossip_.members().end();
-  if (is_seen && member->second.record.state == gossip::MemberState::kSuspect) {
+  if (is_seen && member->second.record.state == gossip::MemberState::kSuspect &&
+      !is_confirmed(path)) {
     path.failures = 0;
     return changed(now, path);
   }

@@ -33,6 +33,9 @@ constexpr int kConfirmedPathFailureThreshold = 2;
 // The same, if gossip has never heard of the node. Must outlast kUnknownGracePeriod, after which
 // the leader names a node that is switched off as absent.
 constexpr int kUnseenPathFailureThreshold = 10;
+// Behind NAT, a node dies and returns in gossip again and again. If it reports the dead path
+// itself, that path counts as dead until the node has been silent for this long.
+constexpr Duration kMaxConfirmedSilence = seconds(60);
 // The replies of all nodes of a probe must fit into a socket's default receive buffer.
 constexpr size_t kMaxNodesPerProbe = 32;
 
@@ -73,6 +76,7 @@ class PathMonitor {
     int failures = 0;  // probes in a row
     bool is_avoided = false;
     bool is_in_doubt = false;  // `state` is from before a change, or from before these failures
+    Instant silent_since = kNever;  // see is_silent()
     Instant probe_at = kNever;
     Instant probed_at = Instant{0} - kPathProbeMaxAge;  // when its last probe began
     Backoff backoff{kMinPathProbeInterval, kMaxPathProbeBackoff};
@@ -84,6 +88,14 @@ class PathMonitor {
   bool can_probe(const Path& path) const {
     return self_.paths.answers_probes && path.peer.answers_probes;
   }
+  // See kMaxConfirmedSilence.
+  static bool is_confirmed(const Path& path) {
+    return path.peer.has_failed_to_receiver && path.peer.needs_tunnels &&
+           path.probed_at - kMaxConfirmedSilence < path.silent_since;
+  }
+  // The node is lost, or gossip reports that it is dead or has left.
+  bool is_silent(NodeId node) const;
+  // The same, unless its path is confirmed to be dead. Then a probe says nothing about the path.
   bool is_gone(NodeId node) const;
   void schedule(Path& path, Instant at);
   void changed(Instant now, Path& path);

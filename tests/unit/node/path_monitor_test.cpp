@@ -75,6 +75,25 @@ TEST_CASE("a dead path is avoided, and probed with backoff until it works") {
   CHECK(bench.paths.next_deadline() == kNever);
 }
 
+TEST_CASE("a dead path that the other end reports stays dead while gossip loses and finds it") {
+  PathBench bench;
+  bench.fail(PathState::kDead);
+  bench.peer.paths = {true, true, true};
+  bench.paths.update(bench.parts.step, {{bench.peer}, {}});
+  for (const bool is_lost : {true, false, true}) {
+    bench.paths.mark_node(bench.parts.step, kManagerNode, is_lost);
+    CHECK(bench.parts.take<agent::MarkNode>().back().is_lost);
+    CHECK(bench.probe(PathState::kDead).size() == 1);
+    CHECK(bench.paths.report().state_of(kManagerNode) == PathState::kDead);
+  }
+  // A node that stays silent is down.
+  bench.parts.wait(kMaxConfirmedSilence);
+  bench.probe(PathState::kDead);
+  CHECK(bench.paths.advance(bench.parts.step));
+  CHECK(bench.paths.report() == PathReport());
+  CHECK(bench.paths.next_deadline() == kNever);
+}
+
 TEST_CASE("a path that drops large packets is avoided only if the other end agrees") {
   PathBench bench;
   bench.fail(PathState::kDropsLargePackets);
