@@ -1,9 +1,11 @@
 // Messages of the kernel, which may be cut off.
 
 #include "platform/linux/dataplane/icmp_echo.h"
+#include "platform/linux/dataplane/legacy_iptables.h"
 #include "platform/linux/dataplane/netlink/kernel_messages.h"
 #include "platform/linux/dataplane/nftables/nft_contents.h"
 #include "platform/linux/dataplane/nftables/rule_evaluation.h"
+#include "platform/linux/dataplane/tcp_syn.h"
 #include "tests/fuzz/input.h"
 
 using namespace es;
@@ -14,6 +16,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static_cast<void>(dataplane::is_about_foreign_table(messages));
   static_cast<void>(dataplane::may_affect_data_paths(messages, [](int) { return "es--probe"; }));
   static_cast<void>(dataplane::echo_reply_source(messages, 0));
+  static_cast<void>(dataplane::syn_reply_source(messages, 0));
+  static_cast<void>(dataplane::listed_rules_accept(messages, "INPUT", {"e", "", false, 1, 6, 22}));
   static_cast<void>(dataplane::first_error(messages));
   static_cast<void>(dataplane::counted_packets(messages));
   static_cast<void>(dataplane::generic_family_id(messages));

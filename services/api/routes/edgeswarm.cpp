@@ -111,6 +111,7 @@ void show_path_check(const CallPtr& call) {
     return std::ranges::count(check->paths.nodes, state, &NodePath::state);
   };
   call->reply({{"Errors", std::move(errors)},
+               {"DataPathPort", check->data_port},
                {"ReachedNodes", count(PathState::kWorks)},
                {"SkippedNodes", count(PathState::kUnknown)},
                {"LAN", std::string(to_string(check->paths.lan))},

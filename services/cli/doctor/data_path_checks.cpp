@@ -1,8 +1,11 @@
 // Lets the daemon probe the paths that tasks use (decision 0033).
 
+#include <net/if.h>
 #include <poll.h>
 
 #include "core/model/data_path.h"
+#include "core/model/network.h"
+#include "platform/linux/dataplane/names.h"
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/floating_text.h"
@@ -12,7 +15,6 @@ namespace es::cli {
 namespace {
 
 constexpr const char* kDataPathTopic = "data path";
-constexpr const char* kPathCheckTarget = "/edgeswarm/v1/data-paths";
 constexpr int kPathPollIntervalMs = 100;
 // The daemon ends its check sooner.
 constexpr int kMaxPathPolls = 400;
@@ -82,6 +84,9 @@ void check_data_paths(Report& report) {
   if (const int64_t skipped = number_at(*result, "/SkippedNodes"); skipped > 0)
     report.add_note(kDataPathTopic, "nodes that were not probed: " + std::to_string(skipped) +
                                         "; both ends need VXLAN, a current version and a leader");
+  if (if_nametoindex(dataplane::kEncryptedDevice) != 0)
+    report.add_note(kDataPathTopic, "encrypted networks are not probed; they also need " +
+                                        std::to_string(kEncryptedPort) + "/udp between the nodes");
   if (gateway == to_string(GatewayState::kMissing))
     report.add_note(kDataPathTopic, "this board has no default gateway");
   if (gateway == to_string(GatewayState::kSilent))

@@ -8,6 +8,7 @@
 
 #include "core/base/text.h"
 #include "core/model/network.h"
+#include "platform/linux/dataplane/legacy_iptables.h"
 #include "platform/linux/dataplane/nftables/foreign_tables.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -36,8 +37,38 @@ struct FirewallSurvey {
   std::vector<std::string> notes;  // about the tables of all other programs
 };
 
-std::vector<NeededPort> ports_of_node(const Report& report) {
-  const int64_t data_port = number_at(report.info, "/Swarm/Cluster/DataPathPort");
+// Stops at the first command that fails. Returns what they print; the error has only the last line.
+Result<std::string> run_commands(const std::vector<std::string>& commands) {
+  constexpr size_t kMaxOutputBytes = 4 << 20;
+  const std::string script =
+      "set -e; exec 2>&1 </dev/null; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" +
+      joined_with(commands, "\n");
+  FILE* const shell = popen(script.c_str(), "re");  // NOLINT(cert-env33-c): as the user would
+  if (shell == nullptr) return os::os_error("cannot start /bin/sh");
+  std::string output = os::read_rest(fileno(shell), "the output", kMaxOutputBytes).value_or("");
+  if (pclose(shell) == 0) return output;
+  const auto lines = split_nonempty(output, '\n');
+  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
+}
+
+// Returns the rules of the table `filter` of iptables-legacy. `family`: "ip" or "ip6".
+std::string legacy_listing(const std::string& family) {
+  // The command would create the table.
+  const auto names = os::read_small_file("/proc/net/" + family + "_tables_names");
+  if (!names.ok() || names->find("filter") == std::string::npos) return {};
+  return run_commands({family + "tables-legacy -w 5 -S"}).value_or("");
+}
+
+dataplane::ForeignTable legacy_table(const std::string& family, const std::string& listing) {
+  const auto has = [&](const char* text) { return listing.find(text) != std::string::npos; };
+  return {family + " filter (iptables-legacy)", has("-j DOCKER-USER\n"),
+          has("-j ufw-user-input\n") || has("-j ufw6-user-input\n"), false, true};
+}
+
+std::vector<NeededPort> ports_of_node(Report& report) {
+  int64_t data_port = number_at(report.info, "/Swarm/Cluster/DataPathPort");
+  if (data_port == 0 && !report.info.is_null())  // a worker's /info lacks it
+    data_port = number_at(report.engine.get(kPathCheckTarget).value_or({}), "/DataPathPort");
   return {{IPPROTO_TCP, report.settings.listen.port},
           {IPPROTO_TCP, report.settings.gossip_port},
           {IPPROTO_UDP, report.settings.gossip_port},
@@ -71,10 +102,20 @@ std::vector<uint32_t> peer_addresses(Report& report, uint32_t own) {
 }
 
 void survey_forwarded(FirewallSurvey& survey) {
-  for (const dataplane::ForeignTable& table : dataplane::tables_that_drop_forwarded()) {
+  std::vector<dataplane::ForeignTable> tables = dataplane::tables_that_drop_forwarded();
+  for (const char* family : {"ip", "ip6"}) {
+    const std::string listing = legacy_listing(family);
+    const auto passes = [&](const dataplane::Packet& one) {
+      return dataplane::listed_rules_accept(listing, "FORWARD", one);
+    };
+    if (!std::ranges::all_of(dataplane::packets_of_tasks(), passes))
+      tables.push_back(legacy_table(family, listing));
+  }
+  for (const dataplane::ForeignTable& table : tables) {
     const auto block = [&](FirewallProgram program) {
       BlockedTraffic& traffic = survey.blocked[program];
       (table.is_ipv6() ? traffic.forwarded_ipv6 : traffic.forwarded_ipv4) = true;
+      traffic.is_legacy = table.is_legacy;
     };
     // Docker and ufw share their tables. Both get rules, because either may be removed later.
     if (table.has_docker) block(FirewallProgram::kDocker);
@@ -86,7 +127,8 @@ void survey_forwarded(FirewallSurvey& survey) {
 }
 
 void survey_incoming(Report& report, FirewallSurvey& survey) {
-  if (dataplane::tables_that_drop_incoming({}).empty()) return;
+  const std::string listing = legacy_listing("ip");
+  if (dataplane::tables_that_drop_incoming({}).empty() && listing.empty()) return;
   const transport::Interface lan = cluster_interface(report);
   const std::vector<uint32_t> sources = peer_addresses(report, ntohl(lan.address.s_addr));
   for (const NeededPort& port : ports_of_node(report)) {
@@ -95,7 +137,12 @@ void survey_incoming(Report& report, FirewallSurvey& survey) {
     for (const uint32_t source : sources)
       packets.push_back(
           {lan.name, "", false, source, port.protocol, static_cast<uint16_t>(port.number)});
-    for (const dataplane::ForeignTable& table : dataplane::tables_that_drop_incoming(packets)) {
+    std::vector<dataplane::ForeignTable> tables = dataplane::tables_that_drop_incoming(packets);
+    const auto passes = [&](const dataplane::Packet& one) {
+      return dataplane::listed_rules_accept(listing, "INPUT", one);
+    };
+    if (std::ranges::none_of(packets, passes)) tables.push_back(legacy_table("ip", listing));
+    for (const dataplane::ForeignTable& table : tables) {
       if (table.has_ufw || table.has_firewalld) {
         BlockedTraffic& traffic =
             survey.blocked[table.has_ufw ? FirewallProgram::kUfw : FirewallProgram::kFirewalld];
@@ -130,20 +177,6 @@ std::string blocked_text(const BlockedTraffic& blocked) {
   return "the packets of tasks" + (ports.empty() ? "" : ", and those to " + ports);
 }
 
-// Stops at the first command that fails. The error has the last line that was printed.
-Status run_commands(const std::vector<std::string>& commands) {
-  const std::string script =
-      "set -e; exec 2>&1 </dev/null; export PATH=\"$PATH:/usr/sbin:/sbin\"\n" +
-      joined_with(commands, "\n");
-  FILE* const shell = popen(script.c_str(), "re");  // NOLINT(cert-env33-c): as the user would
-  if (shell == nullptr) return os::os_error("cannot start /bin/sh");
-  const std::string output =
-      os::read_rest(fileno(shell), "the output", os::kSmallFileBytes).value_or("");
-  if (pclose(shell) == 0) return {};
-  const auto lines = split_nonempty(output, '\n');
-  return invalid(lines.empty() ? "a command failed" : std::string(lines.back()));
-}
-
 Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffic& blocked) {
   constexpr const char* kNames[] = {"Docker's firewall", "ufw", "firewalld"};
   const std::string name = kNames[static_cast<size_t>(program)];
@@ -157,7 +190,7 @@ Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffi
                    remedy.commands};
   };
   if (!report.fixes) return error("run `edgeswarm doctor --fix`, or these commands as root");
-  if (const Status ran = run_commands(remedy.commands); !ran.ok())
+  if (const auto ran = run_commands(remedy.commands); !ran.ok())
     return error("these commands failed with \"" + ran.error().message + "\"");
   if (survey_firewalls(report).blocked.contains(program))
     return error("an earlier rule overrides those that these commands have added");
@@ -170,7 +203,7 @@ Finding finding_for(Report& report, FirewallProgram program, const BlockedTraffi
 
 }  // namespace
 
-std::string needed_ports(const Report& report) {
+std::string needed_ports(Report& report) {
   std::vector<std::string> texts;
   for (const NeededPort& port : ports_of_node(report)) texts.push_back(port.text());
   const std::string last = texts.back();

@@ -38,7 +38,8 @@ Remedy docker_remedy(const BlockedTraffic& blocked, bool has_unit) {
   Remedy remedy;
   std::string unit = "'[Service]'";
   for (const bool is_ipv6 : {false, true}) {
-    const std::string iptables = is_ipv6 ? "ip6tables" : "iptables";
+    const std::string iptables =
+        std::string(is_ipv6 ? "ip6tables" : "iptables") + (blocked.is_legacy ? "-legacy" : "");
     unit += " 'ExecStartPost=-/bin/sh -c \"" + add_docker_rules(iptables, "$$") + "\"'";
     if (!(is_ipv6 ? blocked.forwarded_ipv6 : blocked.forwarded_ipv4)) continue;
     remedy.commands.push_back(add_docker_rules(iptables, "$"));

@@ -13,6 +13,7 @@ struct BlockedTraffic {
   bool forwarded_ipv6 = false;
   std::vector<std::string> ports = {};  // incoming, such as "2377/tcp"
   std::string lan_device = {};          // at which those arrive; empty: unknown
+  bool is_legacy = false;               // the rules are those of iptables-legacy
 
   bool forwarded() const { return forwarded_ipv4 || forwarded_ipv6; }
 };

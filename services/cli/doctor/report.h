@@ -13,6 +13,8 @@
 
 namespace es::cli {
 
+constexpr const char* kPathCheckTarget = "/edgeswarm/v1/data-paths";
+
 enum class Severity : uint8_t {
   kOk,
   kNote,  // possibly fine, or not checked
@@ -60,7 +62,7 @@ void check_image_copies(Report& report);
 // A part of check_network(). With Report::fixes, it repairs Docker's firewall, ufw and firewalld.
 void check_firewall(Report& report);
 // The ports at which other nodes reach this one, as a part of a sentence.
-std::string needed_ports(const Report& report);
+std::string needed_ports(Report& report);
 
 // Takes up to half a minute. In a cluster without published ports, all nodes open their tunnels
 // meanwhile.

@@ -34,6 +34,16 @@ def lab(lab):
     return lab
 
 
+def test_worker_knows_data_path_port(lab):
+    """`doctor` names the cluster's port for the firewall of a worker, too."""
+    board = lab["w1"]
+    board.machine.run("nft", "add table ip wall; add chain ip wall c { type filter hook input priority 0; policy drop; };"
+                      "add rule ip wall c ip dscp != 63 accept")  # doctor cannot evaluate this rule
+    output = board.on_board("doctor", "--config", "/dev/null").stdout
+    board.machine.run("nft", "delete table ip wall")
+    assert "7789/udp and 4790/udp" in output
+
+
 def change_lock(board, change):
     before = key_file(board)
     result = change()

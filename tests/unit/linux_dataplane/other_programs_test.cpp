@@ -1,5 +1,6 @@
 // The firewalls, forwarding settings and addresses of other programs on the host.
 
+#include "platform/linux/dataplane/legacy_iptables.h"
 #include "tests/unit/linux_dataplane/testbed.h"
 
 namespace es::dataplane::test {
@@ -13,6 +14,30 @@ bool eventually_succeeds(Testbed& bed, const std::string& command) {
 }
 
 }  // namespace
+
+TEST_CASE("a listing of iptables-legacy accepts a packet only by a rule that is known to match") {
+  const std::pair<std::string, bool> cases[] = {
+      {"-i eth+ -j ACCEPT", true},
+      {"-i eth -j ACCEPT", false},
+      {"! -i eth0 -j ACCEPT", false},
+      {"-p tcp -m multiport --dports 22,2000:3000 -j ACCEPT", true},
+      {"-p udp -m udp --dport 2377 -j ACCEPT", false},
+      {"-s 192.0.2.0/25 -j ACCEPT", true},
+      {"-s 192.0.2.128/25 -j ACCEPT", false},
+      {"-m conntrack --ctstate ESTABLISHED -j ACCEPT", false},
+      {"-j LOG\n-A INPUT -j sub\n-A sub -j ACCEPT", true},
+      {"-j sub\n-A sub -j RETURN\n-A sub -j ACCEPT", false},
+      {"-j REJECT\n-A INPUT -j ACCEPT", false},
+      {"-j INPUT\n-A INPUT -j INPUT", false},
+  };
+  const Packet packet{"eth0", "", false, *parse_ipv4("192.0.2.9"), IPPROTO_TCP, 2377};
+  for (const auto& one : cases) {
+    CAPTURE(one.first);
+    CHECK(listed_rules_accept("-P INPUT DROP\n-A INPUT " + one.first, "INPUT", packet) ==
+          one.second);
+  }
+  CHECK(listed_rules_accept("", "INPUT", packet));
+}
 
 TEST_CASE(
     "a foreign table that drops by default is in the way only if no rule accepts the packet") {

@@ -55,7 +55,8 @@ std::vector<ForeignTable> tables_that_drop(uint32_t hook, const ChainTest& lets_
   return tables;
 }
 
-// One for each way that a connection of a task can take. Those from the LAN go to published ports.
+}  // namespace
+
 std::vector<Packet> packets_of_tasks() {
   const std::string task = std::string(kTaskDevicePrefix) + "0";
   return {{task, ""},
@@ -66,8 +67,6 @@ std::vector<Packet> packets_of_tasks() {
           {"", task, true},
           {"", kOverlayDevice, true}};
 }
-
-}  // namespace
 
 std::vector<ForeignTable> tables_that_drop_forwarded() {
   return tables_that_drop(NF_INET_FORWARD, [](const TableRules& rules, const BaseChain& chain) {

@@ -18,11 +18,14 @@ struct ForeignTable {
   bool has_docker = false;
   bool has_ufw = false;
   bool has_firewalld = false;
+  bool is_legacy = false;  // of iptables-legacy; the functions here return none of these
 
   bool is_ipv6() const { return name.starts_with("ip6 "); }
 };
 
-// The tables that drop forwarded packets of tasks.
+// One for each way that a connection of a task can take. Those from the LAN go to published ports.
+std::vector<Packet> packets_of_tasks();
+// The tables that drop any of them.
 std::vector<ForeignTable> tables_that_drop_forwarded();
 // One sentence about such a table.
 std::string forwarding_warning(const ForeignTable& table);
