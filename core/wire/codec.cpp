@@ -231,7 +231,9 @@ Status decode_variant(const VariantLayout& form, Reader& in, void* value, int de
   const size_t index = tag.number - 1;
   if (index >= form.alternative_count || form.alternatives[index]->since > in.level())
     return unknown(in, "a kind of data");
-  ES_CHECK(decode_value(*form.alternatives[index], in, form.emplace(value, index), depth));
+  const Layout& type = *form.alternatives[index];
+  if (tag.type != wire_type(type)) return corrupt("variant with a wrong wire type");
+  ES_CHECK(decode_value(type, in, form.emplace(value, index), depth));
   return in.done() ? Status() : corrupt("variant with two alternatives");
 }
 

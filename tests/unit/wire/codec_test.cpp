@@ -137,6 +137,13 @@ TEST_CASE("unknown data is skipped, or refused where all nodes must read the sam
   CHECK(decode<Either>(bytes({0x1a, 0})).error().code == Errc::kCorrupt);
 }
 
+TEST_CASE("an alternative of a variant must have its own wire type") {
+  CHECK(decode<Either>(bytes({0x0a, 0})).ok());
+  CHECK(decode<Either>(bytes({0x08, 0})).error().code == Errc::kCorrupt);  // varint
+  CHECK(decode<Either>(bytes({0x09, 0})).error().code == Errc::kCorrupt);  // 64 bits
+  CHECK(decode<Either>(bytes({0x0d, 0})).error().code == Errc::kCorrupt);  // 32 bits
+}
+
 TEST_CASE("sizes are right where a length needs another byte") {
   for (const size_t boundary : {1 << 7, 1 << 14, 1 << 21}) {
     for (size_t size = boundary - 20; size <= boundary; ++size) {
