@@ -154,6 +154,14 @@ void add_output(const Table& table) {
     nft::Rule stale = chain.rule().ct_mark_any(kResetMark).ct_direction_original();
     chain.add(stale.daddr(range).l4proto(IPPROTO_TCP).reject());
   }
+  if (table.family != Family::kIpv6) return;
+  // With IP_FREEBIND, any user can send from the IPv6 address of a task. The resets that the node
+  // sends for its tasks must pass.
+  for (const IpRange& range : table.of_family(table.rules.networks)) {
+    const auto spoofed = [&] { return chain.rule().oifname(kOverlayDevice).saddr(range); };
+    chain.add(spoofed().l4proto(IPPROTO_UDP).drop());
+    chain.add(spoofed().ct_state_new().drop());
+  }
 }
 
 // Each packet of the node passes here, so rules begin with the condition that costs least.

@@ -32,6 +32,18 @@ while True:
     client.sendall(address[0].encode() + b"\\n")
     client.close()
 """
+# Sends a datagram from the first address to the second, without privileges. 15 is IP_FREEBIND.
+SPOOFER = """
+import os, socket, sys
+os.setuid(65534)
+client = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+client.setsockopt(socket.IPPROTO_IP, 15, 1)
+client.bind((sys.argv[1], 0))
+try:
+    client.sendto(b"x", (sys.argv[2], 9))
+except PermissionError:
+    print("dropped")
+"""
 
 
 def lan_address(lab, name):
@@ -76,6 +88,7 @@ def test_overlay(lab):
     lab.outside.run("ip", "route", "replace", victim, "via", lan_address(lab, "w1"))
     assert lab.outside.fetch(victim, 80) == ""
     lab.outside.run("ip", "route", "del", victim)
+    assert lab["m1"].machine.run("python3", "-c", SPOOFER, addresses_of(tasks["m1"])[1], victim).stdout.strip() == "dropped"
 
 
 def test_published(lab):
