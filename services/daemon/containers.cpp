@@ -1,5 +1,7 @@
 #include "services/daemon/containers.h"
 
+#include <sys/statvfs.h>
+
 #include <csignal>
 #include <utility>
 
@@ -7,6 +9,17 @@
 #include "services/cdi/specification.h"
 
 namespace es::daemon {
+
+namespace {
+
+// `path` need not exist, but its parent directory must.
+bool is_on_full_disk(const std::string& path) {
+  struct statvfs info{};
+  return statvfs(path.substr(0, path.rfind('/')).c_str(), &info) == 0 && info.f_blocks != 0 &&
+         (info.f_bavail == 0 || (info.f_files != 0 && info.f_favail == 0));
+}
+
+}  // namespace
 
 Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::string_view shim,
                        HostMonitor& host, images::LocalImages& images, const CurrentMember& member,
@@ -74,6 +87,10 @@ void Containers::withdraw_if_ended(TaskId task, const ports::ContainerEvent& eve
 }
 
 void Containers::on_event(TaskId task, ports::ContainerEvent event) {
+  // crun reports a mount point that it cannot create as missing.
+  if (auto* failed = std::get_if<ports::ContainerStartFailed>(&event);
+      failed != nullptr && is_on_full_disk(options_.volumes_directory))
+    failed->reason += " (the data disk is full)";
   if (is_locked_) {
     withdraw_if_ended(task, event);
   } else if (orphans_.contains(task)) {
