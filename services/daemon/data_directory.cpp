@@ -96,6 +96,7 @@ Status DataDirectory::reconcile_backup(const ports::Loaded& loaded) const {
 store::StoreOptions DataDirectory::store_options(std::string directory) const {
   store::StoreOptions options;
   options.dir = std::move(directory);
+  options.reserve_path = settings_.data_dir + "/reserve";
   options.aead = &*aead_;
   options.post = post_;
   options.log = log_;

@@ -5,6 +5,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "platform/linux/os/os_error.h"
@@ -17,6 +18,10 @@ namespace {
 constexpr uint64_t kMinFreeBytes = 1 << 20;
 constexpr size_t kProbeBytes = 64 << 10;  // written; the rest of kMinFreeBytes is only allocated
 constexpr const char* kProbeFile = "probe";
+// Should hold Raft's log between two snapshots, and a snapshot.
+constexpr off_t kReserveBytes = 4 << 20;
+// The reserve shrinks by multiples of this. It is small, because a task takes what is left over.
+constexpr uint64_t kReleaseUnitBytes = 16 << 10;
 
 std::string reason_for(int code) {
   if (code == ENOSPC || code == EDQUOT) return "the data disk is full";
@@ -37,7 +42,12 @@ Result<int> DirectoryDisk::descriptor(const std::string& name, bool for_writing)
   OpenFile& file = files_[name];
   if (!file.handle || (for_writing && !file.is_writable)) {
     const int flags = for_writing ? O_RDWR | O_CREAT : O_RDONLY;
-    os::FileHandle opened(::open(path_of(name).c_str(), flags | O_CLOEXEC, 0600));
+    const std::string path = path_of(name);
+    os::FileHandle opened(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+    if (!opened && errno == ENOSPC) {  // no inode is free, so take that of the reserve
+      unlink(reserve_path_.c_str());
+      opened = os::FileHandle(::open(path.c_str(), flags | O_CLOEXEC, 0600));
+    }
     if (!opened) return io_error("open", name);
     file = {std::move(opened), for_writing};
   }
@@ -70,6 +80,7 @@ Status DirectoryDisk::do_write(const std::string& name, uint64_t offset, std::st
   for (size_t done = 0; done < bytes.size();) {
     const ssize_t count =
         pwrite(file, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset + done));
+    if (count < 0 && errno == ENOSPC && release_reserve(bytes.size() - done)) continue;
     if (count < 0 && errno != EINTR) return io_error("write", name);
     if (count > 0) done += static_cast<size_t>(count);
   }
@@ -103,6 +114,28 @@ Status DirectoryDisk::do_remove(const std::string& name) {
 uint64_t DirectoryDisk::free_bytes() {
   struct statvfs info{};
   return statvfs(path_.c_str(), &info) == 0 ? uint64_t{info.f_bavail} * info.f_frsize : 0;
+}
+
+// The file is never synced: if a power cut loses it, the next start allocates it again.
+void DirectoryDisk::refill_reserve() {
+  if (reserve_path_.empty()) return;
+  const os::FileHandle file(::open(reserve_path_.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+  struct stat info{};
+  // A copy of the data directory may have a sparse file.
+  if (file && fstat(file.get(), &info) == 0 && info.st_blocks * 512 < kReserveBytes)
+    static_cast<void>(fallocate(file.get(), 0, 0, kReserveBytes) == 0);
+}
+
+// Returns false if nothing was left. Keeps errno.
+bool DirectoryDisk::release_reserve(size_t wanted_bytes) const {
+  const int code = errno;
+  const auto step_bytes = static_cast<off_t>(round_up(wanted_bytes, kReleaseUnitBytes));
+  struct stat info{};
+  const bool is_released =
+      stat(reserve_path_.c_str(), &info) == 0 && info.st_size > 0 &&
+      ::truncate(reserve_path_.c_str(), std::max<off_t>(info.st_size - step_bytes, 0)) == 0;
+  errno = code;
+  return is_released;
 }
 
 // Does nothing if the file system cannot allocate without writing.

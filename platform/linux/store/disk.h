@@ -64,6 +64,8 @@ class Disk {
 
   // An estimate, without what is reserved for root; 0 if it is unknown.
   virtual uint64_t free_bytes() = 0;
+  // Sets free space aside for later writes, as far as there is any.
+  virtual void refill_reserve() {}
   // Evicts the synced parts of the file from the page cache.
   virtual void drop_cache(const std::string&) {}
   // After an error: checks that the medium works again, and makes later reads come from the medium.

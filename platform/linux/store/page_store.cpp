@@ -218,7 +218,9 @@ Status PageStore::begin_epoch(bool is_last) {
   dirty_pages_.clear();
   if (is_last) return {};
   epoch_ = std::move(epoch);
-  return log_.restart();
+  ES_CHECK(log_.restart());
+  disk_.refill_reserve();
+  return {};
 }
 
 }  // namespace es::store

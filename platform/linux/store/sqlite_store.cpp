@@ -28,7 +28,7 @@ size_t bytes_of(const ports::Batch& batch) {
 
 SqliteStore::SqliteStore(StoreOptions options)
     : options_(std::move(options)),
-      directory_(options_.dir),
+      directory_(options_.dir, options_.reserve_path),
       disk_(options_.disk != nullptr ? *options_.disk : directory_) {
   ES_ASSERT(options_.aead != nullptr && options_.post);
 }

@@ -48,6 +48,7 @@ struct StoreOptions {
   // Called on the store's thread before each batch is written, and may use `aead`. An error counts
   // as one of the disk.
   std::function<Status(const ports::Batch&)> before_commit = nullptr;
+  std::string reserve_path = {};  // see DirectoryDisk
 };
 
 struct StoreCounters {

@@ -252,7 +252,7 @@ def test_eviction(lab):
     """A full disk loses its oldest unused image, but none that a user has loaded."""
     board = lab.board("small", "--insecure-registry", lab.fake.address)
     board.stop_daemon()
-    board.machine.run("mount", "-t", "tmpfs", "-o", "size=120m", "tmpfs", board.data_dir)
+    board.machine.run("mount", "-t", "tmpfs", "-o", "size=124m", "tmpfs", board.data_dir)
     board.start_daemon()
     board.es("load", "-i", lab.image())
     names = []

@@ -1,12 +1,12 @@
-"""A manager's data disk fills up. It reports this and stops leading, and returns when there is
-free space."""
+"""A manager's data disk fills up. It works on with its reserve. After that, it reports this and stops leading, and
+returns when there is free space."""
 import functools
 import os
 import subprocess
 
 import pytest
 
-from lib.programs import SLEEPER
+from lib.programs import SLEEPER, shell
 from lib.waiting import Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -27,9 +27,11 @@ def lab(lab, request):
 
 
 def fill(board):
+    """Also takes the space of the store's reserve."""
     path = os.path.join(board.data_dir, "filler")
     with open(path, "wb", buffering=0) as filler:
         for size in (1 << 20, 4096):
+            os.truncate(os.path.join(board.data_dir, "reserve"), 0)
             try:
                 while True:
                     filler.write(bytes(size))
@@ -89,6 +91,32 @@ def check_while_full(tag, full, writer, acknowledged, log_start):
     acknowledged.append(f"while-{tag}")
     lines = [line for line in full.log_tail(100, since=log_start).splitlines() if FULL in line]
     assert len(lines) == 1
+
+
+def test_task_fills_the_disk(lab):
+    """A task takes all space, and any that becomes free. Its manager stores changes, also after a restart, and can
+    remove the task and its volume."""
+    board = lab.leader()
+    reserve = os.path.join(board.data_dir, "reserve")
+    reserve_bytes, log_start = os.path.getsize(reserve), board.log_size()
+    board.es("service", "create", "--detach", "--name", "greedy", "--constraint", f"node.hostname=={board.name}",
+             "--mount", "src=greedy,dst=/data",
+             *shell("trap exit TERM; while :; do cat /dev/zero >>/data/file; sleep 0.1; done"))
+    wait_for("a full disk", lambda: os.statvfs(board.data_dir).f_bfree == 0, 60)
+    for number in range(8):
+        create(board, f"reserve-{number}")
+    assert os.path.getsize(reserve) < reserve_bytes
+    board.kill_daemon()
+    board.start_daemon()
+    lab.wait_ready((*MANAGERS, "w1"), 3)
+    board.es("service", "rm", "greedy", *(f"reserve-{number}" for number in range(8)))
+    wait_for("the removal of the volume", lambda: board.call("volume", "rm", "greedy").returncode == 0, 30)
+    wait_for("free space", lambda: os.statvfs(board.data_dir).f_bfree > 10_000)
+    assert FULL not in board.log_tail(1000, since=log_start)
+    board.kill_daemon()
+    board.start_daemon()
+    assert os.path.getsize(reserve) == reserve_bytes
+    lab.wait_ready((*MANAGERS, "w1"), 3)
 
 
 def test_leader_full(lab):
