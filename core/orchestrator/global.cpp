@@ -43,6 +43,7 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
                       ServiceId id) {
   updates.monitor_failures(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
+  finish_prefetches(round, *service);
   restart_on_nodes(round, restarts, *service);
 
   std::map<NodeId, Slot> slots;

@@ -129,6 +129,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
   updates.monitor_failures(round, *round.draft.service(id));
   finish_moves(round, *round.draft.service(id));
   const Ref<Service> service = round.draft.service(id);
+  finish_prefetches(round, *service);
   restart_in_slots(round, restarts, *service);
 
   const uint64_t wanted = service->spec.mode.replicated->replicas.value_or(1);

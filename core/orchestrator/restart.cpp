@@ -5,6 +5,8 @@
 
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
+#include "core/orchestrator/dirty.h"
+#include "core/state/prefetch.h"
 
 namespace es::orchestrator {
 
@@ -89,6 +91,20 @@ bool ended_by_itself(const Task& task) {
 
 }  // namespace
 
+void finish_prefetches(Round& round, const Service& service) {
+  for (const state::Prefetch& one : state::prefetches_of(round.draft, service)) {
+    const Task& successor = *one.successor;
+    const bool has_ended = is_terminal(successor.status.state);
+    if (is_dirty(service, successor, round.draft.node(successor.node_id).get()) ||
+        (has_ended && is_update_paused(service))) {
+      round.set_desired(successor, TaskState::kShutdown);
+    } else if (successor.status.state >= TaskState::kReady || !successor.status.err.empty()) {
+      // A task that finds no node may need the memory, the port or the device of the old one.
+      round.set_desired(*one.old, TaskState::kShutdown);
+    }
+  }
+}
+
 void RestartSupervisor::restore(const Round& round) {
   for (const state::Ref<Service>& service : round.draft.services()) {
     const std::vector<state::Ref<Task>> tasks = round.draft.tasks_of_service(service->id);
@@ -140,6 +156,10 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   if (task.desired_state == TaskState::kReady && is_terminal(task.status.state) &&
       in_delay(round, task))
     return;
+  for (const state::Prefetch& one : state::prefetches_of(round.draft, service)) {
+    if (one.old->id == task.id) return round.evict(task);  // it has a successor
+    if (one.successor->id == task.id) round.set_desired(*one.old, TaskState::kShutdown);
+  }
   const bool replace = should_restart(round, service, task);
   round.evict(task);
   if (!replace) {
@@ -227,10 +247,15 @@ bool RestartSupervisor::may_start(Round& round, const Slot& slot, const Task& ta
 
 void RestartSupervisor::start_ready(Round& round, const Service& service,
                                     const std::vector<Slot>& slots) {
+  const std::vector<state::Prefetch> prefetches = state::prefetches_of(round.draft, service);
   std::optional<std::vector<state::Ref<Task>>> of_removed;
   for (const Slot& slot : slots) {
     for (const state::Ref<Task>& task : slot.tasks) {
       if (task->desired_state != TaskState::kReady || is_terminal(task->status.state)) continue;
+      if (std::ranges::any_of(prefetches, [&](const state::Prefetch& one) {
+            return one.successor->id == task->id;
+          }))
+        continue;
       if (!of_removed) of_removed = writers_of_removed_service(round, service);
       if (may_start(round, slot, *task, *of_removed))
         round.set_desired(*task, working_state(service));

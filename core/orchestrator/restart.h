@@ -25,6 +25,11 @@ constexpr Duration kOldTaskTimeout = minutes(1);
 // this many restarts, any task waits at least kMinRestartDelay, even if its delay is 0.
 constexpr uint64_t kMaxQuickRestarts = 20;
 
+// Ends the prefetches that are due (core/state/prefetch.h). The old task stays if the update has
+// failed or was replaced; otherwise, it is shut down. Call this after the update's failures are
+// counted, and before tasks are restarted.
+void finish_prefetches(Round& round, const Service& service);
+
 class RestartSupervisor {
  public:
   // Restores the restart history from the tables; a new leader calls this first. Restarts of

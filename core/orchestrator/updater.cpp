@@ -6,6 +6,7 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
+#include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -54,6 +55,19 @@ const Slot* find_slot(const std::vector<Slot>& slots, const SlotKey& key) {
 void shut_down_others(Round& round, const Slot& slot, TaskId keep) {
   for (const Ref<Task>& task : slot.tasks) {
     if (task->id != keep) round.set_desired(*task, TaskState::kShutdown);
+  }
+}
+
+// Shuts down the slot's other tasks, except one that serves while `updated` fetches its image.
+void stop_predecessors(Round& round, const Service& service, const Slot& slot,
+                       const Task& updated) {
+  // An older leader would start the new task beside the old one.
+  bool may_keep = round.draft.has_feature_level(kHardwareLevel) && !state::starts_first(service);
+  for (const Ref<Task>& task : slot.tasks) {
+    if (may_keep && is_serving(task->status) && state::is_prefetch(*task, updated))
+      may_keep = false;
+    else if (task->id != updated.id)
+      round.set_desired(*task, TaskState::kShutdown);
   }
 }
 
@@ -333,7 +347,7 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
     if (start_first) {
       round.set_desired(*taken_over, working_state(service));
     } else {
-      shut_down_others(round, slot, taken_over->id);
+      stop_predecessors(round, service, slot, *taken_over);
     }
     return;
   }
@@ -350,8 +364,8 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
       successors_.insert({service.id, updated.id});
   }
   progress.monitored[slot.key] = {updated.id, {}};
+  if (!start_first) stop_predecessors(round, service, slot, updated);
   round.draft.put(std::move(updated));
-  if (!start_first) shut_down_others(round, slot, worker.updated);
 }
 
 // Returns true if the slot needs no more waiting: its new task runs, or never will. With

@@ -12,6 +12,7 @@
 #include "core/scheduler/filter.h"
 #include "core/scheduler/ranking.h"
 #include "core/state/device_bindings.h"
+#include "core/state/prefetch.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -123,6 +124,19 @@ class Round {
 
   bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
   std::string pending_reason(const Task& task) const { return filter_nodes(task).pending_reason; }
+
+  // The spread does not count a task that runs only until its successor has its image. Call this
+  // once for a service.
+  void discount_prefetches(ServiceId id) {
+    const Ref<Service> service = draft_.service(id);
+    if (!service) return;
+    for (const state::Prefetch& one : state::prefetches_of(draft_, *service)) {
+      Task stopping = *one.old;
+      stopping.desired_state = TaskState::kShutdown;
+      candidates_.remove(*one.old);
+      candidates_.add(stopping);
+    }
+  }
 
   // Returns false if no node passes.
   bool place(const Task& task) {
@@ -315,6 +329,11 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
       std::exchange(needs_resync_, false) ? queue.groups() : queue.drafted_groups();
   if (groups.empty()) return;
   Round round(draft, liveness, failures_, now, wall, device_reports_due_ != kNever);
+  ServiceId discounted;  // the groups are sorted by service
+  for (const TaskGroup& group : groups) {
+    if (std::exchange(discounted, group.service) != group.service)
+      round.discount_prefetches(group.service);
+  }
   std::vector<Ref<Task>> placeable;
   std::map<TaskGroup, Ref<Task>> unschedulable;  // each with one of its tasks
   for (const TaskGroup& group : groups) {

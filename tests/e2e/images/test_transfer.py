@@ -68,6 +68,27 @@ def test_passed_on_while_pulled(lab):
     manager.wait_running("app", len(WORKERS), 120)
 
 
+def test_corrupt_update(lab):
+    """An update whose layer is corrupt fails, and leaves the task running. It succeeds once the layer is right."""
+    registry, manager = lab.registry, lab["m1"]
+    base, layer = busybox_layer(lab), random_layer(1000)
+    manager.es("service", "create", "--name", "kept", "--update-monitor", "100ms", "--stop-grace-period", "0s",
+               registry.add("good", base), "sleep", "1000")
+    before = manager.running("kept")[0]["ID"]
+
+    def send_zeros(request):
+        if request.content == layer[0]:
+            request.respond(200, bytes(len(layer[0])))
+        return request.content == layer[0]
+    registry.script = send_zeros
+    update = ("service", "update", "--image", registry.add("bad", base, layer), "kept")
+    manager.expect_refusal("update paused", *update)
+    assert [task["ID"] for task in manager.running("kept")] == [before]
+    registry.reset()
+    manager.es(*update)
+    assert manager.wait_running("kept", 1)[0]["ID"] != before
+
+
 def test_slow_link(lab):
     """At 2 Mbit/s, the leader sends an image to five nodes, and no node counts as failed."""
     leader = lab.leader()

@@ -9,12 +9,13 @@
 
 namespace es::orchestrator {
 
-SmallCluster::SmallCluster()
+SmallCluster::SmallCluster(uint32_t feature_level)
     : loop_(std::make_unique<ControlLoop>(1)),
       scheduler_(std::make_unique<scheduler::Scheduler>()) {
   state::Draft draft(tables_);
   Cluster cluster;
   cluster.id = ClusterId::draw(prng_);
+  cluster.feature_level = feature_level;
   draft.put(cluster);
   propose(draft);
 }
@@ -141,6 +142,7 @@ bool SmallCluster::step_agents() {
       if (stopping_.emplace(id, now_).first->second + stop_time > now_) continue;
       changed.status.state = TaskState::kShutdown;
     } else if (task->status.state < TaskState::kReady) {
+      if (never_arrives[task->spec->container.image]) continue;
       changed.status.state = TaskState::kReady;
     } else if (task->status.state == TaskState::kReady &&
                task->desired_state >= TaskState::kRunning) {

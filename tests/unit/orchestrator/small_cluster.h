@@ -21,7 +21,8 @@ constexpr int64_t kMiB = int64_t{1} << 20;
 
 class SmallCluster {
  public:
-  SmallCluster();
+  SmallCluster() : SmallCluster(kFirstFeatureLevel) {}
+  explicit SmallCluster(uint32_t feature_level);
 
   // The node is ready at once.
   NodeId add_node(const std::string& name, int64_t memory_bytes = kGiB, Labels labels = {});
@@ -60,6 +61,7 @@ class SmallCluster {
   };
   std::map<std::string, Ending> endings;
   std::map<std::string, bool> never_starts;
+  std::map<std::string, bool> never_arrives;  // its tasks stay assigned
   Duration stop_time;  // how long a task takes to stop
 
   const state::Tables& tables() const { return tables_; }

@@ -1,0 +1,49 @@
+#include "core/state/prefetch.h"
+
+#include <map>
+#include <utility>
+
+namespace es::state {
+
+namespace {
+
+// A restart is no prefetch: without a leader, its node would start it beside the old task.
+bool may_prefetch(const Task& task) {
+  return task.desired_state == TaskState::kReady && task.attempt == 0 && task.start_delay.ns == 0 &&
+         task.spec->container.image.find('@') != std::string::npos;
+}
+
+}  // namespace
+
+bool is_prefetch(const Task& old, const Task& successor) {
+  return old.desired_state == TaskState::kRunning && may_prefetch(successor) &&
+         old.spec->container.image != successor.spec->container.image;
+}
+
+bool starts_first(const Service& service) {
+  const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
+                                                                           : service.spec.update;
+  return config && config->order == UpdateOrder::kStartFirst;
+}
+
+std::vector<Prefetch> prefetches_of(const Draft& draft, const Service& service) {
+  const bool was_updated = service.previous_spec || service.update_status;
+  if (!was_updated || starts_first(service)) return {};
+  const std::vector<Ref<Task>> tasks = draft.tasks_of_service(service.id);
+  const auto slot_key = [](const Task& task) {
+    return std::pair(task.slot, task.slot == 0 ? task.node_id : NodeId());
+  };
+  std::map<std::pair<uint64_t, NodeId>, Ref<Task>> successors;
+  for (const Ref<Task>& task : tasks) {
+    if (may_prefetch(*task)) successors[slot_key(*task)] = task;
+  }
+  std::vector<Prefetch> found;
+  for (const Ref<Task>& old : tasks) {
+    const auto successor = successors.find(slot_key(*old));
+    if (successor != successors.end() && is_prefetch(*old, *successor->second))
+      found.push_back({old, successor->second});
+  }
+  return found;
+}
+
+}  // namespace es::state

@@ -1,0 +1,25 @@
+#pragma once
+// Prefetch: in a stop-first update to another pinned image, the old task of a slot keeps running
+// until the new one has its image. So a transfer that is slow or fails does not stop the service.
+// The tables alone show a prefetch, so a new leader continues it.
+
+#include <vector>
+
+#include "core/state/draft.h"
+
+namespace es::state {
+
+struct Prefetch {
+  Ref<Task> old;        // should run
+  Ref<Task> successor;  // should be ready, and must not start before `old` is shut down
+};
+
+// True if the order of the service's current update or rollback is start-first.
+bool starts_first(const Service& service);
+
+// True if the two tasks are a prefetch. Pre: they have one slot, and not starts_first().
+bool is_prefetch(const Task& old, const Task& successor);
+
+std::vector<Prefetch> prefetches_of(const Draft& draft, const Service& service);
+
+}  // namespace es::state
