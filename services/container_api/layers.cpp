@@ -64,9 +64,11 @@ std::optional<ports::PullRequest> base_in_cluster(const api::ClusterBackend& clu
 
 void reply_layers(const CallPtr& call, bool has_base) {
   reply_later(call, [has_base, wants_chunks = call->flag("chunks"),
-                     &store = context_of(call).store](const loop::Job&) {
+                     &store = context_of(call).store](const loop::Job& job) {
     const std::vector<std::string> diff_ids = store.list_layers();
-    const std::string hashes = wants_chunks ? store.chunk_index(diff_ids)->hashes() : "";
+    const auto may_continue = [&job] { return job.cancellation().check().ok(); };
+    const std::string hashes =
+        wants_chunks ? store.chunk_index(diff_ids, may_continue)->hashes() : "";
     Json inventory;
     inventory["HasBase"] = has_base;
     inventory["Layers"] = diff_ids;

@@ -35,7 +35,8 @@ class SourceSelector {
   // the transfer must end.
   virtual Result<wire::ImageOffer> current() = 0;
   // `from` has sent a useful part of the image. `bytes`: how much of the image this completes,
-  // before compression, and with the chunks that were found on this node.
+  // before compression, and with the chunks that were found on this node. `from` is empty while the
+  // transfer is busy with this node's own layers.
   virtual void received(NodeId from, uint64_t bytes) = 0;
   // `error`: kUnavailable if `from` does not reply, so that it may be tried again; any other code
   // if it cannot send the image. The user may see the message.

@@ -19,7 +19,8 @@ constexpr size_t kLayerMask = (1 << 14) - 1;
 
 }  // namespace
 
-ChunkIndex::ChunkIndex(std::vector<Layer> layers) : layers_(std::move(layers)) {
+ChunkIndex::ChunkIndex(std::vector<Layer> layers, const MayContinue& may_continue)
+    : layers_(std::move(layers)) {
   static_assert(sizeof(Entry) == 16);
   entries_.reserve(kMaxChunks);  // never copied; pages that stay unused take no memory
   size_t sorted_count = 0;
@@ -31,7 +32,7 @@ ChunkIndex::ChunkIndex(std::vector<Layer> layers) : layers_(std::move(layers)) {
     }
     const size_t first = entries_.size();
     const std::string cache = layers_[number].tar_split + std::string(kCacheSuffix);
-    if (!read_cache(cache) && hash_files(layers_[number])) {
+    if (!read_cache(cache) && hash_files(layers_[number], may_continue)) {
       // Without the file, the next index reads the layer again.
       (void)os::write_file_atomically(cache,
                                       {reinterpret_cast<const char*>(entries_.data() + first),
@@ -57,7 +58,7 @@ bool ChunkIndex::read_cache(const std::string& path) {
 }
 
 // Returns true if it has reached the end of the layer.
-bool ChunkIndex::hash_files(const Layer& layer) {
+bool ChunkIndex::hash_files(const Layer& layer, const MayContinue& may_continue) {
   auto steps = TarSplitReader::open(layer.directory, layer.tar_split);
   if (!steps.ok()) return false;
   std::string buffer(kFileChunkBytes, '\0');
@@ -68,6 +69,7 @@ bool ChunkIndex::hash_files(const Layer& layer) {
     if (!step.is_file || step.size < kMinFileChunkBytes) continue;
     const os::FileHandle file = steps->open_file(step.text);
     for (uint64_t number = 0; number * kFileChunkBytes < step.size; ++number) {
+      if (may_continue && !may_continue()) return false;
       const ssize_t size = ::read(file.get(), buffer.data(), buffer.size());
       if (size < static_cast<ssize_t>(kMinFileChunkBytes)) break;
       if (entries_.size() == kMaxChunks) return false;

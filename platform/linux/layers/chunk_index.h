@@ -7,6 +7,7 @@
 // compared with its hash when it is read.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,8 +29,10 @@ class ChunkIndex final : public KnownChunks {
     std::string directory;
     std::string tar_split;  // path
   };
-  // `layers`: the most useful first. Leaves out what it cannot read.
-  explicit ChunkIndex(std::vector<Layer> layers);
+  // Called before each read of a file. Once it returns false, no more files are read.
+  using MayContinue = std::function<bool()>;
+  // `layers`: the most useful first. Leaves out what it cannot read. `may_continue` may be empty.
+  ChunkIndex(std::vector<Layer> layers, const MayContinue& may_continue);
 
   bool empty() const { return entries_.empty(); }
   bool contains(uint64_t hash) const override { return find(hash) != nullptr; }
@@ -60,7 +63,7 @@ class ChunkIndex final : public KnownChunks {
   };
   const Entry* find(uint64_t hash) const;
   bool read_cache(const std::string& path);
-  bool hash_files(const Layer& layer);
+  bool hash_files(const Layer& layer, const MayContinue& may_continue);
   void remove_duplicates();
 
   std::vector<Layer> layers_;

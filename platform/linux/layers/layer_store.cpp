@@ -118,7 +118,7 @@ std::vector<std::string> LayerStore::list_layers() const {
 }
 
 std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
-    const std::vector<std::string>& required) const {
+    const std::vector<std::string>& required, const ChunkIndex::MayContinue& may_continue) const {
   const std::lock_guard lock(shared_->mutex);
   std::shared_ptr<const ChunkIndex> index = shared_->index.lock();
   if (index && required.empty()) return index;
@@ -130,8 +130,8 @@ std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
         layers.push_back({layers_dir() + "/" + layer_name(diff_id), tar_split_path(diff_id)});
     }
   }
-  index = std::make_shared<const ChunkIndex>(std::move(layers));
-  shared_->index = index;
+  index = std::make_shared<const ChunkIndex>(std::move(layers), may_continue);
+  if (!may_continue || may_continue()) shared_->index = index;
   return index;
 }
 

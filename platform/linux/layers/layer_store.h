@@ -55,9 +55,11 @@ class LayerStore {
   std::vector<std::string> list_layers() const;
   // Returns an index of all layers; never null. It may have to read them, so get it once for an
   // image, and release it afterwards. Callers share an index that is still in use, even if it lacks
-  // the newest layers. `required`: diff IDs that it must begin with, if they are stored.
+  // the newest layers. `required`: diff IDs that it must begin with, if they are stored. If
+  // `may_continue` ends the work, the index is incomplete, and is not shared.
   std::shared_ptr<const ChunkIndex> chunk_index(
-      const std::vector<std::string>& required = {}) const;
+      const std::vector<std::string>& required = {},
+      const ChunkIndex::MayContinue& may_continue = {}) const;
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.

@@ -154,6 +154,16 @@ TEST_CASE("a layer is rebuilt from the files of another one, even if those are d
   CHECK(count_files(receiver.directory.path() + "/recipes") == 0);
 }
 
+TEST_CASE("a chunk index that was cancelled is neither shared nor saved") {
+  if (!is_root()) return;
+  StoredLayers node;
+  node.add(app_layer(1));
+  int calls = 0;
+  const auto partial = node.store.chunk_index({}, [&] { return ++calls <= 3; });
+  CHECK(partial->hashes().size() == 3 * kChunkHashBytes);
+  CHECK(node.store.chunk_index()->hashes().size() > 20 * kChunkHashBytes);
+}
+
 TEST_CASE("a layer cannot make a node send what is outside it") {
   if (!is_root()) return;
   // 1:5 is /dev/zero, which can be read like a disk.
