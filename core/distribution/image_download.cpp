@@ -80,6 +80,9 @@ void ImageDownload::receive(NodeId from, const wire::ImageOffers& reply) {
   }
   if (source_ && progress_.has_begun && context_.view.now() - progress_.at < kRateWindow) return;
   if (reply.is_incomplete) doubt_ = Doubt::kSilentNode;
+  if (!reply.missing_manager.empty() && setbacks_.last.empty())
+    setbacks_.last = "the node " + reply.missing_manager +
+                     " may have it, but is down; start it, or load the image again";
   on_no_source();
 }
 

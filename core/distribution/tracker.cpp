@@ -185,11 +185,25 @@ void Tracker::finish(Poll& poll) {
   }
 }
 
+// Returns the name of a node that is down, and has reported the image; empty if there is none.
+std::string Tracker::lost_holder_of(const std::string& digest) const {
+  const state::Tables* tables = context_.view.tables();
+  if (tables == nullptr) return {};
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (!context_.view.is_down(id)) continue;
+    for (const StoredImage& image : node->images) {
+      if (image.digest == digest && image.state != ImageState::kFailed) return name_of(*node);
+    }
+  }
+  return {};
+}
+
 // The reply to a search for a name, to an older node, and to a node for which there is no source.
 void Tracker::reply_with_roots(Poll& poll, const Requester& requester) {
   const auto& [node, search] = requester;
   const bool is_name = !is_digest(search.key);
   wire::ImageOffers reply{search.request, {}, poll.is_incomplete, poll.missing_manager};
+  if (!is_name) reply.missing_manager = lost_holder_of(search.key);
   // An older node does not know when it must not trust workers.
   const bool hides_workers = is_name && !search.is_tracked && !poll.missing_manager.empty();
   for (int level = 2; level >= (hides_workers ? 1 : 0); --level) {

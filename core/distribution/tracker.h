@@ -65,6 +65,7 @@ class Tracker {
   void add_offer(Poll& poll, NodeId from, wire::ImageOffer offer) const;
   bool assign_source(Poll& poll, const Requester& requester);
   void finish(Poll& poll);
+  std::string lost_holder_of(const std::string& digest) const;
   void reply_with_roots(Poll& poll, const Requester& requester);
 
   Context& context_;

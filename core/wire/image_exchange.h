@@ -87,8 +87,10 @@ struct ImageOffers {
   std::vector<ImageOffer> offers;
   // A node that seems to be up has not replied to the poll. For a name, only managers count.
   bool is_incomplete = false;
-  std::string missing_manager = {};  // the host name of one that has not replied, or is down
-  bool is_from_registry = false;     // the root above the assigned source pulls the image
+  // The host name of one that has not replied, or is down. For a digest: of any node that is down,
+  // and has reported the image.
+  std::string missing_manager = {};
+  bool is_from_registry = false;  // the root above the assigned source pulls the image
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ImageOffers::request),

@@ -129,6 +129,22 @@ TEST_CASE("the reply names a manager that is lost or down") {
   }
 }
 
+TEST_CASE("the reply for a digest names a node that is down only if it has the image") {
+  const std::string digest = sim::digest_of_content("app");
+  for (const NodeId down : {Ids::kSecondManager, Ids::kOther}) {
+    TrackerBench leader;
+    state::Draft draft(leader.state);
+    Node holder = *draft.node(Ids::kOther);
+    holder.images.push_back({"app:1", digest, {}});
+    draft.put(holder);
+    REQUIRE_FALSE(leader.state.apply(2, state::Change{{}, {}, draft.take_actions()}).refused);
+    leader.down = down;
+    leader.search(Ids::kWorker, digest);
+    leader.reply();
+    CHECK(leader.replies[Ids::kWorker].at(0).missing_manager == (down == Ids::kOther ? "n4" : ""));
+  }
+}
+
 TEST_CASE("an older node hears of no worker's image while a manager is down") {
   TrackerBench leader;
   leader.down = Ids::kSecondManager;
