@@ -227,6 +227,8 @@ Status Installer::run() {
   console_.out(node_needs_apply || cluster_needs_apply
                    ? "Applied bundle " + title + ".\n"
                    : "Bundle " + title + " is already applied.\n");
+  if (cluster_needs_apply)
+    console_.out("Its services are updated in the background; see `edgeswarm stack ps STACK`.\n");
   if (!is_manager && !stacks.empty())
     console_.out("To deploy its stacks, apply it on a manager.\n");
   return {};
