@@ -62,7 +62,7 @@ class SmallCluster {
   std::map<std::string, Ending> endings;
   std::map<std::string, bool> never_starts;
   std::map<std::string, bool> never_arrives;  // its tasks stay assigned
-  Duration stop_time;  // how long a task takes to stop
+  Duration stop_time;                         // how long a task takes to stop
 
   const state::Tables& tables() const { return tables_; }
   Instant now() const { return now_; }
