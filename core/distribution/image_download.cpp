@@ -169,6 +169,7 @@ void ImageDownload::transferred(const Status& status) {
   const bool is_wrong_data = error.code == Errc::kInvalid || error.code == Errc::kCorrupt;
   setbacks_.restarts += is_wrong_data ? 1 : kRestartsOfOtherError;
   setbacks_.last = error.message;
+  setbacks_.is_own = error.code == Errc::kIo || error.code == Errc::kLimit;
   history_.require_root();
   if (!source_) return;  // a search is under way
   if (progress_.has_one_source && is_root(*source_))
@@ -244,8 +245,9 @@ void ImageDownload::on_no_registry(const Error& error) {
 }
 
 void ImageDownload::fail(Error error) {
+  const bool registry_matters = !search_.cannot_pull && !setbacks_.is_own;
   if (!setbacks_.last.empty())
-    error.message = setbacks_.last + (search_.cannot_pull ? "" : "; " + error.message);
+    error.message = setbacks_.last + (registry_matters ? "; " + error.message : "");
   outcome_.emplace(std::move(error));
 }
 

@@ -69,6 +69,7 @@ class ImageDownload {
     int stalls = 0;
     size_t failures = 0;  // of sources, since the last data
     std::string last;     // for the user
+    bool is_own = false;  // the last transfer has failed on this node's disk or limits
   };
 
   void search(bool may_pull);
