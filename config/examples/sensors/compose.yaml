@@ -40,7 +40,6 @@ services:
     init: true
     depends_on:
       broker: {condition: service_healthy}
-    # At a path outside /dev, a pseudoterminal can stand for the meter.
     devices: ["${METER:?set it to the by-id name of the meter}:/meter"]
     entrypoint: [sh, -ec]
     command:

@@ -25,7 +25,23 @@ void write_allowed_device(JsonWriter& out, const DeviceRule& rule) {
   }
 }
 
+// The OCI runtime would create the node in the host's directory.
+bool is_below_bind_mount(const DeviceNode& node, const ports::ContainerConfig& config) {
+  return std::ranges::any_of(config.mounts, [&](const Mount& mount) {
+    return mount.type == MountType::kBind &&
+           (node.path + "/").starts_with(normalized_path(mount.target) + "/");
+  });
+}
+
 }  // namespace
+
+bool is_bind_mounted(const DeviceNode& node, const ports::ContainerConfig& config) {
+  constexpr uint32_t kPseudoterminalMajor = 136;
+  if (node.host_path.empty()) return false;
+  return !node.path.starts_with("/dev/") ||
+         (node.rule.type == 'c' && node.rule.major_number == kPseudoterminalMajor &&
+          !is_below_bind_mount(node, config));
+}
 
 void write_device_nodes(JsonWriter& out, const ports::ContainerConfig& config,
                         const BundleInfo& info) {
@@ -33,12 +49,7 @@ void write_device_nodes(JsonWriter& out, const ports::ContainerConfig& config,
   out.key("devices");
   out.begin_array();
   for (const DeviceNode& node : info.edits.nodes) {
-    // The OCI runtime would create the node in the host's directory.
-    const auto covers = [&](const Mount& mount) {
-      return mount.type == MountType::kBind &&
-             (node.path + "/").starts_with(normalized_path(mount.target) + "/");
-    };
-    if (is_bind_mounted(node) || std::ranges::any_of(config.mounts, covers)) continue;
+    if (is_bind_mounted(node, config) || is_below_bind_mount(node, config)) continue;
     out.begin_object();
     out.member("path", node.path);
     write_device_number(out, node.rule.type, node.rule);

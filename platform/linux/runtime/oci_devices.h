@@ -9,10 +9,9 @@
 namespace es::runtime {
 
 // True if the node is a read-only bind mount of the host's, which still allows to write to the
-// device. Outside /dev, a new node would be on the root file system, which may be `nodev`.
-inline bool is_bind_mounted(const DeviceNode& node) {
-  return !node.path.starts_with("/dev/") && !node.host_path.empty();
-}
+// device. Outside /dev, a new node would be on the root file system, which may be `nodev`. And the
+// kernel opens a pseudoterminal only through its own file.
+bool is_bind_mounted(const DeviceNode& node, const ports::ContainerConfig& config);
 
 // Writes "devices" of "linux": the nodes that the OCI runtime creates.
 void write_device_nodes(JsonWriter& out, const ports::ContainerConfig& config,

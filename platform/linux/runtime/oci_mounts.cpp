@@ -172,7 +172,7 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
   for (const ContainerEdits::Mount& mount : info.edits.mounts)
     write_mount(out, mount.type, mount.source, mount.target, mount.options);
   for (const DeviceNode& node : info.edits.nodes) {
-    if (is_bind_mounted(node))
+    if (is_bind_mounted(node, config))
       write_mount(out, "bind", node.host_path, node.path, {"bind", "private", "ro", "dev"});
   }
   out.end_array();

@@ -54,6 +54,24 @@ def test_other_users_need_the_group_of_a_device_behind_a_link(board):
     assert output_of(board.es, *flags, "--host-group", "dialout", *script) == ["yes"]
 
 
+def test_pseudoterminal_stands_for_a_serial_port(board):
+    far_end, port = os.openpty()
+    with open(far_end, "wb", 0) as line, open(port, "rb", 0):
+        line.write(b"4711\n")
+        assert output_of(board.es, "--device", f"{os.ttyname(port)}:/dev/ttyACM0",
+                         *shell("head -n 1 /dev/ttyACM0")) == ["4711"]
+
+
+def test_cdi_name_gives_its_device_or_the_reason(board):
+    devices = [{"name": "0", "containerEdits": {"env": ["RADIO=0"], "deviceNodes": [{"path": "/dev/x", "hostPath": CONTROL}]}},
+               {"name": "net", "containerEdits": {"netDevices": [{"hostInterfaceName": "eth0", "name": "eth1"}]}}]
+    board.machine.run("sh", "-ec", "mount -t tmpfs tmpfs /run; mkdir /run/cdi; cat >/run/cdi/radio.json",
+                      input=json.dumps({"cdiVersion": "1.1.0", "kind": "example.com/radio", "devices": devices}))
+    script = shell(OPENS + "echo $RADIO; opens '</dev/x'")
+    assert output_of(board.es, "--device", "example.com/radio=0", *script) == ["0", "yes"]
+    assert output_of(board.es, "--device", "example.com/radio=net", *script)[-1].endswith("netDevices is not supported")
+
+
 @pytest.mark.docker(28)
 def test_no_process_outlives_a_task_in_the_pid_namespace_of_its_node(board):
     def sleeps():
