@@ -90,7 +90,9 @@ DeviceScan DeviceMonitor::scan_and_watch(std::vector<std::string> names, int ino
         add_watch(parent, IN_CREATE | IN_MOVED_TO | IN_MASK_ADD);
     }
     runtime::ContainerEdits edits;
-    if (!cdi::resolve({name}, edits).ok()) return std::nullopt;
+    // With any other error, the task gets this node, and fails with the reason.
+    const Status resolved = cdi::resolve({name}, edits);
+    if (!resolved.ok() && resolved.error().code == Errc::kNotFound) return std::nullopt;
     std::vector<std::string> paths;
     for (runtime::DeviceNode& node : edits.nodes) paths.push_back(std::move(node.host_path));
     return paths;

@@ -130,7 +130,11 @@ class DeviceScanner {
   void add_name(const std::string& name) {
     if (name.starts_with('/')) return add_path(name);
     const auto paths = hooks_.resolve_cdi(name);
-    if (paths) add_group(name, name, *paths);
+    if (!paths) return;
+    for (const std::string& path : *paths) {
+      if (path.starts_with('/')) watch_links(path);
+    }
+    add_group(name, name, *paths);
   }
 
   std::vector<FoundDevice> take_devices(const std::vector<std::string>& names) {
@@ -243,8 +247,12 @@ class DeviceScanner {
     NodeDevice& device = is_second ? found_.at(serial_paths_.at(file.st_rdev)).device
                                    : add_device(path, file, device_class_of(path));
     if (device_class_of(name) == DeviceClass::kSerial || name.starts_with("/dev/serial") ||
-        path.starts_with("/dev/pts/"))
+        name.find("/serial/by-") != name.npos || path.starts_with("/dev/pts/"))
       device.kind = DeviceClass::kSerial;
+    // Sticks of one model without serial numbers have the same by-id name. The link decides.
+    for (auto& [other_path, other] : found_) {
+      if (&other.device != &device) std::erase(other.device.aliases, name);
+    }
     add_alias(device, name);
   }
 
