@@ -1,6 +1,7 @@
 #include "services/cli/progress/convergence.h"
 
 #include "core/model/dependency.h"
+#include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"
 
@@ -44,6 +45,16 @@ Duration pending_timeout_of(const Json& service) {
   const Json& grace = value_at(service, "/Spec/TaskTemplate/ContainerSpec/StopGracePeriod");
   return kPendingTimeout +
          (grace.is_number() ? Duration{grace.get<int64_t>()} : kDefaultStopGracePeriod);
+}
+
+// A global service has no task that could say which devices are missing.
+void add_devices_to_reason(const Json& service, TaskProgress& progress) {
+  if (!progress.slots.empty() || progress.stall_reason.empty()) return;
+  for (const std::string label : {kDevicesLabel, kSharedDevicesLabel}) {
+    const std::string pointer = "/Spec/TaskTemplate/ContainerSpec/Labels/" + label;
+    const std::string devices = text_at(service, pointer.c_str());
+    if (!devices.empty()) progress.stall_reason += " and has " + devices;
+  }
 }
 
 void fail_step(Convergence::Step& step, std::string error) {
@@ -115,6 +126,7 @@ void Convergence::verify(const Json& service, const TaskProgress& progress, Inst
 Convergence::Step Convergence::step(const Json& service, const Json& tasks, const Json& nodes,
                                     Instant now) {
   TaskProgress progress = measure_progress(service, tasks, nodes);
+  add_devices_to_reason(service, progress);
   Step step{Outcome::kWait, std::move(progress.lines), progress.summary, pause_reason(service)};
   const std::string state = text_at(service, "/UpdateStatus/State");
   const std::string message = text_at(service, "/UpdateStatus/Message");
