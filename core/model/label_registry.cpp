@@ -23,7 +23,7 @@ namespace {
 constexpr std::string_view kLabelPrefix = "edgeswarm.";
 
 struct KnownLabel {
-  std::string_view name;  // with a final '.': all labels that begin with it
+  std::string_view name;  // with a final '.': all labels that begin with it, on any object
   LabelPlace place;
   uint32_t level = kFirstFeatureLevel;  // older nodes would ignore the setting
   // The error's message gives the fault and the remedy; the caller names the label. Null: the value
@@ -123,7 +123,8 @@ Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored
   for (const auto& [name, value] : labels) {
     if (!name.starts_with(kLabelPrefix)) continue;
     const KnownLabel* known = find_known_label(place, name);
-    const bool is_setting = known != nullptr && known->place == place;
+    const bool is_setting =
+        known != nullptr && (known->place == place || known->name.ends_with('.'));
     const auto before = stored.find(name);
     if (before != stored.end() && (!is_setting || before->second == value)) continue;
     if (known == nullptr) return unknown_label(place, name);
