@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/task_devices.h"
 #include "tests/linearizability/checker.h"
 
 namespace es::sim {
 
 namespace {
 
-// clean_up() removes services whose tasks reserve devices or more memory than this, because they
-// may not fit.
+// clean_up() removes services whose tasks name or reserve devices, or reserve more memory than this,
+// because they may not fit.
 constexpr int64_t kMaxKeptReservationBytes = 128 << 20;
 
 }  // namespace
@@ -68,6 +69,8 @@ void Workload::start() {
     record_existing("node/" + id.to_string(), value_of(node->spec.labels, digest_of(node->spec)));
   }
   record_existing("cluster", value_of(tables.cluster()->spec.labels, digest_of(*tables.cluster())));
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.board(i).change_devices().plug(kPins, {});
+  move_stick();
   running_ = true;
   for (size_t i = 0; i < options_.clients; ++i) schedule_next(i);
   if (options_.burst_clients == 0) return;
@@ -181,7 +184,9 @@ bool Workload::clean_up() {
   }
   for (const auto& [id, service] : tables.rows<Service>()) {
     const Resources& wanted = service->spec.task->resources.reservations;
-    if (wanted.memory_bytes <= kMaxKeptReservationBytes && wanted.generic.empty()) continue;
+    if (wanted.memory_bytes <= kMaxKeptReservationBytes && wanted.generic.empty() &&
+        !names_devices(*service->spec.task))
+      continue;
     clean = false;
     ++pending_cleanups_;
     const auto label = service->spec.labels.find("made");

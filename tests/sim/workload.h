@@ -68,6 +68,9 @@ class Workload {
   uint64_t writes() const { return last_write_; }
 
  private:
+  static constexpr const char* kPins = "/dev/i2c-1";                    // of each board
+  static constexpr const char* kStick = "/dev/serial/by-id/usb-Stick";  // of one board
+
   struct Client {
     linearizability::Token name = 0;
     std::map<std::string, SeenService> services;
@@ -97,6 +100,7 @@ class Workload {
                  Done done);
   void change_cluster(size_t client, Board& manager, Done done);
   void repair(Board& manager);
+  void move_stick();
   void join_network(Board& manager, ServiceSpec& spec);
   void use_secrets(Board& manager, ServiceSpec& spec);
   ServiceSpec draw_spec(const std::string& name, size_t big_bytes);

@@ -105,6 +105,7 @@ void Workload::write(size_t client, Board& manager, Done done) {
   const uint64_t what = prng_.below(100);
   const size_t big = prng_.chance(1, 8) ? prng_.below(options_.max_big_bytes) : 0;
   if (prng_.chance(1, 16)) repair(manager);
+  if (prng_.chance(1, 24)) move_stick();
   if (what < 30) return create_service(client, manager, big, std::move(done));
   if (what < 75) return change_service(client, manager, std::move(done));
   if (what < 90) return change_node(client, manager, std::move(done));
@@ -142,8 +143,16 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
   }
   // By name, so that there is no cycle: the checker does not model that refusal.
   if (name == "s1" || name == "s3") spec.task.own().container.labels[kDependsOnLabel] = "s0";
+  if (name == "s2" || name == "s4") spec.task.own().container.labels[kDevicesLabel] = kStick;
+  if (name == "s5") spec.task.own().container.labels[kDevicesLabel] = kPins;
   if (big_bytes > 0) spec.task.own().container.env.push_back("BIG=" + std::string(big_bytes, 'b'));
   return spec;
+}
+
+void Workload::move_stick() {
+  for (size_t i = 0; i < cluster_.size(); ++i) cluster_.board(i).change_devices().remove(kStick);
+  Board& board = cluster_.board(prng_.below(cluster_.size()));
+  board.change_devices().plug("/dev/ttyUSB" + std::to_string(prng_.below(2)), {kStick});
 }
 
 // What an operator does after an outage. The checker models neither command.

@@ -5,7 +5,7 @@ Nodes for /dev/zero, /dev/full and /dev/urandom stand for one stick under three 
 import pytest
 
 from lib.devices import listed_devices, mount_device_directory
-from lib.programs import shell
+from lib.programs import SLEEPER, shell
 from lib.waiting import wait_for
 
 FOLLOW_S = 5
@@ -58,3 +58,15 @@ def test_task_follows_to_another_board(lab):
     plug_in(lab, "m1", 9)
     expect_stick(lab, "m1", 9)
     wait_for("the end of the old container", lambda: not lab["w1"].shims())
+
+
+def test_plain_path_stays_on_its_board(lab):
+    """Both boards have /dev/zero, as both would have /dev/i2c-1."""
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "pins", "--device", "/dev/zero", *SLEEPER)
+    manager.wait_running("pins", 1)
+    (first,) = manager.placement("pins")
+    manager.es("node", "update", "--availability", "drain", first)
+    wait_for("the reason", lambda: f"binds the task to {first}" in manager.es("service", "ps", "--no-trunc", "pins"))
+    manager.es("service", "update", "-d", "--constraint-add", f"node.hostname!={first}", "pins")
+    wait_for("a task on the other board", lambda: set(manager.placement("pins")) == set(lab.boards) - {first})
