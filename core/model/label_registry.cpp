@@ -48,6 +48,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kShmSizeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
     {kSecurityOptLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
     {kNetworkModeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kCreateHostPathsLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
 
     // Of services
     {kScheduleLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},

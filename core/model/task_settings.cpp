@@ -122,6 +122,11 @@ Status add_setting_element(std::string_view name, std::string_view text, TaskSet
                    " bytes");
   if (name == kDeviceRulesLabel) return add_device_rule(text, settings.device_rules);
   if (name == kSecurityOptLabel) return add_security_option(text, settings);
+  if (name == kCreateHostPathsLabel) {
+    if (!text.starts_with('/')) return invalid("use the absolute sources of bind mounts");
+    settings.created_host_paths.emplace_back(text);
+    return {};
+  }
   if (name != kGroupAddLabel)
     return add_device_mapping(text, name == kSharedDevicesLabel, settings.devices);
   if (!is_setting_word(text, "._-"))
@@ -193,7 +198,7 @@ TaskSettings task_settings_of(const Labels& labels) {
   if (labels.empty()) return settings;
   for (const char* name :
        {kDevicesLabel, kSharedDevicesLabel, kDeviceRulesLabel, kGroupAddLabel, kPrivilegedLabel,
-        kPidLabel, kIpcLabel, kShmSizeLabel, kSecurityOptLabel}) {
+        kPidLabel, kIpcLabel, kShmSizeLabel, kSecurityOptLabel, kCreateHostPathsLabel}) {
     const auto label = labels.find(name);
     if (label == labels.end()) continue;
     TaskSettings changed = settings;

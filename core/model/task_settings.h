@@ -29,6 +29,9 @@ constexpr const char* kShmSizeLabel = "edgeswarm.shm-size";          // "128m"
 constexpr const char* kSecurityOptLabel = "edgeswarm.security-opt";  // "seccomp=unconfined"
 constexpr const char* kNetworkModeLabel = "edgeswarm.network-mode";  // "host", "none"
 
+// The sources of bind mounts that the node creates as directories if they are missing.
+constexpr const char* kCreateHostPathsLabel = "edgeswarm.create-host-paths";
+
 constexpr size_t kMaxSettingElements = 64;  // of each list
 
 struct DeviceMapping {
@@ -64,6 +67,7 @@ struct TaskSettings {
   std::vector<DeviceMapping> devices;
   std::vector<DeviceRule> device_rules;
   std::vector<std::string> host_groups;  // names of the node's groups, or numbers
+  std::vector<std::string> created_host_paths;
   bool privileged = false;
   bool host_pid = false;  // the node's PID namespace
   IpcMode ipc = IpcMode::kPrivate;

@@ -39,6 +39,20 @@ bool adjust_options(int config, const BindSource& source, bool& is_stateful) {
   return seek(config, source.options_offset) >= 0 && write(config, options, size) == n;
 }
 
+// `word`: of the command line. A failure is reported as a source that does not exist.
+void create_source(char* word) {
+  const Bytes path = after_prefix(bytes_of(word), bytes_of(kCreateSourceOption));
+  if (path.data == nullptr || exists(path.data)) return;
+  char* const text = word + (path.data - word);
+  for (size_t end = 1; end <= path.size; ++end) {
+    const char next = text[end];
+    if (next != '/' && next != '\0') continue;
+    text[end] = '\0';
+    make_directory(text, 0755);
+    text[end] = next;
+  }
+}
+
 // `word`: of the command line.
 bool check_propagation(const char* word, Reason& reason) {
   const char* shared = after_prefix(bytes_of(word), bytes_of(kSharedSourceOption)).data;
@@ -57,6 +71,7 @@ bool check_propagation(const char* word, Reason& reason) {
 
 bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason) {
   for (char** word = options.words; word + 1 != options.runtime; ++word) {
+    create_source(*word);
     if (!check_propagation(*word, reason)) return false;
     BindSource source;
     if (!parse_source(*word, source)) continue;

@@ -11,7 +11,7 @@ namespace es::shim {
 // depend on the source; this overwrites those that do not apply with spaces. Returns false, with a
 // `reason`, if the container must not start. Sets `is_stateful` if a --data-source is a directory
 // on a writable mount. Also checks that a --shared-source is on a shared mount, and a --slave-source
-// on a shared or slave mount.
+// on a shared or slave mount. Creates each --create-source that is missing.
 bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason);
 
 }  // namespace es::shim

@@ -61,6 +61,7 @@ bool parse_option(Bytes text, Options& out) {
   }
   BindSource source;
   return parse_source(text.data, source) ||
+         after_prefix(text, bytes_of(kCreateSourceOption)).data ||
          after_prefix(text, bytes_of(kSharedSourceOption)).data ||
          after_prefix(text, bytes_of(kSlaveSourceOption)).data;
 }

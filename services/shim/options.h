@@ -64,5 +64,7 @@ bool parse_source(const char* word, BindSource& out);
 // Followed by the source of a bind mount whose propagation is "shared", or "slave".
 constexpr const char* kSharedSourceOption = "--shared-source=";
 constexpr const char* kSlaveSourceOption = "--slave-source=";
+// Followed by a directory to create, with its parents, before the options after it are checked.
+constexpr const char* kCreateSourceOption = "--create-source=";
 
 }  // namespace es::shim

@@ -67,6 +67,9 @@ inline void close(int fd) { raw_syscall(__NR_close, fd); }
 inline long rename_at(int directory, const char* from, const char* to) {
   return raw_syscall(__NR_renameat, directory, address(from), directory, address(to));
 }
+inline long make_directory(const char* path, int mode) {
+  return raw_syscall(__NR_mkdirat, AT_FDCWD, address(path), mode);
+}
 inline long unlink_at(int directory, const char* path) {
   return raw_syscall(__NR_unlinkat, directory, address(path), 0);
 }

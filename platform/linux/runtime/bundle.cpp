@@ -182,6 +182,8 @@ std::vector<std::string> shim_command(const BundleContext& context, const TaskDi
   else if (config.open_stdin)
     command.push_back("--stdin");
   for (const BindSource& source : bundle.bind_sources) {
+    if (std::ranges::count(config.settings.created_host_paths, source.path) > 0)
+      command.push_back("--create-source=" + source.path);
     command.push_back((source.may_hold_state ? "--data-source=" : "--source=") +
                       std::to_string(source.options_offset) + ":" + source.path);
     if (!source.propagation.empty())

@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/task_settings.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
 #include "services/json/lenient.h"
@@ -154,7 +155,12 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   ES_CHECK(set(
       flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
       value));
-  if (type != "bind" || source.find_first_of("/~") == 0) return {};
+  if (type != "bind") return {};
+  if (source.find_first_of("/~") == 0) {
+    if (options.find(",readonly") == options.npos)
+      note_host_path(value, source.starts_with('/') ? source : project_.absolute(source));
+    return {};
+  }
   for (Json& mount : container()["Mounts"]) {
     if (mount["Target"] != target) continue;
     const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
@@ -163,6 +169,24 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
     mount[kRelativeMember] = true;
   }
   return {};
+}
+
+// Compose creates a missing source, and Swarm does not. Keys that Swarm ignores show which of the
+// two a service was written for. In the system's directories, an empty one would hide the fault.
+void ServiceBuilder::note_host_path(const Value& volume, const std::string& path) {
+  const bool is_for_compose =
+      !project_.is_for_swarm() && (service_["container_name"] || service_["restart"] ||
+                                   project_.document["version"].text.starts_with('2'));
+  if (volume.kind == Value::Kind::kScalar
+          ? !is_for_compose
+          : !bool_of(volume["bind.create_host_path"]).value_or(false))
+    return;
+  for (const char* system : {"/dev/", "/etc/", "/lib/", "/proc/", "/run/", "/sys/", "/var/run/"}) {
+    if ((path + "/").starts_with(system)) return;
+  }
+  const std::string earlier = json::text_of(json::member(spec_, kHostPathsMember));
+  const std::string paths = earlier.empty() ? path : earlier + "," + path;
+  if (check_task_setting(kCreateHostPathsLabel, paths).ok()) spec_[kHostPathsMember] = paths;
 }
 
 Result<std::string> ServiceBuilder::source_fields(const std::string& type,

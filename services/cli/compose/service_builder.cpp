@@ -41,7 +41,7 @@ const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"privileged", &B::read_privileged, kPrivilegedLabel},
     {"pid", &B::read_setting, kPidLabel},
     {"ipc", &B::read_setting, kIpcLabel},
-    {"shm_size", &B::read_setting, kShmSizeLabel},
+    {"shm_size", &B::read_shm_size, kShmSizeLabel},
     {"sysctls", &B::read_pair, "sysctl", kEachMember},
     {"ulimits", &B::read_ulimit, "ulimit", kEachMember},
     {"extra_hosts", &B::read_host, "host", kEachChild},

@@ -18,6 +18,10 @@ constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file na
 // have, or none if the file names it. It is only for choose_built_images(), not for the daemon.
 constexpr const char* kBuiltImagesMember = "BuiltImages";
 
+// The member of the specification that has the value for kCreateHostPathsLabel. The deploy decides
+// whether to set the label, so the daemon never sees this member.
+constexpr const char* kHostPathsMember = "HostPaths";
+
 // Marks a bind mount whose source was a relative path. A deploy replaces such mounts
 // (services/cli/stack/relative_binds.h), so the daemon never sees this member.
 constexpr const char* kRelativeMember = "Relative";
@@ -71,6 +75,7 @@ class ServiceBuilder {
   // service_translations.cpp
   Status read_setting(const Value& value, const char* label);
   Status read_privileged(const Value& value, const char* label);
+  Status read_shm_size(const Value& value, const char* label);
   Status read_device(const Value& value, const char* label);
   Status read_group(const Value& value, const char* label);
   Status read_limit(const Value& value, const char* flag);
@@ -92,6 +97,7 @@ class ServiceBuilder {
   Status read_file_reference(const Value& value, const char* flag);
   Status read_tmpfs(const Value& value, const char* flag);
   Status read_volume(const Value& value, const char* flag);
+  void note_host_path(const Value& volume, const std::string& path);
   Result<std::string> source_fields(const std::string& type, const std::string& source,
                                     const Value& from) const;
 

@@ -82,6 +82,13 @@ Status ServiceBuilder::read_privileged(const Value& value, const char* label) {
   return is_on ? add_setting(label, "true", value) : Status();
 }
 
+Status ServiceBuilder::read_shm_size(const Value& value, const char* label) {
+  const std::string& ipc = service_["ipc"].text;
+  if (ipc != "host" && ipc != "none") return read_setting(value, label);
+  project_.warnings.push_back(value.diagnostic("as in Docker, it has no effect with ipc " + ipc));
+  return {};
+}
+
 Status ServiceBuilder::read_device(const Value& value, const char* label) {
   if (value.kind != Value::Kind::kMapping) return read_setting(value, label);
   ES_CHECK(check_section(value, "services.devices", project_.warnings));

@@ -5,6 +5,7 @@
 #include "core/base/utf8.h"
 #include "core/model/dependency.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/keys.h"
 
 namespace es::cli::compose {
 
@@ -23,14 +24,10 @@ void make_run_once(Json& spec) {
 // An item of the list, or a member of the mapping.
 Status ServiceBuilder::read_dependency(const Value& value, const char* flag) {
   const bool is_short = service_["depends_on"].kind != Value::Kind::kMapping;
-  if (!is_short) ES_CHECK(check_keys(value, "condition required restart"));
+  if (!is_short) ES_CHECK(check_section(value, "services.depends_on", project_.warnings));
   const std::string& name = is_short ? value.text : value.key;
   ES_TRY(const bool is_marked_required, bool_of(value["required"]));
   const bool is_required = is_marked_required || !value["required"];
-  ES_TRY(const bool restarts, bool_of(value["restart"]));
-  if (restarts)
-    project_.warnings.push_back(value["restart"].diagnostic(
-        "stacks ignore this key; an update of a dependency restarts no other service"));
   if (project_.document["services"].find(name) == nullptr) {
     if (is_required)
       return value.make_error("service \"" + shortened(name) +

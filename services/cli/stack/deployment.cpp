@@ -3,6 +3,7 @@
 #include <map>
 
 #include "core/base/printable.h"
+#include "core/model/task_settings.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/registry_auth.h"
@@ -38,6 +39,19 @@ Error located(const StackObject& one, const Error& error) {
 std::string mode_member(const Json& spec) {
   const Json& mode = value_at(spec, "/Mode");
   return mode.is_object() && !mode.empty() ? mode.begin().key() : "";
+}
+
+// With several nodes, the data may be on another one, and a task must not start without it.
+Status resolve_host_paths(EngineClient& engine, std::vector<StackObject>& objects) {
+  for (StackObject& one : objects) {
+    if (!one.spec.contains(compose::kHostPathsMember)) continue;
+    ES_TRY(const Json info, engine.get("/info"));
+    Json& labels = one.spec["TaskTemplate"]["ContainerSpec"]["Labels"];
+    if (number_at(info, "/Swarm/Nodes") == 1 && !labels.contains(kCreateHostPathsLabel))
+      labels[kCreateHostPathsLabel] = text_of(one.spec[compose::kHostPathsMember]);
+    one.spec.erase(compose::kHostPathsMember);
+  }
+  return {};
 }
 
 struct Deployment {
@@ -243,6 +257,7 @@ Status deploy_stack(const Console& console, EngineClient& engine, const std::str
   Deployment deployment{console, engine, stack, options.with_registry_auth, options.resolve};
   std::vector<StackObject> resolved = objects;
   ES_CHECK(resolve_binds(console, engine, stack, resolved));
+  ES_CHECK(resolve_host_paths(engine, resolved));
   return deployment.run(resolved, options.prunes, options.is_dry_run);
 }
 

@@ -48,3 +48,11 @@ def test_files_and_directories(lab):
 def test_too_large(lab):
     lab.write("large", "x" * ((1 << 20) + 1))
     lab["m1"].expect_refusal("more than 1 MiB", *deploy_args(lab, "l", "./large:/large"))
+
+
+def test_missing_absolute_path(lab):
+    """On a single node, the directory is created for a service that was written for Compose."""
+    path = f"{lab.directory}/absolute/new"
+    app = {"image": "busybox", "command": "touch /data/made", "restart": "no", "volumes": [f"{path}:/data"]}
+    lab["m1"].es("stack", "deploy", "-d", "-c", lab.write("stack.yaml", json.dumps({"services": {"app": app}})), "a")
+    wait_for("the task's file", lambda: os.path.exists(f"{path}/made"), 30)

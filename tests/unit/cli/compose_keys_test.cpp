@@ -119,6 +119,7 @@ TEST_CASE("keys become other settings of the task") {
            Case{"cpus: 0.5", "/Resources/Limits/NanoCPUs", "500000000"},
            Case{"cpu_quota: 25000", "/Resources/Limits/NanoCPUs", "250000000"},
            Case{"pids_limit: -1", "/Resources", "null"},
+           Case{"ipc: host, shm_size: 1m", "/ContainerSpec/Labels/edgeswarm.shm-size", "null"},
            Case{"restart: 'no'", "/RestartPolicy/Condition", R"("none")"},
            Case{"container_name: site", "/Networks/0/Aliases", R"(["web","site","www"])"},
            Case{"network_mode: host, ports: [80]", "/Networks", R"([{"Target":"host"}])"},
@@ -136,6 +137,9 @@ TEST_CASE("keys become other settings of the task") {
     CHECK(translated("image: a, " + std::string(one.keys),
                      "/TaskTemplate" + std::string(one.pointer)) == one.expected);
   }
+  const std::string binds = "image: a, volumes: ['/a:/a', '/b:/b:ro', '/run/c:/c', '/d:/d']";
+  CHECK(translated(binds, "/HostPaths") == "null");
+  CHECK(translated(binds + ", restart: always", "/HostPaths") == R"("/a,/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
 }
