@@ -80,7 +80,9 @@ struct Interpolator {
     const auto found = variables.find(name);
     const bool is_set = found != variables.end() && !(has_colon && found->second.empty());
     if (operation == (is_set ? '+' : '-')) {
-      if (rest.find("${") != rest.npos) return expand(rest.substr(1), value, depth + 1);
+      std::string_view inner = rest.substr(1).starts_with('$') ? rest.substr(2) : "";
+      if (rest.find("${") != rest.npos || variables.contains(take_name(inner)))  // "$HOME/data"
+        return expand(rest.substr(1), value, depth + 1);
       // Docker's client keeps such a default literally. It is often a password hash: "$2y$05$…".
       value.text += rest.substr(1);
       return {};

@@ -33,6 +33,7 @@ TEST_CASE("variables have defaults, alternatives and errors") {
                                        {"${EMPTY:+a}${EMPTY+b}${NONE+c}", "b"},
                                        {"${NONE:-${ALSO:-${SET}}}", "1"},
                                        {"${NONE:-$2y$SET$$}", "$2y$SET$$"},
+                                       {"${NONE:-$SET/a}", "1/a"},
                                        {"${SET:-${NONE:?}}", "1"}}) {
     CHECK(planned({web_with("command: ['" + std::string(text) + "']")}, "/Args/0") ==
           Json(expected).dump());
