@@ -128,7 +128,8 @@ Status ServiceBuilder::read_uts(const Value& value, const char* flag) {
 
 // The first name is that of `docker compose -p STACK build`. Compose 1 and balena join with '_'.
 Status ServiceBuilder::read_build(const Value& value, const char*) {
-  Json& names = spec_[kBuiltImagesMember] = Json::array();
+  Json names = Json::array();
+  spec_[kBuiltImagesMember] = names;
   if (service_["image"]) return {};
   const auto variable = project_.variables.find("COMPOSE_PROJECT_NAME");
   const std::string projects[] = {
@@ -143,6 +144,7 @@ Status ServiceBuilder::read_build(const Value& value, const char*) {
   if (names.empty()) return value.make_error("cannot name the image; add the key image");
   container()["Image"] = names[0];
   spec_["Labels"][kImageLabel] = names[0];
+  spec_[kBuiltImagesMember] = std::move(names);
   return {};
 }
 
