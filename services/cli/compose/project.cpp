@@ -91,6 +91,12 @@ std::string override_key(const Value& list, const Value& entry) {
              : entry.text;
 }
 
+bool is_written_for_swarm(const Value& document) {
+  const auto has_deploy = [](const Value& service) { return service.find("deploy") != nullptr; };
+  return cut_at(document["version"].text, '.').first == "3" &&
+         std::ranges::any_of(document["services"].children, has_deploy);
+}
+
 }  // namespace
 
 void merge_into(Value& base, Value later) {
@@ -125,7 +131,13 @@ void merge_into(Value& base, Value later) {
 }
 
 Result<Value> Project::parse(std::string_view text, const std::string& file) {
-  ES_TRY(Value added, read_yaml(text, file));
+  std::vector<std::string> repeated;
+  ES_TRY(Value added, read_yaml(text, file, &repeated));
+  // Compose 1 and balena, whose files have a version, take the last of repeated keys.
+  for (const std::string& message : repeated) {
+    if (!added["version"] || is_written_for_swarm(added)) return invalid(message);
+    warnings.push_back(message + "; as in Compose 1, the last one counts");
+  }
   if (added.kind != kMapping)
     return added.make_error("a compose file must be a mapping with the key services");
   std::erase_if(added.children, [](const Value& one) { return one.key.starts_with("x-"); });
@@ -158,11 +170,7 @@ Status Project::add_variables(std::vector<std::string> paths) {
   return {};
 }
 
-bool Project::is_for_swarm() const {
-  const auto has_deploy = [](const Value& service) { return service.find("deploy") != nullptr; };
-  return cut_at(document["version"].text, '.').first == "3" &&
-         std::ranges::any_of(document["services"].children, has_deploy);
-}
+bool Project::is_for_swarm() const { return is_written_for_swarm(document); }
 
 std::string Project::absolute(const std::string& path) const {
   const auto home = variables.find("HOME");

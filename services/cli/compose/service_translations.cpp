@@ -21,6 +21,7 @@ namespace {
 
 // The labels io.balena.features.* that stand for a bind mount.
 constexpr std::pair<std::string_view, const char*> kBalenaMounts[] = {
+    {"balena-socket", "source=/var/run/docker.sock,target=/var/run/balena-engine.sock"},
     {"dbus", "source=/run/dbus,target=/host/run/dbus"},
     {"firmware", "source=/lib/firmware,target=/lib/firmware"},
     {"kernel-modules", "source=/lib/modules,target=/lib/modules"},
@@ -181,6 +182,8 @@ Status ServiceBuilder::read_balena_label(const Value& value, const char* flag) {
   for (const auto& [name, mount] : kBalenaMounts) {
     if (name != cut_at(feature, '.').second) continue;
     project_.warnings.push_back(value.diagnostic(std::string("is the bind mount ") + mount));
+    if (name == "balena-socket" && !service_["environment.DOCKER_HOST"])
+      ES_CHECK(set("env", "DOCKER_HOST=unix:///var/run/balena-engine.sock", value));
     return set(flag, std::string("type=bind,") + mount, value);
   }
   project_.warnings.push_back(value.diagnostic("stacks ignore this feature of balena"));

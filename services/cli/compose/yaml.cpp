@@ -32,8 +32,8 @@ std::string text_from(const yaml_char_t* text) {
 
 class YamlReader {
  public:
-  YamlReader(std::string_view text, const std::string& file)
-      : file_(std::make_shared<const std::string>(file)) {
+  YamlReader(std::string_view text, const std::string& file, std::vector<std::string>* repeated)
+      : file_(std::make_shared<const std::string>(file)), repeated_(repeated) {
     ES_ASSERT(yaml_parser_initialize(&parser_) != 0);
     yaml_parser_set_input_string(
         &parser_, reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data()),
@@ -137,8 +137,12 @@ class YamlReader {
       if (value.kind == kMapping) {
         ES_CHECK(read_value(key, depth));
         if (key.kind != kScalar) return make_error("a key must be a string");
-        if (key.text != "<<" && !keys.insert(key.text).second)
-          return make_error("the key " + shortened(key.text) + " is defined twice");
+        if (key.text != "<<" && !keys.insert(key.text).second) {
+          const Error error = make_error("the key " + shortened(key.text) + " is defined twice");
+          if (repeated_ == nullptr || depth < 3) return error;
+          repeated_->push_back(error.message);
+          value.erase(key.text);
+        }
         ES_CHECK(advance());
       }
       Value& child = value.children.emplace_back();
@@ -168,6 +172,7 @@ class YamlReader {
   }
 
   std::shared_ptr<const std::string> file_;
+  std::vector<std::string>* repeated_;
   yaml_parser_t parser_{};
   yaml_event_t event_{};
   std::map<std::string, Value> anchors_;
@@ -237,10 +242,11 @@ std::string Value::diagnostic(std::string_view message) const {
   return location.append(message);
 }
 
-Result<Value> read_yaml(std::string_view text, const std::string& file) {
+Result<Value> read_yaml(std::string_view text, const std::string& file,
+                        std::vector<std::string>* repeated) {
   if (text.size() > kMaxFileBytes) return invalid(file + " is larger than 1 MiB");
   Value document;
-  ES_CHECK(YamlReader(text, file).read(document));
+  ES_CHECK(YamlReader(text, file, repeated).read(document));
   add_paths(document);
   return document;
 }

@@ -44,8 +44,10 @@ struct Value {
 };
 
 // Parses `text`; `file` is its name in messages. Errors: kInvalid, also if the document is too
-// large, too deep, or has too many aliases.
-Result<Value> read_yaml(std::string_view text, const std::string& file);
+// large, too deep, or has too many aliases. With `repeated`, a key below the second level may be
+// defined again: the last one counts, and the error's message is appended there.
+Result<Value> read_yaml(std::string_view text, const std::string& file,
+                        std::vector<std::string>* repeated = nullptr);
 // Serializes `document` so that read_yaml() and interpolate() reproduce the same tree.
 std::string write_yaml(const Value& document);
 

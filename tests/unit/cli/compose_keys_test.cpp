@@ -130,6 +130,8 @@ TEST_CASE("keys become other settings of the task") {
                 R"("nosuid,nodev,size=1m")"},
            Case{"labels: {io.balena.features.dbus: 1}", "/ContainerSpec/Mounts/0/Target",
                 R"("/host/run/dbus")"},
+           Case{"labels: {io.balena.features.balena-socket: 1}", "/ContainerSpec/Env/0",
+                R"("DOCKER_HOST=unix:///var/run/balena-engine.sock")"},
            Case{"environment: ['A={{ value }} {{.Task.Slot}}']", "/ContainerSpec/Env/0",
                 R"("A={{\"{{\"}} value }} {{.Task.Slot}}")"},
            Case{"env_file: [{path: none, required: false}]", "/ContainerSpec/Env", "null"},
@@ -142,6 +144,13 @@ TEST_CASE("keys become other settings of the task") {
   CHECK(translated(binds + ", restart: always", "/HostPaths") == R"("/a,/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
+}
+
+TEST_CASE("in a file for Compose 1, the last of repeated keys counts, with a warning") {
+  Project project{"s", "/project", {}, {}, {}};
+  CHECK(last_service(project, "version: '2'\nservices: {web: {image: a, user: b, user: c}}",
+                     "/TaskTemplate/ContainerSpec/User") == R"("c")");
+  CHECK(project.warnings.size() == 1);
 }
 
 TEST_CASE("what cannot be translated is refused at its key") {
