@@ -136,10 +136,14 @@ std::string DependencyWatch::unmet_reason(const state::Tables& tables,
 // A dependency with an obstacle is named first, because the user must act on it.
 const std::string& DependencyWatch::reason_for(const state::Tables& tables, const Task& task) {
   const Labels& labels = task.spec->container.labels;
-  const auto [known, is_new] = reasons_.try_emplace(label_value(labels, kDependsOnLabel));
+  const bool starts_again = task.attempt > 0 || task.status.state >= TaskState::kRunning;
+  const auto [known, is_new] =
+      reasons_.try_emplace({std::string(label_value(labels, kDependsOnLabel)), starts_again});
   std::string& reason = known->second;
   if (!is_new) return reason;
   for (const Dependency& dependency : dependencies_of(labels)) {
+    // Or the removal of a service would stop others at the next power cut, maybe months later.
+    if (starts_again && !tables.service_by_name(dependency.service)) continue;
     std::string one = unmet_reason(tables, dependency);
     const bool has_obstacle = one.find(kWaitObstacle) != std::string::npos;
     if (reason.empty() || has_obstacle) reason = std::move(one);

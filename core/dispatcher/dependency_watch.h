@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/model/dependency.h"
@@ -35,8 +36,8 @@ class DependencyWatch {
   bool is_known_to_run(const Task& task) const;
 
   std::map<TaskId, std::string> sent_;  // Task::waits_for of the watched tasks
-  // By the value of kDependsOnLabel; valid until the next change
-  std::map<std::string, std::string> reasons_;
+  // By the value of kDependsOnLabel, and whether the task starts again; valid until the next change
+  std::map<std::pair<std::string, bool>, std::string> reasons_;
   std::map<NodeId, std::set<TaskId>> unconfirmed_;  // no set is empty
   std::set<NodeId> ready_;
   uint64_t seen_liveness_changes_ = 0;

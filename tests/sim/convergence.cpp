@@ -182,15 +182,20 @@ std::string text_of(Cluster& cluster, const Task& task) {
          ", agent " + std::string(to_string(local->second.status.state)) + ")";
 }
 
-std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
-  // It may wait for ever for a dependency that does not keep running.
-  for (const Dependency& dependency : dependencies_of(service.spec.task->container.labels)) {
+// A task may wait for ever for a dependency that does not keep running.
+bool may_wait_for_ever(const state::Tables& tables, const TaskSpec& spec) {
+  for (const Dependency& dependency : dependencies_of(spec.container.labels)) {
     const auto other = tables.service_by_name(dependency.service);
     if (!other || std::ranges::none_of(tables.tasks_of_service(other->id), [](const auto& task) {
           return is_serving(task->status) && task->spec->container.image == "steady";
         }))
-      return {};
+      return true;
   }
+  return false;
+}
+
+std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
+  if (may_wait_for_ever(tables, *service.spec.task)) return {};
   size_t served = 0;
   size_t given_up = 0;
   bool is_ambiguous = false;  // a slot has more than one task, or one that waits for a decision
@@ -235,7 +240,10 @@ std::string container_divergence(Cluster& cluster, const state::Tables& tables) 
     }
   }
   for (const auto& [id, task] : tables.rows<Task>()) {
-    if (task->status.state == TaskState::kRunning && !running.contains(id))
+    // After a reboot. Its state cannot go back, but its status must say that it does not serve.
+    const bool waits = is_interrupted(task->status) && may_wait_for_ever(tables, *task->spec) &&
+                       task->status.message.starts_with(kWaitPrefix);
+    if (task->status.state == TaskState::kRunning && !running.contains(id) && !waits)
       return "there is no container of task" + text_of(cluster, *task);
   }
   return {};

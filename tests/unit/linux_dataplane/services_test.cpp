@@ -132,6 +132,7 @@ TEST_CASE("a client that is connecting to a task on a lost node reaches another 
   CHECK(connect(connecting.get(), reinterpret_cast<const sockaddr*>(&to), sizeof to) != 0);
   CHECK(bed.tasks().update({other}, {}).ok());
   bed.tasks().mark_node(lost, true);
+  bed.loop().run_until(bed.loop().now() + milliseconds(1), [] { return false; });
   pollfd ready{listener.get(), POLLIN, 0};
   while (poll(&ready, 1, 10'000) < 0 && errno == EINTR) {
   }
