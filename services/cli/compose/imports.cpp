@@ -62,8 +62,9 @@ class Importer {
  public:
   Result<Value> read(Project& project, std::string_view text, const std::string& file, int depth) {
     ES_TRY(Value own, project.parse(text, file));
-    if (Value* const services = own.find("services")) {
-      for (Value& service : services->children) {
+    for (Value& section : own.children) {
+      if (section.key != "services" && section.key != "jobs") continue;
+      for (Value& service : section.children) {
         if (!service["extends"]) continue;
         ES_TRY(service, extended(project, own, service, depth));
       }
@@ -110,7 +111,8 @@ class Importer {
     }
     const Value& holder = file ? other.document : document;
     const std::string& name = is_short ? extends.text : extends["service"].text;
-    const Value* const base = holder["services"].find(name);
+    const Value* base = holder["services"].find(name);
+    if (base == nullptr) base = holder["jobs"].find(name);
     if (base == nullptr)
       return extends.make_error("there is no service \"" + shortened(name) + "\" to extend");
     ES_CHECK(charge(*base, extends, depth + 1));

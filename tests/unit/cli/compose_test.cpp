@@ -56,6 +56,21 @@ TEST_CASE("a job becomes a service with a job mode and a schedule") {
   CHECK(planned({"jobs:\n a:\n  image: a\n"}).find("needs triggers") != std::string::npos);
 }
 
+TEST_CASE("a job extends a service or another job") {
+  Project project{"s", "/project", {}, {}, {}};
+  REQUIRE(project
+              .add_file("services:\n a: {image: a, environment: [A=1]}\njobs:\n"
+                        " b: {extends: a, triggers: {manual: true}}\n c: {extends: b}\n",
+                        "f")
+              .ok());
+  const auto objects = plan_stack(project);
+  REQUIRE(objects.ok());
+  const Json& spec = objects->back().spec;
+  CHECK(text_at(spec, "/Name") == "s_c");
+  CHECK(value_at(spec, "/TaskTemplate/ContainerSpec/Env").dump() == R"(["A=1"])");
+  CHECK(text_at(spec, "/Labels/edgeswarm.schedule") == "manual");
+}
+
 TEST_CASE("a later file replaces commands, and merges variables and mounts") {
   const std::vector files{
       web_with("command: [a, b]\n  environment: [A=1, B=1]\n  volumes: [./one:/x]"),
