@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/model/job_schedule.h"
 #include "core/model/stack.h"
 
 namespace es::dispatcher {
@@ -74,6 +75,18 @@ ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>&
   return runs;
 }
 
+// Returns false for a service that has been removed, and for a scheduled job that has completed
+// before. Waiting for those would stop others at the next power cut, maybe for months.
+bool delays_restarts(const state::Tables& tables, const std::string& name) {
+  const state::Ref<Service> service = tables.service_by_name(name);
+  if (!service) return false;
+  if (!service->spec.labels.contains(kScheduleLabel)) return true;
+  for (const state::Ref<Task>& task : tables.tasks_of_service(service->id)) {
+    if (task->status.state == TaskState::kComplete) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 void DependencyWatch::on_event(const state::Event& event) {
@@ -142,8 +155,7 @@ const std::string& DependencyWatch::reason_for(const state::Tables& tables, cons
   std::string& reason = known->second;
   if (!is_new) return reason;
   for (const Dependency& dependency : dependencies_of(labels)) {
-    // Or the removal of a service would stop others at the next power cut, maybe months later.
-    if (starts_again && !tables.service_by_name(dependency.service)) continue;
+    if (starts_again && !delays_restarts(tables, dependency.service)) continue;
     std::string one = unmet_reason(tables, dependency);
     const bool has_obstacle = one.find(kWaitObstacle) != std::string::npos;
     if (reason.empty() || has_obstacle) reason = std::move(one);
