@@ -224,7 +224,9 @@ struct Shape<ContainerSpec> {
   static constexpr std::array<std::string_view, 1> kAlways{"Image"};
   static constexpr std::array<std::string_view, 1> kHidden{"Login"};
   static constexpr std::array kRefused{
-      Refused{"Privileges", "not supported yet; use the container label edgeswarm.security-opt"}};
+      Refused{"Privileges",
+              "credential specs are only for Windows; for security options, use the container "
+              "label edgeswarm.security-opt"}};
 };
 
 template <>
