@@ -12,6 +12,9 @@ namespace {
 constexpr Duration kOpenTunnelsTimeout = seconds(7);
 constexpr Duration kPathCheckTimeout = seconds(15);
 constexpr Duration kCloseTunnelsTimeout = seconds(2);
+// In a cluster that does not fit into one probe, only this many paths without a sign of failure are
+// probed in each kMinPathProbeInterval. Or a deployment would begin with a burst between all nodes.
+constexpr size_t kMaxPacedPaths = 8;
 
 }  // namespace
 
@@ -133,11 +136,17 @@ void PathMonitor::start_probe(Step& step) {
   ProbePaths probe{{}, !publishing_.empty() || self_.paths.needs_tunnels};
   // The longest wait first, or paths that keep failing would starve the others.
   std::multimap<Instant, NodeId> due;
+  std::multimap<Instant, NodeId> paced;
+  const bool is_pacing = paths_.size() > kMaxNodesPerProbe && phase_ == Phase::kIdle;
   for (auto& [node, path] : paths_) {
     probe.all_have_tunnels = probe.all_have_tunnels || path.peer.needs_tunnels;
     if (path.probe_at > step.now) continue;
     if (can_probe(path) && !is_gone(node)) {
-      due.emplace(path.probe_at, node);
+      if (is_pacing && path.failures == 0 && !has_failed(path.state) &&
+          !path.peer.has_failed_to_receiver)
+        paced.emplace(path.probed_at, node);
+      else
+        due.emplace(path.probe_at, node);
       continue;
     }
     begin(path);
@@ -148,6 +157,17 @@ void PathMonitor::start_probe(Step& step) {
     if (probe.nodes.size() == kMaxNodesPerProbe) break;
     probe.nodes.push_back(node);
     begin(paths_.at(node));
+  }
+  const bool is_early = due.empty() && step.now < lan_.probed_at + kMinPathProbeInterval;
+  const size_t limit =
+      is_early ? 0 : std::min(probe.nodes.size() + kMaxPacedPaths, kMaxNodesPerProbe);
+  for (const auto& [at, node] : paced) {
+    if (probe.nodes.size() < limit) {
+      probe.nodes.push_back(node);
+      begin(paths_.at(node));
+    } else {
+      paths_.at(node).probe_at = (is_early ? lan_.probed_at : step.now) + kMinPathProbeInterval;
+    }
   }
   if (!probe.nodes.empty() || lan_.probe_at <= step.now) {
     begin(lan_);

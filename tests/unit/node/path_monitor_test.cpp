@@ -50,6 +50,25 @@ TEST_CASE("a working path is probed once, and a silent gateway is no failure") {
   CHECK(bench.paths.next_deadline() == kNever);
 }
 
+TEST_CASE("a large cluster probes 8 paths in 2 s, but repeats a failed probe at once") {
+  PathBench bench;
+  for (uint64_t i = 1; i < 40; ++i) {
+    wire::PeerRecord other = bench.peer;
+    other.id = NodeId{{99, i}};
+    bench.paths.update(bench.parts.step, {{other}, {}});
+  }
+  std::set<NodeId> seen;
+  const Instant began_at = bench.paths.next_deadline();
+  for (int i = 0; i < 4; ++i) {
+    CHECK(bench.paths.next_deadline() == began_at + seconds(2 * i));
+    for (const NodeId node : bench.probe(PathState::kWorks)) CHECK(seen.insert(node).second);
+  }
+  for (const NodeId node : bench.probe(PathState::kDead)) CHECK(seen.insert(node).second);
+  CHECK(seen.size() == 40);
+  CHECK(bench.paths.next_deadline() <= bench.parts.step.now);
+  CHECK(bench.probe(PathState::kWorks).size() == 16);
+}
+
 TEST_CASE("a node that does not answer probes is not probed") {
   PathBench bench(false);
   CHECK(bench.probe(PathState::kDead).empty());
