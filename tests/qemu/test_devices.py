@@ -76,8 +76,8 @@ def test_stick_is_plugged_in(lab):
     # It does not end if it cannot read, so only the daemon can give it the device again.
     script = "while read -r line; do echo $(id -u) read $line; done </dev/stick & exec sleep 1d"
     first.es("service", "create", "-d", "--name", "reader", "--device", f"{STICK}:/dev/stick", *USER, *shell(script))
-    wait_for("the reason", lambda: f"no node has device {STICK}" in first.es("service", "ps", "--no-trunc", "reader"),
-             interval=1)
+    errors = ("service", "ps", "--no-trunc", "--format", "{{.Error}}", "reader")  # a table is wrapped on the console
+    wait_for("the reason", lambda: f"no node has device {STICK}" in first.es(*errors), interval=1)
     plug_in_and_read(lab, "n1")
 
 
