@@ -140,10 +140,17 @@ void Gossip::spread(Instant now) {
   const std::vector<NodeId> targets = table_.draw_live(kFanout, prng_);
   if (targets.empty()) queue_.clear();  // new members get the whole table
   for (const NodeId node : targets) {
-    if (queue_.empty()) break;
+    if (queue_.empty() || now < pacer_.paused_until()) break;
     send(table_.find(node)->record.address, node, Spread{});
   }
-  next_spread_ = now + options_.timing.spread_interval;
+  next_spread_ = std::max(now + options_.timing.spread_interval, pacer_.paused_until());
+}
+
+// Other members pause, too, so refutations need longer. Part of the pause still counts, so that a
+// death is detected however long the congestion lasts.
+void Gossip::pace(size_t sent_bytes) {
+  const Duration pause = pacer_.record_sent(now_, sent_bytes, live_members());
+  for (const NodeId node : table_.suspects()) table_.find(node)->suspicion->postpone(pause * 3 / 4);
 }
 
 // Sends a datagram, filled up with rumours: first the required ones, then others that fit.
@@ -164,10 +171,11 @@ void Gossip::send(const SocketAddress& to, NodeId recipient, Body body, std::vec
     packet.number = ++last_datagram_number_;
   }
   std::string bytes = wire::encode(packet);
-  if (!queue_.empty()) {
+  if (!queue_.empty() && pacer_.paused_until() <= now_) {
     std::vector<Rumour> more = queue_.take(kMaxDatagramBytes - bytes.size(), live_members());
     std::move(more.begin(), more.end(), std::back_inserter(packet.rumours));
     bytes = wire::encode(packet);
+    pace(bytes.size());
   }
   ES_ASSERT(bytes.size() <= kMaxDatagramBytes);
   output_.datagrams.push_back({to, std::move(bytes)});

@@ -19,6 +19,7 @@
 //   overrides the rumour. So no one can remove a member that replies.
 // - Challenges also protect message numbers. A forged message in a member's name can cost a
 //   datagram, but has no effect after the member's next ack.
+// - A late ack shows congestion. It lowers the local health, and rumours are paced: see RumourPacer.
 // - A node that was paused (by a stalled SD card, or as a virtual machine) notices this because its
 //   own call comes late. It then moves its deadlines instead of declaring other nodes dead.
 
@@ -37,6 +38,7 @@
 #include "core/gossip/message.h"
 #include "core/gossip/options.h"
 #include "core/gossip/replay_guard.h"
+#include "core/gossip/rumour_pacer.h"
 #include "core/gossip/rumour_queue.h"
 
 namespace es::gossip {
@@ -232,6 +234,7 @@ class Gossip {
   void advance_clock(Instant now);
   void postpone_all(Duration by);
   void spread(Instant now);
+  void pace(size_t sent_bytes);
   bool active() const { return self_.state == MemberState::kAlive; }
   bool is_forgotten(NodeId node) const { return forgotten_.contains(node); }
   void send(const SocketAddress& to, NodeId recipient, Body body, std::vector<Rumour> first = {});
@@ -243,6 +246,7 @@ class Gossip {
   MemberTable table_;
   RumourQueue queue_;
   LocalHealth health_;
+  RumourPacer pacer_;
   std::vector<Probe> probes_;
   std::vector<Relay> relays_;
   std::deque<TableRequest> table_requests_;

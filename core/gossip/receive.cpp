@@ -138,17 +138,25 @@ void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const
   const auto relay = std::find_if(relays_.begin(), relays_.end(), [&](const Relay& one) {
     return one.sequence == ack.sequence && one.target == sender;
   });
-  if (relay != relays_.end()) {
+  const bool is_relayed = relay != relays_.end();
+  if (is_relayed) {
     send(relay->requester, NodeId{}, Ack{relay->requester_sequence, sender, 0, 0});
     relays_.erase(relay);
   }
   const auto probe = std::find_if(probes_.begin(), probes_.end(), [&](const Probe& one) {
     return one.sequence == ack.sequence && one.target == target;
   });
+  const bool is_in_time = is_relayed || (probe != probes_.end() && !probe->indirect);
+  // A relay's ack always follows the direct timeout, and nothing waits for sequence 0.
+  const bool is_late = !is_in_time && ack.node.empty() && ack.sequence != 0;
+  if (is_late) {
+    pacer_.record_late_ack(now);
+    health_.degrade(1);
+  }
   if (probe != probes_.end()) {
     const Probe acked_probe = *probe;
     probes_.erase(probe);
-    if (!acked_probe.is_challenge) health_.improve();
+    if (!acked_probe.is_challenge && !is_late) health_.improve();
     if (ack.node.empty()) apply_acked_incarnation(now, acked_probe, ack.incarnation);
     Member* member = ack.node.empty() ? table_.find(sender) : nullptr;
     if (member != nullptr && !std::exchange(member->has_acked, true)) prefers_acked_ = false;

@@ -92,6 +92,34 @@ TEST_CASE("the cost of a death is bounded") {
   CHECK(network.datagrams <= (2 * 6 * 1'500 + 6 * 300) * 105 / 100);
 }
 
+TEST_CASE("a queue of 400 ms on a shared link of 2 Mbit/s causes no death among 25 nodes") {
+  VirtualNetwork network(1);
+  network.form(25);
+  network.set_shared_rate(2'000'000);
+  network.set_queue_delay(milliseconds(400));
+  network.run(seconds(20));
+  CHECK(std::ranges::none_of(
+      network.events, [](const auto& event) { return event.record.state == MemberState::kDead; }));
+  network.power_off(24);
+  CHECK(network.run_for(seconds(20), [&] { return network.all_see(24, MemberState::kDead); }));
+}
+
+TEST_CASE("slow: the rumours about an outage do not keep a shared link of 2 Mbit/s congested") {
+  for (const size_t nodes : {size_t{25}, size_t{50}}) {
+    CAPTURE(nodes);
+    VirtualNetwork network(1);
+    network.form(nodes);
+    network.set_shared_rate(10'000);
+    network.run(seconds(3));
+    network.set_shared_rate(2'000'000);
+    network.run(seconds(static_cast<int64_t>(nodes)));
+    network.events.clear();
+    network.run(seconds(10));
+    CHECK(network.events.empty());
+    CHECK(network.everybody_sees_everybody());
+  }
+}
+
 TEST_CASE("tables that differ are exchanged a bounded number of times") {
   VirtualNetwork network(5);
   network.form(7);

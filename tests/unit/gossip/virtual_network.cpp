@@ -64,6 +64,16 @@ bool VirtualNetwork::run_until(Instant end, const std::function<bool()>& done) {
   return true;
 }
 
+Instant VirtualNetwork::transmit(size_t bytes) {
+  constexpr size_t kHeaderBytes = 80;  // of the link, IP, UDP and the encryption
+  if (shared_bits_per_second_ == 0) return now_;
+  if (medium_busy_until_ > now_ + seconds(1)) return kNever;
+  const auto bits = static_cast<int64_t>((bytes + kHeaderBytes) * 8);
+  medium_busy_until_ = std::max(medium_busy_until_, now_ + queue_delay_) +
+                       seconds(1) * bits / shared_bits_per_second_;
+  return medium_busy_until_;
+}
+
 void VirtualNetwork::deliver(const Delivery& delivery) {
   const auto host = hosts_.find(delivery.to);
   if (host == hosts_.end()) return;
@@ -89,7 +99,8 @@ void VirtualNetwork::collect(size_t index) {
     const size_t to = index_of(datagram.to);
     if (!connected(index, to) || prng_.chance(loss_percent_, 100)) continue;
     const Duration delay = microseconds(static_cast<int64_t>(200 + prng_.below(3'000)));
-    on_the_wire_.emplace(now_ + delay, Delivery{from, to, false, datagram.bytes});
+    if (const Instant sent_at = transmit(datagram.bytes.size()); sent_at != kNever)
+      on_the_wire_.emplace(sent_at + delay, Delivery{from, to, false, datagram.bytes});
   }
   for (const SyncTo& sync : output.syncs) {
     ++syncs;

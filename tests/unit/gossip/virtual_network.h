@@ -56,6 +56,10 @@ class VirtualNetwork {
   // For this time the node neither ticks nor reads. Arriving messages wait in its socket.
   void pause(size_t index, Duration time) { hosts_.at(index).paused_until = now_ + time; }
   void set_loss_percent(uint64_t percent) { loss_percent_ = percent; }
+  // All datagrams share one medium, as in a Wi-Fi. It queues at most one second of them.
+  void set_shared_rate(int64_t bits_per_second) { shared_bits_per_second_ = bits_per_second; }
+  // A transfer keeps this much in the queue of the shared medium.
+  void set_queue_delay(Duration delay) { queue_delay_ = delay; }
   void set_sync_works(bool works) { sync_works_ = works; }
   // Nodes in different groups cannot reach each other; nodes in no group reach all.
   void cut(std::vector<std::set<size_t>> groups) { groups_ = std::move(groups); }
@@ -104,6 +108,8 @@ class VirtualNetwork {
 
   bool connected(size_t from, size_t to) const;
   size_t index_of(const SocketAddress& address) const;
+  // When the medium has sent the datagram, or kNever if its queue is full.
+  Instant transmit(size_t bytes);
   void deliver(const Delivery& delivery);
 
   Prng prng_;
@@ -114,6 +120,9 @@ class VirtualNetwork {
   std::vector<std::set<size_t>> groups_;
   std::set<std::pair<size_t, size_t>> one_way_cuts_;
   uint64_t loss_percent_ = 0;
+  int64_t shared_bits_per_second_ = 0;  // 0: no limit
+  Duration queue_delay_{};
+  Instant medium_busy_until_;
   bool sync_works_ = true;
 };
 
