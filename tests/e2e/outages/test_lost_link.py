@@ -33,7 +33,9 @@ def test_short_outage(lab):
     for board in lab.boards.values():
         wait_for_responders(board, 3, lambda found: found == before)
     wait_for_only(lab, before)
-    assert {task["ID"] for task in lab["m1"].tasks("web")} == {one.task for one in before}, "expected no trace of the replacement"
+    # The leader removes it when its node has reported the end of the process.
+    wait_for("no trace of the replacement",
+             lambda: {task["ID"] for task in lab["m1"].tasks("web")} == {one.task for one in before})
 
 
 def test_outdated_original(lab):
