@@ -105,9 +105,7 @@ void Gossip::leave(Instant now) {
   next_spread_ = now_;  // this node may stop soon
 }
 
-void Gossip::remember(NodeId node) {
-  if (forgotten_.erase(node) > 0) std::erase(forgotten_order_, node);
-}
+void Gossip::remember(NodeId node) { forgotten_.erase(node); }
 
 void Gossip::forget(NodeId node) {
   ES_ASSERT(node != self_.node);
@@ -117,12 +115,7 @@ void Gossip::forget(NodeId node) {
   std::erase_if(relays_, [&](const Relay& relay) { return relay.target == node; });
   datagram_guard_.forget(node);
   sync_guard_.forget(node);
-  if (!forgotten_.insert(node).second) return;
-  forgotten_order_.push_back(node);
-  if (forgotten_order_.size() > kMaxForgotten) {
-    forgotten_.erase(forgotten_order_.front());
-    forgotten_order_.pop_front();
-  }
+  forgotten_.insert(node);
 }
 
 void Gossip::set_address(Instant now, SocketAddress address) {

@@ -25,7 +25,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +32,7 @@
 #include "core/base/id.h"
 #include "core/base/prng.h"
 #include "core/base/time.h"
+#include "core/gossip/forgotten_nodes.h"
 #include "core/gossip/local_health.h"
 #include "core/gossip/member_table.h"
 #include "core/gossip/message.h"
@@ -53,9 +53,6 @@ constexpr size_t kMaxProbes = 8;
 constexpr size_t kMaxRelays = 64;
 // Table requests that wait for a reply. They do not expire; above this, the oldest is dropped.
 constexpr size_t kMaxTableRequests = 8;
-// Removed nodes whose messages are ignored; above this, the oldest is dropped. Must be above
-// kMaxRemovedNodes (core/model/removed_nodes.h).
-constexpr size_t kMaxForgotten = 4'096;
 // Datagrams that wait for take_output(); further ones are dropped. Bounds their memory to about 5
 // MB, and is far above what one call produces.
 constexpr size_t kMaxDatagramsOut = 4'096;
@@ -251,8 +248,7 @@ class Gossip {
   std::vector<Relay> relays_;
   std::deque<TableRequest> table_requests_;
   std::vector<SocketAddress> seeds_;
-  std::set<NodeId> forgotten_;
-  std::deque<NodeId> forgotten_order_;
+  ForgottenNodes forgotten_;
   NodeId watched_;
   uint64_t sequence_counter_ = 0;
   bool prefers_acked_ = false;  // for the next probe
