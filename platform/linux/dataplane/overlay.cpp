@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
+#include <cerrno>
 #include <cstring>
 #include <memory>
 #include <utility>
@@ -42,6 +44,16 @@ uint32_t device_mtu(uint32_t address) {
       return static_cast<uint32_t>(request.ifr_mtu);
   }
   return kDefaultMtu;
+}
+
+bool is_removed_or_down(int device) {
+  ifreq request{};
+  request.ifr_ifindex = device;
+  const os::FileHandle socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  if (ioctl(socket.get(), SIOCGIFNAME, &request) != 0 ||
+      ioctl(socket.get(), SIOCGIFFLAGS, &request) != 0)
+    return errno == ENODEV;
+  return (request.ifr_flags & IFF_UP) == 0;
 }
 
 // In network byte order; empty if it is no address.
@@ -142,6 +154,11 @@ void Overlay::forget_unknown_routes() {
 void Overlay::forget_installed() {
   opened_.reset();
   encrypted_.forget_installed();
+}
+
+bool Overlay::has_failed_device() const {
+  return std::ranges::any_of(std::array{device_, encrypted_.device()},
+                             [](int device) { return device != 0 && is_removed_or_down(device); });
 }
 
 Status Overlay::reconcile() {

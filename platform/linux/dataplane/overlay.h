@@ -43,6 +43,8 @@ class Overlay {
   // only with the complete network state from the leader.
   void drop_unknown_routes() { drops_unknown_ = true; }
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
+  // Asks the kernel whether one of those devices is removed or down.
+  bool has_failed_device() const;
 
   bool is_open() const { return !ranges_.empty(); }
   // Returns a copy of the records of all nodes, including this one.

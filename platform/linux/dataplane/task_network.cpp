@@ -261,7 +261,14 @@ Status TaskNetwork::install_routes() {
   // The other program may have undone a repair already, so that notification must be kept. All
   // others are about our own changes.
   const bool is_same_tunnel = tunnel != 0 && tunnel == if_nametoindex(kOverlayDevice);
-  if (!is_same_tunnel || !reconciled.ok()) ES_CHECK(tunnel_watch_.restart());
+  if (is_same_tunnel && reconciled.ok()) return {};
+  ES_CHECK(tunnel_watch_.restart());
+  // If a device failed during our own changes, its notification was dropped with theirs.
+  if (reconciled.ok() && overlay_.has_failed_device()) {
+    log_.warn("restoring a tunnel that another program has removed");
+    overlay_.forget_installed();
+    retry_.after(milliseconds(500));
+  }
   return reconciled;
 }
 
