@@ -52,7 +52,8 @@ int in_child(const std::function<int()>& body) {
 bool has_process_with(const std::string& words) {
   const auto holds = [&](const std::filesystem::directory_entry& process) {
     std::ifstream file(process.path() / "cmdline");
-    const std::string line{std::istreambuf_iterator<char>(file), {}};
+    std::string line;
+    std::getline(file, line);  // an iterator would throw if the process has just ended
     return line.find(words) != std::string::npos;
   };
   return std::any_of(std::filesystem::directory_iterator("/proc"), {}, holds);
