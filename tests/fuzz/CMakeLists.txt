@@ -20,7 +20,8 @@ es_fuzz(dns LIBS es_dns)
 es_fuzz(arp LIBS es_model)
 es_fuzz(netlink
         SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
-                platform/linux/dataplane/nftables/nft_set.cpp
+                platform/linux/dataplane/nftables/nft_set.cpp platform/linux/dataplane/nftables/rule_evaluation.cpp
+                platform/linux/dataplane/legacy_iptables.cpp
         LIBS es_base)
 es_fuzz(constraint LIBS es_state)
 es_fuzz(task_settings SOURCES services/cdi/specification.cpp platform/linux/runtime/devices.cpp
@@ -35,7 +36,8 @@ es_fuzz(json_body
                 services/api/documents/node_document.cpp services/api/documents/cluster_document.cpp services/api/documents/shapes.cpp
         LIBS es_json es_orchestrator)
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp
-                  services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp)
+                  services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp
+                  services/images/variants.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(layer_delta LIBS es_linux_layers)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
