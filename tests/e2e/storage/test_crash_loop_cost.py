@@ -1,23 +1,14 @@
 """What a crash loop costs the card, counted at the block device below ext4."""
 import os
-import subprocess
 
 import pytest
 
+from lib.card import mount_card, written_bytes
 from lib.programs import shell
 from lib.waiting import wait_for
 
 # 720 restarts a day at the limit of the backoff must leave a fifth of 100 MB for saved logs.
 MAX_RESTART_BYTES = 110_000
-
-
-def mount_card(board):
-    board.stop_daemon()
-    card = os.path.join(board.directory, "card")
-    subprocess.run(["mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=0", card, "600M"],
-                   check=True, stdout=subprocess.DEVNULL)
-    board.machine.run("mount", "-o", "loop,noatime", card, board.data_dir)
-    board.start_daemon()
 
 
 @pytest.fixture(scope="module")
@@ -26,14 +17,6 @@ def lab(lab):
         mount_card(lab.board(name))
     lab.form(("m1",), ("w1",))
     return lab
-
-
-def written_bytes(board):
-    """Syncs first, as the kernel does between restarts that are minutes apart."""
-    board.machine.run("sync", "-f", board.data_dir)
-    device = os.path.basename(board.machine.run("findmnt", "-no", "SOURCE", board.data_dir).stdout.strip())
-    with open(f"/sys/block/{device}/stat") as file:
-        return int(file.read().split()[6]) * 512
 
 
 def start_loop(lab, board, name, script):
