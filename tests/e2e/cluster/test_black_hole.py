@@ -6,6 +6,10 @@ import pytest
 from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
 
+# For each manager to which the worker has connections, these must stall (12 s), and then a new one (5 s), before the worker
+# tries the next as its relay. After the last, its session times out (8 s), and the leader's own dial stalls (7 s).
+MAX_DETECTION_S = 3 * 20 + 15
+
 
 @pytest.fixture(scope="module")
 def lab(lab):
@@ -51,7 +55,7 @@ def test_worker_with_no_usable_segment_size(lab):
     """The node is lost, with the reason. Its task starts as soon as small segments pass."""
     drop_packets(lab, lab["w1"], 500)
     create_on_w1(lab, "large")
-    wait_for("the reason", lambda: "drop large packets" in lab.leader().call("node", "ls").stderr, 60)
+    wait_for("the reason", lambda: "drop large packets" in lab.leader().call("node", "ls").stderr, MAX_DETECTION_S + 15)
     assert not lab["w1"].task_ids()
     drop_packets(lab, lab["w1"], 1000)
     wait_for("the task", lab["w1"].task_ids, 30)
