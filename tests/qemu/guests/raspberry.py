@@ -1,4 +1,5 @@
 """A RaspberryPi: QEMU's Raspberry Pi 3 with a card that has the image of `./dev image`."""
+import base64
 import mmap
 import os
 import subprocess
@@ -13,6 +14,9 @@ BOOT_PARTITION = "@@4M"  # as mtools names it
 ADDED_OPTIONS = (
     # Our shell takes the serial console, so the kernel prints to the other line.
     "systemd.debug_shell=ttyS1 earlycon=pl011,0x3f201000 keep_bootcon",
+    # systemd 257 starts that shell with the target of the command line, which the image ignores if it is the Imager's.
+    "systemd.set_credential_binary=systemd.unit-dropin.multi-user.target:"
+    + base64.b64encode(b"[Unit]\nWants=debug-shell.service\n").decode(),
     # QEMU's watchdog resets the board as soon as it is started.
     "systemd.watchdog_device=/dev/absent",
     # QEMU has no VideoCore. When this driver gives up, its thread may still run, and crash the kernel.
