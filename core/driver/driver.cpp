@@ -137,10 +137,15 @@ SocketAddress Driver::address_of(NodeId node) const {
 }
 
 Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address) {
+  // Readings are small, and must not wait behind an image. Besides, the leader then needs no new
+  // connection to ask every node.
+  const bool is_small = std::holds_alternative<wire::ReadingsRequest>(envelope.content) ||
+                        std::holds_alternative<wire::ReadingsReply>(envelope.content);
+  const auto channel = is_small ? ports::Channel::kControl : ports::Channel::kBulk;
   if (const NodeId via = node_->router().relay_to(to); !via.empty())
-    return send_through(via, {to, encode(envelope)}, ports::Channel::kBulk);
-  return ports_.transport.send(to, address.empty() ? address_of(to) : address,
-                               ports::Channel::kBulk, encode(envelope));
+    return send_through(via, {to, encode(envelope)}, channel);
+  return ports_.transport.send(to, address.empty() ? address_of(to) : address, channel,
+                               encode(envelope));
 }
 
 void Driver::log_malformed(NodeId from, const Error& error) {

@@ -80,8 +80,8 @@ class Driver final : public ports::Transport::Listener, public ports::Lan::Liste
   // Call this when the clock's alarm goes off.
   void wake();
 
-  // Sends a message about logs or images to a peer. `address`: only needed if this node does not
-  // know it. Errors: those of Transport::send.
+  // Sends a message that the core does not process to a peer. `address`: only needed if this node
+  // does not know it. Errors: those of Transport::send.
   Status send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address = {});
 
   void on_message(const PeerIdentity& from, std::string_view bytes) override;

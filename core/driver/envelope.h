@@ -1,6 +1,6 @@
 #pragma once
-// Envelope: the content of a link between two nodes: messages of the core, and logs, images and
-// relayed envelopes, which the core does not process.
+// Envelope: the content of a link between two nodes: messages of the core, and logs, images,
+// streams, readings and relayed envelopes, which the core does not process.
 
 #include <optional>
 #include <string>
@@ -13,7 +13,9 @@
 #include "core/node/message.h"
 #include "core/wire/image_exchange.h"
 #include "core/wire/log_stream.h"
+#include "core/wire/readings.h"
 #include "core/wire/relay.h"
+#include "core/wire/task_stream.h"
 
 namespace es::driver {
 
@@ -21,7 +23,8 @@ namespace es::driver {
 struct Envelope {
   std::variant<node::Message, wire::LogSubscribe, wire::LogCredit, wire::LogStop, wire::LogChunk,
                wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
-               wire::BlobChunk, wire::RelayRequest, wire::Relayed>
+               wire::BlobChunk, wire::RelayRequest, wire::Relayed, wire::StreamInput,
+               wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

@@ -22,7 +22,7 @@ class Host {
   // The node statuses on this manager, or the leader, may have changed; or this node is no longer a
   // manager.
   virtual void node_statuses_changed() {}
-  // A message about logs or images, from a peer that may send it; never a node::Message.
+  // A message that the core does not process, from a peer that may send it.
   virtual void received_out_of_band(NodeId from, Envelope envelope) = 0;
   // The bulk connection with this peer is gone, and so are the streams over it.
   virtual void bulk_lost(NodeId peer) = 0;

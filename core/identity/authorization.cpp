@@ -83,6 +83,11 @@ constexpr Rule kRules[] = {
     // Only a manager may speak for another node. The payload is checked again by its own rule.
     {K::kRelayRequest, "RelayRequest", kFromMembers, bit(Receiver::kManager), kFrame, kSmall, 4},
     {K::kRelayed, "Relayed", kFromManagers, kToLeader | bit(Receiver::kWorker), kFrame, kSmall, 4},
+    // Only a manager may enter a task. The replies count only from the node that was asked.
+    {K::kStreamInput, "StreamInput", kFromManagers, kToAll, 33 * kKiB, kSmall, 4},
+    {K::kStreamOutput, "StreamOutput", kFromMembers, kToManagers, 33 * kKiB, kSmall, 4},
+    {K::kReadingsRequest, "ReadingsRequest", kFromManagers, kToAll, kShort, kSmall, 4},
+    {K::kReadingsReply, "ReadingsReply", kFromMembers, kToManagers, 64 * kKiB, kSmall, 4},
 };
 
 }  // namespace

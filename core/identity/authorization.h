@@ -43,7 +43,7 @@ enum class MessageKind : uint8_t {
   kStateHashCheck = 22,
   kIdentityConflict = 23,
   kAssignmentsAck = 24,
-  // Messages for logs, images and relays, which the core does not process
+  // Messages for logs, images, relays, streams and readings, which the core does not process
   // (core/driver/envelope.h): the position there, plus 64.
   kLogSubscribe = 66,
   kLogCredit = 67,
@@ -56,6 +56,10 @@ enum class MessageKind : uint8_t {
   kBlobChunk = 74,
   kRelayRequest = 75,
   kRelayed = 76,
+  kStreamInput = 77,
+  kStreamOutput = 78,
+  kReadingsRequest = 79,
+  kReadingsReply = 80,
 };
 
 // How the receiver classifies a sender.

@@ -62,6 +62,10 @@ constexpr Row kTable[] = {
     {"BlobChunk", "wuml", "wuml", "wuml"},
     {"RelayRequest", "-", "wuml", "-"},
     {"Relayed", "ml", "-", "ml"},
+    {"StreamInput", "ml", "ml", "ml"},
+    {"StreamOutput", "-", "wuml", "wuml"},
+    {"ReadingsRequest", "ml", "ml", "ml"},
+    {"ReadingsReply", "-", "wuml", "wuml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {
@@ -97,7 +101,7 @@ TEST_CASE("every kind of message, sender and receiver") {
 }
 
 TEST_CASE("no sender may send a kind of message that this version does not know") {
-  for (const int kind : {0, 25, 64, 65, 77, 255}) {
+  for (const int kind : {0, 25, 64, 65, 81, 255}) {
     CAPTURE(kind);
     const auto unknown = static_cast<MessageKind>(kind);
     CHECK(rule_of(unknown) == nullptr);

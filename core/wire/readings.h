@@ -1,0 +1,77 @@
+#pragma once
+// Messages with which a manager asks a node for its current use of resources. Readings change all
+// the time, so they are fetched on demand and never enter the Raft log. The node's step function
+// never sees these messages (core/driver/envelope.h).
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/model/board.h"
+
+namespace es::wire {
+
+// A value is absent if the kernel does not report it, as without the cgroup's controller.
+struct TaskReadings {
+  TaskId task;
+  std::optional<int64_t> cpu_ns;        // since the container started
+  std::optional<int64_t> memory_bytes;  // without inactive files, as in `docker stats`
+
+  static constexpr auto fields() {
+    using R = TaskReadings;
+    return field_list(field(1, "Task", &R::task), field(2, "CPUNanoseconds", &R::cpu_ns),
+                      field(3, "MemoryBytes", &R::memory_bytes));
+  }
+  bool operator==(const TaskReadings&) const = default;
+};
+
+// Times are counters: the use of the processors is the ratio of their changes between two readings.
+struct NodeReadings {
+  BoardReadings board;
+  std::optional<int64_t> cpu_busy_ns;   // of all processors, since the boot
+  std::optional<int64_t> cpu_total_ns;  // busy and idle
+  std::optional<int64_t> memory_total_bytes;
+  std::optional<int64_t> memory_available_bytes;  // MemAvailable of /proc/meminfo
+  std::optional<int64_t> disk_total_bytes;        // of the file system of the data directory
+  std::optional<int64_t> disk_available_bytes;
+  std::optional<int64_t> uptime_ns;
+  std::vector<TaskReadings> tasks;  // those that run, if the request asked for them
+
+  static constexpr auto fields() {
+    using R = NodeReadings;
+    return field_list(field(1, "Board", &R::board), field(2, "CPUBusyNanoseconds", &R::cpu_busy_ns),
+                      field(3, "CPUTotalNanoseconds", &R::cpu_total_ns),
+                      field(4, "MemoryTotalBytes", &R::memory_total_bytes),
+                      field(5, "MemoryAvailableBytes", &R::memory_available_bytes),
+                      field(6, "DiskTotalBytes", &R::disk_total_bytes),
+                      field(7, "DiskAvailableBytes", &R::disk_available_bytes),
+                      field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks));
+  }
+  bool operator==(const NodeReadings&) const = default;
+};
+
+struct ReadingsRequest {
+  uint64_t request = 0;  // the manager's number for it
+  bool with_tasks = false;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Request", &ReadingsRequest::request),
+                      field(2, "WithTasks", &ReadingsRequest::with_tasks));
+  }
+  bool operator==(const ReadingsRequest&) const = default;
+};
+
+struct ReadingsReply {
+  uint64_t request = 0;
+  NodeReadings readings;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Request", &ReadingsReply::request),
+                      field(2, "Readings", &ReadingsReply::readings));
+  }
+  bool operator==(const ReadingsReply&) const = default;
+};
+
+}  // namespace es::wire

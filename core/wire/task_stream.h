@@ -1,0 +1,73 @@
+#pragma once
+// Messages for a byte stream between a manager and a task of another node, as `exec` and
+// `port-forward` need. They use the same links as the core's messages (core/driver/envelope.h), but
+// the node's step function never sees them.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+
+namespace es::wire {
+
+// The bytes that each side may send before the other has acknowledged any. Limits the memory of a
+// stream; fills 100 Mbit/s up to a round trip of 20 ms.
+constexpr size_t kStreamWindowBytes = 256 * 1024;
+constexpr size_t kMaxStreamSegmentBytes = 32 * 1024;
+
+struct StreamTarget {
+  TaskId task;
+  uint16_t port = 0;  // a TCP port of the task; 0: the routes of the API for its container
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Task", &StreamTarget::task), field(2, "Port", &StreamTarget::port));
+  }
+  bool operator==(const StreamTarget&) const = default;
+};
+
+// A segment with nothing set is a keepalive; the node's first one accepts the stream.
+struct StreamSegment {
+  std::string data = {};            // at most kMaxStreamSegmentBytes
+  uint64_t acknowledged_bytes = 0;  // the receiver of this segment may send so many more
+  bool is_end = false;              // no data follows in this direction
+  bool is_reset = false;            // the stream is over in both directions
+  std::string error = {};           // with `is_reset`: why; may be empty
+
+  static constexpr auto fields() {
+    using S = StreamSegment;
+    return field_list(field(1, "Data", &S::data), field(2, "Acknowledged", &S::acknowledged_bytes),
+                      field(3, "End", &S::is_end), field(4, "Reset", &S::is_reset),
+                      field(5, "Error", &S::error));
+  }
+  bool operator==(const StreamSegment&) const = default;
+};
+
+// From the manager to the node. `stream` is the manager's number for it.
+struct StreamInput {
+  uint64_t stream = 0;
+  StreamSegment segment;
+  std::optional<StreamTarget> open = {};  // only in the first message
+
+  static constexpr auto fields() {
+    using S = StreamInput;
+    return field_list(field(1, "Stream", &S::stream), field(2, "Segment", &S::segment),
+                      field(3, "Open", &S::open));
+  }
+  bool operator==(const StreamInput&) const = default;
+};
+
+// From the node to the manager.
+struct StreamOutput {
+  uint64_t stream = 0;
+  StreamSegment segment;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Stream", &StreamOutput::stream),
+                      field(2, "Segment", &StreamOutput::segment));
+  }
+  bool operator==(const StreamOutput&) const = default;
+};
+
+}  // namespace es::wire
