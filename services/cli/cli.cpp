@@ -87,7 +87,7 @@ int run_command(const Command& command, std::vector<std::string> words, const st
   if (command.is_client) {
     auto socket_path = default_socket(host);
     if (!socket_path.ok()) return global_usage_error(console, socket_path.error().message);
-    call.socket_path = std::move(*socket_path);
+    call.endpoint = std::move(*socket_path);
   }
   const Result<int> code = command.run(call);
   if (code.ok()) return *code;

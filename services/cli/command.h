@@ -47,7 +47,7 @@ struct Call {
   const Command& command;
   std::vector<std::string> arguments;  // after the command's name
   Console& console;
-  std::string socket_path;             // of the daemon
+  std::string endpoint;                // of the daemon: the path of its socket
   const Command* daemon = nullptr;     // the only command outside the table
   Description* description = nullptr;  // if set, the command fills it in instead of running
 };

@@ -35,7 +35,7 @@ void declare_config(Syntax& syntax, std::string& path) {
 }
 
 void use_configured_socket(Call& call, const config::Settings& settings) {
-  if (call.socket_path == kDefaultSocket) call.socket_path = config::socket_in(settings.run_dir);
+  if (call.endpoint == kDefaultSocket) call.endpoint = config::socket_in(settings.run_dir);
 }
 
 }  // namespace es::cli

@@ -192,12 +192,12 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
   State& state = *state_;
   state.long_names.emplace_back("--run-dir");
   state.add("H", State::Kind::kValue, [&call](const std::string& text) -> Status {
-    ES_TRY(call.socket_path, parse_host(text));
+    ES_TRY(call.endpoint, parse_host(text));
     return {};
   });
   state.add("run-dir", State::Kind::kValue, [&call](const std::string& text) -> Status {
     if (text.empty()) return invalid("must be the directory of the daemon socket");
-    call.socket_path = config::socket_in(text);
+    call.endpoint = config::socket_in(text);
     return {};
   });
 }

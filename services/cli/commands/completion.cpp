@@ -66,12 +66,11 @@ void add_arguments(Call& call, const Command& command, const std::vector<std::st
   }
   for (const NameSource& source : kNameSources) {
     if (!found.empty() || command.usage.find(source.metavar) == std::string_view::npos) continue;
-    static_cast<void>(
-        EngineClient(call.socket_path).for_each(source.target, [&](const Json& object) {
-          const std::string name = text_at(object, source.name);
-          if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
-          return Status();
-        }));
+    static_cast<void>(EngineClient(call.endpoint).for_each(source.target, [&](const Json& object) {
+      const std::string name = text_at(object, source.name);
+      if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));
+      return Status();
+    }));
   }
 }
 

@@ -34,7 +34,7 @@ Result<int> container_top(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const Json response,
-         EngineClient(call.socket_path).get("/containers/" + path_escape(names[0]) + "/top"));
+         EngineClient(call.endpoint).get("/containers/" + path_escape(names[0]) + "/top"));
   Listing listing;
   for (const Json& title : value_at(response, "/Titles"))
     listing.columns.push_back({text_of(title), text_of(title), true, 20});
@@ -64,7 +64,7 @@ Result<int> container_stop_kill_wait(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     std::string result = name;
     ES_CHECK(engine.follow("POST",

@@ -129,7 +129,7 @@ Result<int> container_cp(Call& call) {
   if (from.container.empty() == to.container.empty())
     return syntax.usage_error("exactly one of the two paths must begin with CONTAINER:");
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_CHECK(to.container.empty() ? copy_from_container(engine, from, to)
                                 : copy_to_container(engine, from, to));
   return kExitSuccess;

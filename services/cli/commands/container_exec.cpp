@@ -113,13 +113,13 @@ Result<int> container_attach(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   const std::string path = "/containers/" + path_escape(names[0]);
-  ES_TRY(const Json container, EngineClient(call.socket_path).get(path + "/json"));
+  ES_TRY(const Json container, EngineClient(call.endpoint).get(path + "/json"));
   const bool has_input = !ignores_input && value_at(container, "/Config/OpenStdin") == true;
   const bool has_terminal = value_at(container, "/Config/Tty") == true;
   ES_TRY(const os::FileHandle socket,
-         upgrade(call.socket_path,
+         upgrade(call.endpoint,
                  path + "/attach?stream=1&stdout=1&stderr=1" + (has_input ? "&stdin=1" : ""), ""));
-  ES_CHECK((ExecSession{call.console, call.socket_path, path, has_input, has_terminal, false}.run(
+  ES_CHECK((ExecSession{call.console, call.endpoint, path, has_input, has_terminal, false}.run(
       socket.get())));
   return kExitSuccess;
 }
@@ -164,17 +164,16 @@ Result<int> container_exec(Call& call) {
                                     {"Tty", has_terminal},
                                     {"Detach", detach}})
     body[name] = is_on;
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json created, engine.post("/containers/" + path_escape(words[0]) + "/exec", body));
   const std::string path = "/exec/" + text_at(created, "/Id");
   if (detach) {
     ES_CHECK(engine.post(path + "/start", body));
     return kExitSuccess;
   }
-  ES_TRY(const os::FileHandle socket,
-         upgrade(call.socket_path, path + "/start", json::print(body)));
-  ES_CHECK((ExecSession{call.console, call.socket_path, path, has_input, has_terminal}.run(
-      socket.get())));
+  ES_TRY(const os::FileHandle socket, upgrade(call.endpoint, path + "/start", json::print(body)));
+  ES_CHECK(
+      (ExecSession{call.console, call.endpoint, path, has_input, has_terminal}.run(socket.get())));
   ES_TRY(const Json ended, engine.get(path + "/json"));
   return static_cast<int>(number_at(ended, "/ExitCode"));
 }

@@ -62,7 +62,7 @@ Result<int> container_stats(Call& call) {
   syntax.arguments(names, 0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(Samples before, take_samples(engine, names));
   do {
     sleep_for(seconds(1));

@@ -30,7 +30,7 @@ Result<int> device_ls(Call& call) {
     }
     return {};
   };
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   if (hostnames.empty()) ES_CHECK(engine.for_each("/nodes", add));
   for (const std::string& name : hostnames) {
     ES_TRY(const Json node, engine.get("/nodes/" + path_escape(name)));

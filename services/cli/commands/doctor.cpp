@@ -126,7 +126,7 @@ Result<int> doctor(Call& call) {
   declare_config(syntax, path);
   if (const auto code = syntax.parse()) return *code;
 
-  Report report{EngineClient(call.socket_path)};
+  Report report{EngineClient(call.endpoint)};
   const auto hardware = board::make_board();
   report.host_info = hardware->host_info();
   report.readings = hardware->read();
@@ -135,7 +135,7 @@ Result<int> doctor(Call& call) {
   report.fixes = fixes;
   check_settings(report, path);
   use_configured_socket(call, report.settings);
-  report.engine = EngineClient(call.socket_path);
+  report.engine = EngineClient(call.endpoint);
   check_daemon(report);
   check_system(report);
   check_storage(report);

@@ -30,7 +30,7 @@ Result<int> file_create(Call& call) {
                   {"Labels", key_values(labels)},
                   {"Data", base64(data)},
                   {"Templating", {{"Name", template_driver}}}};
-  ES_TRY(const Json response, EngineClient(call.socket_path).post("/" + kind + "s/create", body));
+  ES_TRY(const Json response, EngineClient(call.endpoint).post("/" + kind + "s/create", body));
   call.console.out(text_at(response, "/ID") + "\n");
   return kExitSuccess;
 }

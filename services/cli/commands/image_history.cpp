@@ -18,7 +18,7 @@ Result<int> image_history(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const Json steps,
-         EngineClient(call.socket_path).get("/images/" + path_escape(names[0]) + "/history"));
+         EngineClient(call.endpoint).get("/images/" + path_escape(names[0]) + "/history"));
   Listing listing;
   listing.columns = {
       {"CreatedSince", "CREATED"}, {"CreatedBy", "CREATED BY", true, 20}, {"Size", "SIZE"}};

@@ -48,7 +48,7 @@ Result<int> image_load(Call& call) {
       show_upload(call.console, sent_bytes, shown);
     };
   }
-  const auto response = upload_archive(call.socket_path, archive, std::move(request));
+  const auto response = upload_archive(call.endpoint, archive, std::move(request));
   if (!shown.empty()) call.console.out("\r\033[K");
   if (!response.ok()) return response.error();
   ES_CHECK(print_load_response(call.console, response->body, quiet));

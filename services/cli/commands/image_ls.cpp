@@ -34,7 +34,7 @@ Result<int> image_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (!references.empty()) options.filters.push_back("reference=" + references.front());
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   Listing listing;
   listing.columns = {{"Repository", "REPOSITORY", true, 16, false, true},
                      {"Tag", "TAG", true, 8},

@@ -21,7 +21,7 @@ Result<int> image_prune(Call& call) {
 
   if (all) filters.emplace_back("dangling=false");
   ES_TRY(const Json response,
-         EngineClient(call.socket_path)
+         EngineClient(call.endpoint)
              .post("/images/prune" + query({{"filters", filters_document(filters)}})));
   for (const Json& one : value_at(response, "/ImagesDeleted")) {
     for (const auto& [how, name] : one.items()) call.console.out(how + ": " + text_of(name) + "\n");

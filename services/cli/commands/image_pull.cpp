@@ -42,7 +42,7 @@ Result<int> image_pull(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const std::string image, parse_image(names[0]));
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   engine.set_registry_auth(registry_auth_for(image));
   ProgressDisplay display(call.console);
   std::vector<ProgressLine> lines;

@@ -16,7 +16,7 @@ Result<int> image_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     ES_TRY(const Json removed,
            engine.remove("/images/" + path_escape(name) + query({{"force", force ? "1" : ""}})));

@@ -23,7 +23,7 @@ Status save_to(const Call& call, const std::vector<std::string>& names, int file
     if (!os::write_all(file, chunk)) written = os::os_error("cannot write the archive");
     return written.ok();
   };
-  ES_CHECK(EngineClient(call.socket_path).request(std::move(request)));
+  ES_CHECK(EngineClient(call.endpoint).request(std::move(request)));
   return written;
 }
 

@@ -13,7 +13,7 @@ Result<int> image_tag(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   const ImageName target = split_image_name(names[1]);
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_CHECK(engine.post("/images/" + path_escape(names[0]) + "/tag" +
                        query({{"repo", target.repository}, {"tag", target.tag}})));
   return kExitSuccess;

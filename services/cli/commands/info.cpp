@@ -108,7 +108,7 @@ Result<int> info(Call& call) {
   options.declare(syntax, false);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json document, engine.get("/info"));
   if (!options.format.empty()) {
     ES_CHECK(print_document(call.console, document, options.format));

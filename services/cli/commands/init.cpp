@@ -103,7 +103,7 @@ Result<int> init(Call& call) {
   body["ForceNewCluster"] = force;
   body["Spec"] = spec;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const bool has_new_key = !force && flag_at(spec, "/EncryptionConfig/AutoLockManagers");
   ES_TRY(const Json node_id, request_init(call, engine, body, has_new_key));
   ES_TRY(const Json swarm, engine.get("/swarm"));

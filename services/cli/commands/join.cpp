@@ -77,7 +77,7 @@ Result<int> join(Call& call) {
   }
   body["addresses"] = words;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json response, engine.post("/edgeswarm/v1/join", body));
   call.console.out("This node joined the cluster as a " +
                    std::string(flag_at(response, "/manager") ? "manager" : "worker") + ".\n");

@@ -20,7 +20,7 @@ Result<int> join_token(Call& call) {
   if (role != "worker" && role != "manager")
     return syntax.usage_error("\"" + role + "\": must be worker or manager");
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   if (rotate) {
     ES_CHECK(
         update_cluster(engine, {}, role == "worker" ? "rotateWorkerToken" : "rotateManagerToken"));

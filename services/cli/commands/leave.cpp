@@ -13,7 +13,7 @@ Result<int> leave(Call& call) {
               "If it is the last one, the cluster's state is deleted");
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_CHECK(engine.post("/swarm/leave" + query({{"force", force ? "1" : ""}})));
   call.console.out("This node left the cluster.\n");
   return kExitSuccess;

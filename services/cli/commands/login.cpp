@@ -30,7 +30,7 @@ Result<int> login(Call& call) {
   if (password.empty() || !is_utf8(password))
     return invalid("the password is empty, or is not UTF-8 text");
   const std::string registry = images::registry_of_address(words.empty() ? "" : words[0]);
-  ES_CHECK(EngineClient(call.socket_path)
+  ES_CHECK(EngineClient(call.endpoint)
                .post("/auth",
                      {{"username", user}, {"password", password}, {"serveraddress", registry}}));
   ES_TRY(const std::string path, store_credentials(registry, user, password));

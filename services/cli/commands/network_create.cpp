@@ -51,7 +51,7 @@ Result<int> network_create(Call& call) {
       range["Subnet"] = subnet;
   }
   if (!range.empty()) body["IPAM"]["Config"].push_back(std::move(range));
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json response, engine.post("/networks/create", body));
   call.console.out(text_at(response, "/Id") + "\n");
   return kExitSuccess;

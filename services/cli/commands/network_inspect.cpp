@@ -16,7 +16,7 @@ Result<int> network_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::vector<Json> networks;
   for (const std::string& name : names) {
     ES_TRY(Json network,

@@ -15,7 +15,7 @@ Result<int> network_prune(Call& call) {
   syntax.flag(force, "f,force", "Accepted for compatibility with Docker; there is no prompt");
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json response,
          engine.post("/networks/prune" + query({{"filters", filters_document(filters)}}), {}));
   for (const Json& name : value_at(response, "/NetworksDeleted"))

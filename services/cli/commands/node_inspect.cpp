@@ -58,7 +58,7 @@ Result<int> node_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::vector<Json> nodes;
   for (std::string name : names) {
     if (name == "self") {

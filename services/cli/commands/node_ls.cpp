@@ -28,7 +28,7 @@ Result<int> node_ls(Call& call) {
   options.declare(syntax);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json info, engine.get("/info"));
   const std::string self = text_at(info, "/Swarm/NodeID");
   // Like Docker, show whole IDs, if there is enough space.

@@ -13,7 +13,7 @@ Result<int> node_ps(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (nodes.empty()) nodes.emplace_back("self");
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   for (const std::string& node : nodes) options.filters.push_back("node=" + node);
   ES_CHECK(print_tasks(call.console, engine, options));
   return kExitSuccess;

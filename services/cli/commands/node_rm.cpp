@@ -14,7 +14,7 @@ Result<int> node_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     ES_TRY(const Json response,
            engine.remove("/nodes/" + path_escape(name) + query({{"force", force ? "1" : ""}})));

@@ -15,7 +15,7 @@ Result<int> set_role(Call& call, Syntax& syntax, const std::string& role) {
   std::vector<std::string> names;
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     bool had_role = false;
     ES_CHECK(update_object(engine, "/nodes/" + path_escape(name), [&](Json& node) -> Status {

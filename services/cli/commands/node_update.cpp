@@ -58,7 +58,7 @@ Result<int> node_update(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const UpdateResult changed,
          update_object(engine, "/nodes/" + path_escape(names.front()),
                        [&](Json& node) { return edit_spec(edits, node["Spec"]); }));

@@ -18,7 +18,7 @@ Result<int> object_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::vector<Json> objects;
   for (const std::string& name : names) {
     ES_TRY(objects.emplace_back(),

@@ -14,7 +14,7 @@ Result<int> object_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     ES_CHECK(engine.remove("/" + kind + "s/" + path_escape(name)));
     call.console.out(name + "\n");

@@ -50,7 +50,7 @@ Result<int> service_create(Call& call) {
   auto spec = make_spec(edits, words);
   if (!spec.ok()) return syntax.usage_error(spec.error().message);
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   engine.set_flag_lookup([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
   image.apply(call.console, engine, *spec);
   ES_TRY(const Json response, engine.post("/services/create", *spec));

@@ -18,7 +18,7 @@ Result<int> service_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::vector<Json> services;
   for (const std::string& name : names) {
     // With --pretty, include the defaults of settings that are not set.

@@ -156,8 +156,8 @@ Result<int> service_logs(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
-  EngineClient for_names(call.socket_path);  // for requests while the stream is open
+  EngineClient engine(call.endpoint);
+  EngineClient for_names(call.endpoint);  // for requests while the stream is open
   ES_TRY(const LogSource source, (is_container ? find_container
                                   : is_stack   ? stack_source
                                                : find_source)(engine, names.front()));

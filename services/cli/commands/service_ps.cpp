@@ -15,7 +15,7 @@ Result<int> service_ps(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   // List the services that exist, even if others do not.
   std::vector<std::string> ids;
   const int code = for_each_name(call.console, names, [&](const std::string& name) -> Status {

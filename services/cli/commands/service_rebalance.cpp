@@ -35,7 +35,7 @@ Result<int> service_rebalance(Call& call) {
   syntax.arguments(names, 0, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::string id;
   if (!names.empty()) {
     ES_TRY(const Json service, engine.get("/services/" + path_escape(names.front())));

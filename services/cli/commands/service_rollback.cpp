@@ -13,7 +13,7 @@ Result<int> service_rollback(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const auto no_edit = [](Json&) -> Status { return {}; };
   ES_TRY(const UpdateResult changed,
          update_object(engine, "/services/" + path_escape(names.front()), no_edit,

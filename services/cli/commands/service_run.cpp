@@ -15,7 +15,7 @@ Result<int> service_run(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const std::string& name = names.front();
   ES_CHECK(engine.post("/edgeswarm/v1/services/" + path_escape(name) + "/run"));
   call.console.out(name + "\n");

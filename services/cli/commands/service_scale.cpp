@@ -56,7 +56,7 @@ Result<int> service_scale(Call& call) {
   const auto requests = parse_scale_requests(words);
   if (!requests.ok()) return syntax.usage_error(requests.error().message);
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   std::vector<std::string> scaled;
   std::vector<std::string> names;
   for (const ScaleRequest& request : *requests) names.push_back(request.service);

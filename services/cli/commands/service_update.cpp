@@ -29,7 +29,7 @@ Result<int> service_update(Call& call) {
         "--rollback restores the whole previous specification; "
         "it cannot be combined with other changes");
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   engine.set_flag_lookup([&edits](const std::string& pointer) { return edits.flag_of(pointer); });
   for (std::string* network : edits.values_of("--network-rm")) {
     ES_TRY(*network, network_name(engine, *network));

@@ -66,7 +66,7 @@ Result<int> shutdown_node(Call& call) {
       call.console.err("edgeswarm: " + one_line(read.error().message) + "\n");
   }
   use_configured_socket(call, settings);
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   if (cancels) {
     ES_CHECK(request_shutdown(engine, "DELETE"));
     call.console.out("This node stays on, and runs its tasks.\n");
@@ -74,7 +74,7 @@ Result<int> shutdown_node(Call& call) {
   }
 
   runtime::RuntimeOptions options;
-  options.run_directory = call.socket_path.substr(0, call.socket_path.rfind('/'));
+  options.run_directory = call.endpoint.substr(0, call.endpoint.rfind('/'));
   const Status by_daemon =
       await_shutdown(engine, runtime::longest_grace_period(options) + kShutdownTimeout);
   if (!by_daemon.ok() && !os::DirectoryReader(runtime::tasks_directory(options)))

@@ -53,7 +53,7 @@ Result<int> stack_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   std::map<std::string, int64_t> counts;
-  ES_CHECK(EngineClient(call.socket_path).for_each("/services", [&](const Json& service) {
+  ES_CHECK(EngineClient(call.endpoint).for_each("/services", [&](const Json& service) {
     ++counts[text_at(service, "/Spec/Labels/com.docker.stack.namespace")];
     return Status();
   }));
@@ -73,7 +73,7 @@ Result<int> stack_ps(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", names[0]));
   if (services.empty()) return empty_stack(names[0]);
   options.filters.push_back(stack_filter(names[0]));
@@ -89,7 +89,7 @@ Result<int> stack_rm(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) {
     return remove_stack(call.console, engine, name, !detach);
   });

@@ -56,7 +56,7 @@ Result<int> stack_deploy(Call& call) {
 
   ES_TRY(compose::Project project, load_with_profiles(files, names[0], profiles));
   ES_TRY(auto objects, plan_with_warnings(call.console, project));
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_CHECK(choose_built_images(call.console, engine, objects));
   ES_CHECK(deploy_stack(call.console, engine, names[0], objects, options));
   if (wait.detach || options.is_dry_run) return kExitSuccess;

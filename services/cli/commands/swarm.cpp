@@ -26,7 +26,7 @@ Result<int> swarm_update(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (changes.empty()) return syntax.usage_error("specify at least one setting");
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const auto edit = [&](Json& cluster) {
     cluster["Spec"].update(changes, true);
     if (Json& labels = cluster["Spec"]["Labels"];
@@ -60,7 +60,7 @@ Result<int> swarm_ca(Call& call) {
   syntax.flag(quiet, "q,quiet", "Do not show progress");
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const auto edit = [](Json& cluster) {
     cluster["Spec"]["CAConfig"]["ForceRotate"] =
         number_at(cluster, "/Spec/CAConfig/ForceRotate") + 1;
@@ -85,7 +85,7 @@ Result<int> swarm_unlock(Call& call) {
   Syntax syntax(call, {"unlock", "unlock < /media/usb/key.txt"});
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json node, engine.get("/info"));
   if (text_at(node, "/Swarm/LocalNodeState") != "locked") return invalid("this node is not locked");
   ES_CHECK(engine.post("/swarm/unlock",
@@ -102,7 +102,7 @@ Result<int> swarm_unlock_key(Call& call) {
   syntax.flag(quiet, "q,quiet", "Show only the key");
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   const auto send = [&](const std::string& key) {
     if (!quiet) call.console.out("Keep the old key, too, until each manager has taken this one.\n");
     const auto edit = [&](Json& cluster) {

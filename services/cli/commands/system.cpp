@@ -53,7 +53,7 @@ Result<int> system_df(Call& call) {
   declare_format(syntax, format);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const Json usage, EngineClient(call.socket_path).get("/system/df"));
+  ES_TRY(const Json usage, EngineClient(call.endpoint).get("/system/df"));
   Listing listing;
   listing.columns = {{"Type", "TYPE"},
                      {"TotalCount", "TOTAL"},
@@ -91,7 +91,7 @@ Result<int> system_events(Call& call) {
   const std::string target =
       "/events" +
       query({{"since", since}, {"until", until}, {"filters", filters_document(filters)}});
-  ES_CHECK(EngineClient(call.socket_path).follow("GET", target, [&](const Json& event) {
+  ES_CHECK(EngineClient(call.endpoint).follow("GET", target, [&](const Json& event) {
     if (!format.empty()) return print_document(call.console, event, format);
     call.console.out(event_line(event));
     return Status();

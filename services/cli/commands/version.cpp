@@ -16,7 +16,7 @@ Result<int> version(Call& call) {
 
   // Client and daemon are the same program, unless it was replaced while the daemon ran.
   if (options.format.empty()) call.console.out(pretty_line(0, "Client", version::kVersion, 18));
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   ES_TRY(const Json document, engine.get("/version"));
   if (!options.format.empty()) {
     // Like Docker's client: one object for the client, and one for the server.

@@ -25,7 +25,7 @@ Result<int> volume_create(Call& call) {
                   {"Driver", driver},
                   {"DriverOpts", key_values(options)},
                   {"Labels", key_values(labels)}};
-  ES_TRY(const Json volume, EngineClient(call.socket_path).post("/volumes/create", body));
+  ES_TRY(const Json volume, EngineClient(call.endpoint).post("/volumes/create", body));
   call.console.out(text_at(volume, "/Name") + "\n");
   return kExitSuccess;
 }

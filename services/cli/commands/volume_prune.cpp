@@ -21,7 +21,7 @@ Result<int> volume_prune(Call& call) {
 
   if (all) filters.emplace_back("all=true");
   const std::string target = "/volumes/prune" + query({{"filters", filters_document(filters)}});
-  ES_TRY(const Json response, EngineClient(call.socket_path).post(target));
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
   for (const Json& name : value_at(response, "/VolumesDeleted"))
     call.console.out(text_of(name) + "\n");
   return kExitSuccess;

@@ -15,7 +15,7 @@ Result<int> volume_release(Call& call) {
 
   const std::string target =
       "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/release" + query({{"node", node}});
-  ES_TRY(const Json response, EngineClient(call.socket_path).post(target));
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
   print_warnings(call.console, parse_update_result(response, names.front()));
   call.console.out(names.front() + "\n");
   return kExitSuccess;

@@ -53,7 +53,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   if (const auto code = syntax.parse()) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
-  EngineClient engine(call.socket_path);
+  EngineClient engine(call.endpoint);
   Listing listing;
   listing.columns = std::move(columns);
   const std::string target =
