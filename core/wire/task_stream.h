@@ -3,6 +3,7 @@
 // `port-forward` need. They use the same links as the core's messages (core/driver/envelope.h), but
 // the node's step function never sees them.
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,12 +18,23 @@ namespace es::wire {
 constexpr size_t kStreamWindowBytes = 256 * 1024;
 constexpr size_t kMaxStreamSegmentBytes = 32 * 1024;
 
+// What a stream may be used for. All but the last carry requests of the API.
+enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward };
+constexpr auto enum_names(StreamPurpose) {
+  using enum StreamPurpose;
+  return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"}, EnumName{kCopy, "cp"},
+                    EnumName{kPortForward, "port-forward"}};
+}
+
 struct StreamTarget {
   TaskId task;
-  uint16_t port = 0;  // a TCP port of the task; 0: the routes of the API for its container
+  StreamPurpose purpose = StreamPurpose::kInspect;
+  uint16_t port = 0;  // for kPortForward: a TCP port of the task
 
   static constexpr auto fields() {
-    return field_list(field(1, "Task", &StreamTarget::task), field(2, "Port", &StreamTarget::port));
+    using S = StreamTarget;
+    return field_list(field(1, "Task", &S::task), field(2, "Purpose", &S::purpose),
+                      field(3, "Port", &S::port));
   }
   bool operator==(const StreamTarget&) const = default;
 };
@@ -34,12 +46,14 @@ struct StreamSegment {
   bool is_end = false;              // no data follows in this direction
   bool is_reset = false;            // the stream is over in both directions
   std::string error = {};           // with `is_reset`: why; may be empty
+  // Counts the segments of one direction from 0. A gap resets the stream: links may lose messages.
+  uint64_t sequence = 0;
 
   static constexpr auto fields() {
     using S = StreamSegment;
     return field_list(field(1, "Data", &S::data), field(2, "Acknowledged", &S::acknowledged_bytes),
                       field(3, "End", &S::is_end), field(4, "Reset", &S::is_reset),
-                      field(5, "Error", &S::error));
+                      field(5, "Error", &S::error), field(6, "Sequence", &S::sequence));
   }
   bool operator==(const StreamSegment&) const = default;
 };
