@@ -1,1 +1,1 @@
-es_module(http DEPS base linux_loop linux_os LIBS tp_llhttp)
+es_module(http DEPS base model linux_loop linux_os linux_transport LIBS tp_llhttp)

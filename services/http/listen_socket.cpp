@@ -1,5 +1,7 @@
 #include "services/http/listen_socket.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -8,6 +10,7 @@
 #include <cstring>
 
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/transport/native_address.h"
 
 namespace es::http {
 
@@ -64,6 +67,25 @@ Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t>
   if (::rename(pending_path.c_str(), path.c_str()) != 0)
     return os::os_error("cannot create the socket " + path);
   pending.done = true;
+  return listener;
+}
+
+Result<os::FileHandle> listen_tcp(SocketAddress& address) {
+  ES_TRY(sockaddr_storage storage, transport::to_native(address));
+  auto* const native = reinterpret_cast<sockaddr*>(&storage);
+  socklen_t size = sizeof storage;
+  const std::string failure = "cannot listen on " + address.to_string();
+  os::FileHandle listener(
+      ::socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  const int on = 1;
+  // A restart must not wait for connections in TIME_WAIT. Clients inherit TCP_NODELAY, without
+  // which the chunks of a stream would wait for acknowledgements.
+  if (!listener || ::setsockopt(listener.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+      ::setsockopt(listener.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||
+      ::bind(listener.get(), native, size) != 0 || ::listen(listener.get(), kListenBacklog) != 0 ||
+      ::getsockname(listener.get(), native, &size) != 0)
+    return os::os_error(failure);
+  address.port = transport::from_native(native).port;
   return listener;
 }
 

@@ -27,10 +27,13 @@ Server::Server(loop::Loop& loop, ServerOptions options, Handler& handler)
 
 Result<std::unique_ptr<Server>> Server::open(loop::Loop& loop, ServerOptions options,
                                              Handler& handler) {
-  if (options.path.empty())
+  ES_ASSERT(options.path.empty() || options.address.empty());
+  if (options.path.empty() && options.address.empty())
     return std::unique_ptr<Server>(new Server(loop, std::move(options), handler));
-  ES_TRY(os::FileHandle listener, listen_unix(options.path, options.group));
+  ES_TRY(os::FileHandle listener, options.path.empty() ? listen_tcp(options.address)
+                                                       : listen_unix(options.path, options.group));
   std::unique_ptr<Server> server(new Server(loop, std::move(options), handler));
+  // On Linux, libuv's pipe handle takes any stream socket.
   ES_ASSERT(uv_pipe_open(server->listener_.get(), listener.release()) == 0);
   ES_ASSERT(loop::listen<&Server::on_client>(server->listener_, kListenBacklog) == 0);
   return server;

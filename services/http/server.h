@@ -1,6 +1,6 @@
 #pragma once
-// Server: an HTTP/1.1 server on a unix socket, on an event loop and its thread. The process must
-// ignore SIGPIPE, because clients can disconnect at any time.
+// Server: an HTTP/1.1 server on a unix or TCP socket, on an event loop and its thread. The process
+// must ignore SIGPIPE, because clients can disconnect at any time.
 
 #include <list>
 #include <memory>
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/base/result.h"
+#include "core/model/address.h"
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/loop/timer.h"
 #include "services/http/connection.h"
@@ -16,7 +17,9 @@
 namespace es::http {
 
 struct ServerOptions {
-  std::string path;               // empty: the server gets clients only through accept()
+  // At most one of `path` and `address` is set. With neither, clients come only through accept().
+  std::string path;
+  SocketAddress address;          // for TCP; port 0: a free one
   std::optional<unsigned> group;  // owns the socket file, which has mode 0660
   // Further clients get status 503. Limits the memory for buffers (see kMaxQueuedBytes).
   size_t max_connections = 128;
@@ -26,7 +29,8 @@ struct ServerOptions {
 
 class Server final : private Connection::Owner {
  public:
-  // Starts to listen. `loop` and `handler` outlive the server. Errors: those of listen_unix().
+  // Starts to listen. `loop` and `handler` outlive the server. Errors: those of listen_unix() and
+  // listen_tcp().
   static Result<std::unique_ptr<Server>> open(loop::Loop& loop, ServerOptions options,
                                               Handler& handler);
 
@@ -41,6 +45,8 @@ class Server final : private Connection::Owner {
   ~Server() override;
 
   size_t connection_count() const { return connections_.size(); }
+  // With the port in use; empty unless the server listens on TCP.
+  const SocketAddress& address() const { return options_.address; }
 
  private:
   Server(loop::Loop& loop, ServerOptions options, Handler& handler);

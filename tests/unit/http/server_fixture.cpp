@@ -8,6 +8,7 @@
 #include <cstdlib>
 
 #include "platform/linux/loop/timer.h"
+#include "platform/linux/transport/native_address.h"
 #include "services/http/listen_socket.h"
 
 namespace es::http {
@@ -30,6 +31,14 @@ struct Sink : BodySink {
     responder.send({200, {}, "streamed " + std::to_string(handler.streamed.size())});
   }
 };
+
+os::FileHandle connect_to(const TestServer& server) {
+  if (server.server->address().empty()) return std::move(connect_unix(server.path)).value();
+  const sockaddr_storage to = transport::to_native(server.server->address()).value();
+  os::FileHandle connection(::socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  ES_ASSERT(::connect(connection.get(), reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0);
+  return connection;
+}
 
 }  // namespace
 
@@ -67,7 +76,7 @@ TestServer::TestServer(ServerOptions options) {
   ES_ASSERT(::mkdtemp(pattern.data()) != nullptr);
   directory = pattern;
   path = directory + "/s.sock";
-  options.path = path;
+  if (options.address.empty()) options.path = path;
   server = std::move(Server::open(loop_, std::move(options), handler)).value();
 }
 
@@ -88,8 +97,7 @@ bool TestServer::wait(const std::function<bool()>& condition) {
   return holds;
 }
 
-RawClient::RawClient(TestServer& server)
-    : server_(server), connection_(std::move(connect_unix(server.path)).value()) {}
+RawClient::RawClient(TestServer& server) : server_(server), connection_(connect_to(server)) {}
 
 void RawClient::send(std::string_view bytes) {
   server_.wait([&] {

@@ -34,6 +34,25 @@ TEST_CASE("a response has the common headers, its own and a length") {
         "2\r\n\r\nhi");
 }
 
+TEST_CASE("a server on TCP") {
+  ServerOptions options;
+  options.address = {"127.0.0.1", 0};
+  {
+    TestServer server(options);
+    options.address = server.server->address();
+    REQUIRE(options.address.port != 0);
+    RawClient client(server);
+    client.send(get("/nothing") + get("/nowhere", "Connection: close\r\n"));
+    CHECK(count(client.read_to_end(), "HTTP/1.1 ") == 2);
+    CHECK(listen_tcp(options.address)
+              .error()
+              .message.starts_with("cannot listen on " + options.address.to_string() + ": "));
+  }
+  CHECK(listen_tcp(options.address).ok());  // although a connection is in TIME_WAIT
+  SocketAddress name{"localhost", 0};
+  CHECK(listen_tcp(name).error().code == Errc::kInvalid);
+}
+
 TEST_CASE("errors are JSON") {
   TestServer server;
   RawClient client(server);
