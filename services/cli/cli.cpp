@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "core/base/closest_match.h"
 #include "core/base/printable.h"
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
@@ -46,25 +45,23 @@ bool is_group(const std::string& word) {
                              [&](const Command& one) { return one.name.starts_with(word + " "); });
 }
 
-std::string command_hint(const std::string& given) {
-  std::vector<std::string> names{"daemon", "node", "service", "image", "stack", "bundle"};
-  for (const Command& command : all_commands()) names.emplace_back(command.name);
-  const auto suggestion = closest_match(given, names);
-  return suggestion ? "; did you mean `edgeswarm " + *suggestion + "`?" : "";
-}
-
 // `words` are the arguments after `given`.
 int unknown_command(const Console& console, std::string given,
                     const std::vector<std::string>& words) {
-  const std::string longer = words.empty() ? given : given + " " + words.front();  // "swarm init"
-  std::string_view advice = advice_for_docker_command(longer);
-  if (!advice.empty())
+  const std::string first = given.substr(0, given.find(' '));
+  const std::string longer = words.empty() ? given : given + " " + words.front();  // "compose up"
+  std::string hint = advice_for(longer);
+  if (!hint.empty())
     given = longer;
   else
-    advice = advice_for_docker_command(given);
-  console.err("edgeswarm: unknown command \"" + one_line(given) + "\"" +
-              (advice.empty() ? command_hint(given) : ": " + std::string(advice)) +
-              "\nRun `edgeswarm --help` for a list of commands.\n");
+    hint = advice_for(given);
+  if (!hint.empty())
+    hint = ": " + hint;
+  else if (const std::string similar = similar_command(given); !similar.empty())
+    hint = "; did you mean `edgeswarm " + similar + "`?";
+  console.err("edgeswarm: unknown command \"" + one_line(given) + "\"" + hint +
+              "\nRun `edgeswarm " + (is_group(first) ? first + " " : "") +
+              "--help` for a list of commands.\n");
   return kExitUsage;
 }
 

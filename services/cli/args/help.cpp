@@ -14,6 +14,47 @@ constexpr size_t kHelpColumns = 80;
 // Leaves 44 of the 80 columns for the description. That of a longer flag starts on the next line.
 constexpr size_t kMaxFlagColumns = 36;
 
+// A line of the overview. It names the first word of commands, or an alias.
+struct Topic {
+  std::string_view heading;  // starts a section; empty: the line continues the one above
+  std::string_view words;    // separated by spaces; a word that is no command is left out
+  std::string_view text;
+};
+
+// The overview must fit one screen. It lists a command that is missing here under "Other".
+constexpr Topic kTopics[] = {
+    {"Cluster", "status dashboard events", "See whether all is well, and what happens"},
+    {"", "init join join-token leave", "Create a cluster, and add boards to it"},
+    {"", "node device", "List and manage nodes; list their devices"},
+    {"", "swarm unlock", "Change settings and keys; unlock a manager"},
+    {"Applications", "stack service", "Deploy, update and scale; read the logs"},
+    {"", "network volume secret config", "Manage what services use"},
+    {"", "image bundle login logout", "Bring images to the cluster"},
+    {"", "exec cp top stats port-forward", "Work with a running task"},
+    {"This machine", "info doctor version system", "Show and check this node"},
+    {"", "container ps", "List and manage this node's containers"},
+    {"", "daemon shutdown provision", "Start and stop this node (run by systemd)"},
+    {"", "context completion manual", "Set up the command line"},
+};
+
+constexpr size_t kTopicColumns = 38;
+
+// What the nouns mean, for the help of each.
+constexpr std::pair<std::string_view, std::string_view> kNouns[] = {
+    {"bundle", "A bundle is a signed file with images, stacks and edgeswarm itself."},
+    {"config", "A config is a file that the cluster stores, and gives to tasks."},
+    {"container", "A container runs one task. Tasks belong to services."},
+    {"device", "A task that needs a device runs on a node that has it."},
+    {"image", "Each node has its own images, and copies missing ones from the others."},
+    {"network", "Services in one network reach each other by name."},
+    {"node", "A node is a board in the cluster: a manager or a worker."},
+    {"secret", "A secret is a file that the cluster stores encrypted, and gives to tasks."},
+    {"service", "A service keeps a number of tasks running, all from one image."},
+    {"stack", "A stack is what a compose file describes: services, and what they use."},
+    {"swarm", "The swarm is the cluster as a whole."},
+    {"volume", "A volume keeps data on one node. The tasks that mount it run there."},
+};
+
 // "q,quiet" -> "  -q, --quiet"; "quiet" -> "      --quiet".
 std::string flag_synopsis(const FlagHelp& flag) {
   const size_t comma = flag.names.find(',');
@@ -63,6 +104,48 @@ std::vector<FlagHelp> global_flags(bool is_client = true) {
           help};
 }
 
+bool is_first_word(std::string_view word) {
+  const auto has_it = [&](const Command& command) { return command.group() == word; };
+  return word == "daemon" || find_command(word) != nullptr ||
+         std::ranges::any_of(all_commands(), has_it);
+}
+
+bool has_topic(const Command& command) {
+  return std::ranges::any_of(kTopics, [&](const Topic& topic) {
+    return std::ranges::count(split_nonempty(topic.words, ' '), command.group()) > 0;
+  });
+}
+
+std::string overview() {
+  std::string out =
+      "Usage:  edgeswarm COMMAND\n\n"
+      "Run containers on a small cluster of boards. Start with `edgeswarm init`.\n";
+  for (const Topic& topic : kTopics) {
+    if (!topic.heading.empty()) out += "\n" + std::string(topic.heading) + ":\n";
+    std::vector<std::string> words;
+    for (const std::string_view word : split_nonempty(topic.words, ' ')) {
+      if (is_first_word(word)) words.emplace_back(word);
+    }
+    out += two_columns("  " + joined_with(words, ", "), topic.text, kTopicColumns);
+  }
+  std::string others;
+  for (const Command& command : all_commands()) {
+    if (!has_topic(command))
+      others += two_columns("  " + std::string(command.name), command.summary, kTopicColumns);
+  }
+  if (!others.empty()) out += "\nOther:\n" + others;
+  std::vector<FlagHelp> flags = global_flags();
+  std::erase_if(flags, [](const FlagHelp& flag) { return flag.names == "help"; });
+  return out + flag_list("Global options", flags) +
+         "\nRun `edgeswarm COMMAND --help` for its subcommands, options and examples.\n";
+}
+
+// The name of a command that starts with `prefix`: "swarm init" for `init`. Empty if it has none.
+std::string_view name_with_prefix(const Command& command, std::string_view prefix) {
+  if (command.name.starts_with(prefix)) return command.name;
+  return command.alias.starts_with(prefix) ? cut_at(command.alias, ',').first : "";
+}
+
 }  // namespace
 
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
@@ -82,27 +165,18 @@ std::string command_help(const Command& command, std::vector<FlagHelp> flags,
 }
 
 std::string group_help(std::string_view group) {
-  const std::string prefix = group.empty() ? "" : std::string(group) + " ";
+  if (group.empty()) return overview();
+  const std::string prefix = std::string(group) + " ";
   std::string out = "Usage:  edgeswarm " + prefix + "COMMAND\n";
-  if (group.empty()) out += "\nRun containers on a small cluster of boards.\n";
+  for (const auto& [noun, meaning] : kNouns) {
+    if (noun == group) out += "\n" + std::string(meaning) + "\n";
+  }
   out += "\nCommands:\n";
-  if (group.empty())
-    out +=
-        two_columns("  daemon", "Run the daemon on this node (other commands connect to it)", 21);
   for (const Command& command : all_commands()) {
-    if (command.name.starts_with(prefix))
-      out += two_columns("  " + std::string(command.name), command.summary, 21);
+    const std::string_view name = name_with_prefix(command, prefix);
+    if (!name.empty()) out += two_columns("  " + std::string(name), command.summary, 21);
   }
-  out += flag_list("Global options", global_flags());
-  if (group.empty()) {
-    out +=
-        "\nExamples:\n"
-        "  edgeswarm init                                      on the first board\n"
-        "  edgeswarm join TOKEN                                on every other board\n"
-        "  edgeswarm service create --name web --network host busybox httpd -f\n"
-        "  edgeswarm service ps web\n";
-  }
-  return out + "\nRun `edgeswarm " + prefix +
+  return out + flag_list("Global options", global_flags()) + "\nRun `edgeswarm " + prefix +
          "COMMAND --help` for more information on a command.\n";
 }
 

@@ -12,7 +12,7 @@ namespace es::cli {
 // Returns the help of one command. `flags` excludes the global flags.
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
                          const std::vector<std::string>& examples);
-// Lists the commands of a group ("node", "service" or "image"), or all commands ("").
+// Lists the commands of a group, such as "node". For "", lists the first words of all commands.
 std::string group_help(std::string_view group);
 
 // Returns the flags and examples of a command without running it. The flags include the global

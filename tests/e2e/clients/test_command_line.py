@@ -158,8 +158,11 @@ def test_columns(lab):
 def test_help_texts(lab):
     """Help of every command fits into 80 columns and has an example."""
     overview = lab["m1"].es("--help")
-    commands = re.findall(r"^  ([a-z-]+(?: [a-z-]+)?)  +[A-Z]", overview, re.M)
-    assert len(commands) >= 20
+    commands = []
+    for word in ", ".join(re.findall(r"^  ([a-z][a-z, -]*?)  +[A-Z]", overview, re.M)).split(", "):
+        text = subprocess.check_output([lab.binary, *word.split(), "--help"], text=True)
+        commands += re.findall(rf"^  ({word} [a-z-]+)  +[A-Z]", text, re.M) or [word]
+    assert len(commands) >= 80
     wrong = []
     for command in commands:
         result = subprocess.run([lab.binary, *command.split(), "--help"], capture_output=True,

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "core/base/text.h"
 #include "doctest/doctest.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/cli.h"
@@ -51,6 +52,25 @@ TEST_CASE("--help of every command matches help.txt, and fits 80 columns") {
   for (std::string line; std::getline(lines, line);) {
     CAPTURE(line);
     CHECK(text_width(line) <= 80);
+  }
+}
+
+TEST_CASE("the overview fits one screen, and its help or that of a noun names every command") {
+  const std::string overview = help_of("");
+  CHECK(std::ranges::count(overview, '\n') <= 32);
+  std::vector<std::string_view> listed;  // the words in the left column
+  for (const std::string_view line : split_nonempty(overview, '\n')) {
+    if (!line.starts_with("  ")) continue;
+    const std::string_view left = line.substr(0, line.find("  ", 2));
+    for (const std::string_view name : split_nonempty(left, ','))
+      listed.push_back(cut_at(trimmed(name), ' ').first);
+  }
+  CHECK(std::ranges::count(listed, std::string_view("daemon")) == 1);
+  for (const Command& command : all_commands()) {
+    CAPTURE(command.name);
+    CHECK(std::ranges::count(listed, command.group()) > 0);
+    if (command.group() == command.name) continue;
+    CHECK(help_of(command.group()).find("\n  " + std::string(command.name)) != std::string::npos);
   }
 }
 
