@@ -13,6 +13,7 @@ constexpr size_t kGap = 3;              // Docker's
 constexpr size_t kMinColumnWidth = 10;  // Docker's, with the gap
 constexpr size_t kNarrowGap = 2;        // the least that differs from a space within a cell
 constexpr size_t kNoteIndent = 4;
+constexpr size_t kMinCutWidth = 8;  // a shorter rest of a name says nothing; let the line wrap
 
 struct Layout {
   std::vector<size_t> shown;   // indexes of columns
@@ -68,12 +69,15 @@ bool drop_note_columns(const Table& table, Layout& layout) {
   return layout.shown.size() < count;
 }
 
-void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns) {
+// No column gets narrower than its `min_width` or `floor_width`, whichever is less.
+void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns,
+                    size_t floor_width) {
   for (size_t too_much = layout.total(); too_much > terminal_columns; --too_much) {
     size_t widest = layout.shown.size();
     for (size_t i = 0; i < layout.shown.size(); ++i) {
       const TableColumn& column = table.columns[layout.shown[i]];
-      const bool may_shrink = column.min_width != 0 && layout.widths[i] > column.min_width;
+      const bool may_shrink =
+          column.min_width != 0 && layout.widths[i] > std::min(column.min_width, floor_width);
       if (may_shrink && (widest == layout.shown.size() || layout.widths[i] > layout.widths[widest]))
         widest = i;
     }
@@ -88,7 +92,12 @@ std::string fit_cell(const TableColumn& column, std::string text, size_t width) 
     if (slash == text.npos) break;
     text.replace(0, slash, "…");
   }
-  return ellipsis(text, width);
+  if (!column.keeps_end || text_width(text) <= width) return ellipsis(text, width);
+  std::string_view end = text;
+  // A code point has at most 4 bytes. The limit keeps the loop short for a very long cell.
+  end.remove_prefix(end.size() - std::min(end.size(), 4 * width));
+  while (text_width(end) > width / 2 || !is_utf8(end)) end.remove_prefix(1);
+  return ellipsis(text, width - text_width(end)) + std::string(end);
 }
 
 std::string render_row(const Table& table, const Layout& layout,
@@ -106,6 +115,7 @@ std::string render_row(const Table& table, const Layout& layout,
 
 std::string render_note(const std::string& note, size_t terminal_columns) {
   if (note.empty()) return {};
+  if (terminal_columns == 0) return std::string(kNoteIndent, ' ') + note + "\n";
   std::string lines;
   for (const std::string& line :
        wrap(note, terminal_columns - std::min(terminal_columns, kNoteIndent)))
@@ -134,14 +144,16 @@ std::string Table::render_clean(size_t terminal_columns) const {
     layout.min_width = 0;
   }
   if (is_too_wide()) drop_empty(*this, layout);
-  const bool shows_notes = is_too_wide() && drop_note_columns(*this, layout);
-  if (is_too_wide()) shrink_columns(*this, layout, terminal_columns);
+  const bool shows_notes = std::ranges::none_of(columns, &TableColumn::has_notes) ||
+                           (is_too_wide() && drop_note_columns(*this, layout));
+  if (is_too_wide()) shrink_columns(*this, layout, terminal_columns, SIZE_MAX);
+  if (is_too_wide()) shrink_columns(*this, layout, terminal_columns, kMinCutWidth);
   std::vector<std::string> headers;
   for (const TableColumn& column : columns) headers.push_back(column.header);
   std::string out = render_row(*this, layout, headers);
   for (size_t i = 0; i < rows.size(); ++i) {
     out += render_row(*this, layout, rows[i]);
-    if (shows_notes) out += render_note(notes[i], terminal_columns);
+    if (shows_notes && i < notes.size()) out += render_note(notes[i], terminal_columns);
   }
   return out;
 }

@@ -9,6 +9,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/format/table.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -16,6 +17,11 @@ namespace es::cli {
 namespace {
 
 constexpr size_t kErrorWidth = 28;  // plus two quotes: 30, as in Docker
+// With fewer columns, Docker's eight leave too little room for the names.
+constexpr int kMinDockerTableColumns = 120;
+constexpr size_t kMinImageWidth = 12;  // "…/sensor:2.1"
+// What the narrow table needs for ID, STATE, SINCE and the gaps.
+constexpr size_t kFixedWidth = 12 + 9 + 5 + 5 * 2;
 
 using Names = std::map<std::string, std::string>;  // by ID
 
@@ -24,7 +30,13 @@ struct TaskRow {
   WallTime created;
   std::vector<std::string> cells;
   std::string note;
+  // For a narrow terminal:
+  std::string short_name;  // a task of a global service has only the name of the service
+  std::string state;
+  std::string since;
 };
+
+enum Cell { kId, kName, kImage, kNode, kDesiredState, kCurrentState, kError, kPorts };
 
 Result<Names> names_of(EngineClient& engine, const std::string& list, const char* name,
                        const char* other_name) {
@@ -93,6 +105,26 @@ std::string state_cell(const Json& task, WallTime now) {
   return capitalized(text_at(task, "/Status/State")) + " " + since;
 }
 
+// "Running", or "Running*" for a task that should have ended, as on a node that is down.
+std::string short_state(const Json& task) {
+  const std::string state = text_at(task, "/Status/State");
+  const std::string desired = text_at(task, "/DesiredState");
+  const bool has_ended = state == "complete" || state == "shutdown" || state == "failed" ||
+                         state == "rejected" || state == "orphaned" || state == "remove";
+  const bool should_end = desired == "shutdown" || desired == "remove";
+  return capitalized(state) + (should_end && !has_ended ? "*" : "");
+}
+
+// "5s", "12m", "3h" or "20d"; "-" if the node's clock was not set.
+std::string short_age(WallTime at, WallTime now) {
+  if (!human_age(at, now).ends_with(" ago")) return "-";
+  const int64_t age_s = std::max<int64_t>((now - at).ns / seconds(1).ns, 0);
+  if (age_s < 60) return std::to_string(age_s) + "s";
+  if (age_s < 3600) return std::to_string(age_s / 60) + "m";
+  if (age_s < 2 * 86400) return std::to_string(age_s / 3600) + "h";
+  return std::to_string(age_s / 86400) + "d";
+}
+
 // Sorts by name, and puts the newest task of a slot first.
 bool task_row_less(const TaskRow& a, const TaskRow& b) {
   return a.name != b.name ? natural_less(a.name, b.name) : a.created > b.created;
@@ -126,17 +158,65 @@ Result<std::vector<TaskRow>> read_tasks(const Console& console, EngineClient& en
                      capitalized(text_at(task, "/DesiredState")), state_cell(task, console.now()),
                      error_cell(error, options.no_trunc || has_remedy(task) || !obstacle.empty()),
                      ports_text(value_at(task, "/Status/PortStatus/Ports")), restarts},
-                    std::move(note)});
+                    std::move(note),
+                    number_at(task, "/Slot") != 0 ? name : name.substr(0, name.rfind('.')),
+                    short_state(task),
+                    short_age(time_at(task, "/Status/Timestamp"), console.now())});
     return {};
   }));
   std::ranges::stable_sort(rows, task_row_less);
   return rows;
 }
 
+// One column for both states, and errors and ports below the row, so that names have room.
+std::string narrow_table(const std::vector<TaskRow>& rows, bool no_trunc, size_t terminal_columns) {
+  const auto cut_to = [&](size_t width) { return no_trunc ? 0 : width; };
+  Table table;
+  table.columns = {{"ID"},
+                   {"NAME", cut_to(28), false, false, true},
+                   {"IMAGE", cut_to(kMinImageWidth), false, true, true},
+                   {"NODE", cut_to(11), false, false, true},
+                   {"STATE"},
+                   {"SINCE"}};
+  const TaskRow* previous = nullptr;
+  size_t name_width = 0;
+  size_t node_width = 0;
+  bool has_mark = false;
+  for (const TaskRow& row : rows) {
+    const bool is_history = previous != nullptr && previous->name == row.name;
+    table.rows.push_back({row.cells[kId], is_history ? " \\_" : row.short_name, row.cells[kImage],
+                          row.cells[kNode], row.state, row.since});
+    const bool repeats = is_history && !row.note.empty() && row.note == previous->note;
+    std::string note = repeats ? "Error: as above" : row.note;
+    if (!row.cells[kPorts].empty())
+      note = "Ports: " + row.cells[kPorts] + (note.empty() ? "" : ". " + note);
+    table.notes.push_back(std::move(note));
+    previous = &row;
+    name_width = std::max(name_width, text_width(row.short_name));
+    node_width = std::max(node_width, text_width(row.cells[kNode]));
+    has_mark |= row.state.ends_with('*');
+  }
+  // The image goes before a name is cut.
+  if (!no_trunc && kFixedWidth + name_width + kMinImageWidth + node_width > terminal_columns) {
+    table.columns.erase(table.columns.begin() + kImage);
+    for (auto& cells : table.rows) cells.erase(cells.begin() + kImage);
+  } else {
+    table.columns[kName].min_width = table.columns[kNode].min_width = 0;
+  }
+  return table.render(terminal_columns) +
+         (has_mark ? "* Should have ended: it is stopping, or its node is down.\n" : "");
+}
+
 }  // namespace
 
 Status print_tasks(const Console& console, EngineClient& engine, const ListOptions& options) {
   ES_TRY(std::vector<TaskRow> rows, read_tasks(console, engine, options));
+  const bool is_table = options.format.empty() || options.format == "table";
+  if (is_table && !options.quiet && console.is_terminal &&
+      console.columns < kMinDockerTableColumns) {
+    console.out(narrow_table(rows, options.no_trunc, static_cast<size_t>(console.columns)));
+    return {};
+  }
   const bool has_restarts =
       std::ranges::any_of(rows, [](const TaskRow& row) { return !row.cells.back().empty(); });
   Listing listing;
@@ -149,10 +229,9 @@ Status print_tasks(const Console& console, EngineClient& engine, const ListOptio
                      {"Error", "ERROR", true, 12, true},
                      {"Ports", "PORTS"},
                      {"Restarts", "RESTARTS", has_restarts, 0, true}};
-  const bool is_table = options.format.empty() || options.format == "table";
   std::string previous;
   for (TaskRow& row : rows) {
-    if (is_table && row.name == previous) row.cells[1] = " \\_ " + row.name;
+    if (is_table && row.name == previous) row.cells[kName] = " \\_ " + row.name;
     previous = std::move(row.name);
     listing.rows.push_back(std::move(row.cells));
     listing.notes.push_back(std::move(row.note));

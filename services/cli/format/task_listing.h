@@ -1,6 +1,6 @@
 #pragma once
 // Prints the tasks of `service ps` and `node ps`: Docker's table, with the old tasks of a slot
-// below the current one.
+// below the current one. A narrow terminal gets a table with fewer columns.
 
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/engine_client.h"

@@ -15,6 +15,7 @@
 #include "services/api/docker_api.h"
 #include "services/cli/cli.h"
 #include "services/cli/commands.h"
+#include "services/cli/format/human.h"
 #include "services/http/server.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/cli/recorder.h"
@@ -147,6 +148,32 @@ TEST_CASE("the progress of a task that cannot run shows why") {
             .has("\"task: non-zero exit (137): out of memory\""));
   CHECK(cluster.run({"service", "ps", "bad"}, 80)
             .has("\n    Error: task: non-zero exit (137): out of memory\n"));
+}
+
+TEST_CASE("the tasks of a service with long names fit a narrow terminal") {
+  const Cluster cluster;
+  const std::string name = "greenhouse-monitoring_temperature-and-humidity-collector";
+  const std::string image = "registry.example.com:5000/greenhouse/sensor-collector:2.14.1";
+  REQUIRE(
+      cluster.run({"service", "create", "-q", "--name", name, "--replicas", "12", image}).code ==
+      kExitSuccess);
+  REQUIRE(cluster.run({"service", "update", "-q", "--force", name}).code == kExitSuccess);
+  for (const int columns : {72, 80, 100}) {
+    const Cluster::Output tasks = cluster.run({"service", "ps", name}, columns);
+    CAPTURE(tasks.out);
+    CHECK(tasks.first_line().ends_with("  SINCE"));
+    for (const char* part : {"  greenhouse", "ollector.12  ", "  Running  ", "   \\_  "})
+      CHECK(tasks.has(part));
+    std::istringstream lines(tasks.out);
+    for (std::string line; std::getline(lines, line);)
+      CHECK(text_width(line) <= static_cast<size_t>(columns));
+  }
+  CHECK(cluster.run({"service", "ps", name}, 119).has(name + ".12  …/"));
+  for (const int columns : {0, 250}) {  // a pipe, and a wide terminal
+    const Cluster::Output tasks = cluster.run({"service", "ps", name}, columns);
+    CHECK(tasks.has("   DESIRED STATE   CURRENT STATE "));
+    CHECK(tasks.has(" \\_ " + name + ".12   " + image));
+  }
 }
 
 // Deploys the compose file `text` as the stack "s".
@@ -565,7 +592,7 @@ std::string advice_on(const std::string& line) {
 
 TEST_CASE("a Docker-only command gets a hint or a reason") {
   CHECK(advice_on("run -it busybox") == "use `edgeswarm service create`");
-  CHECK(advice_on("compose up") == "use `edgeswarm stack deploy`");
+  CHECK(advice_on("compose pull") == "use `edgeswarm stack deploy`");
   CHECK(advice_on("image push busybox") == advice_on("push busybox"));
   CHECK(advice_on("container diff") ==
         "containers run only as tasks of services; list them with `edgeswarm node ps`");
@@ -597,7 +624,7 @@ TEST_CASE("unknown commands") {
   CHECK(dispatch({"service", "lz"}, "", recorder.console) == kExitUsage);
   CHECK(recorder.err ==
         "edgeswarm: unknown command \"service lz\"; did you mean `edgeswarm service ls`?\n"
-        "Run `edgeswarm --help` for a list of commands.\n");
+        "Run `edgeswarm service --help` for a list of commands.\n");
   Recorder harmful;
   CHECK(dispatch({"x\033[2J"}, "", harmful.console) == kExitUsage);
   CHECK(harmful.err ==
