@@ -49,6 +49,8 @@ def faults_of(arguments):
     yield from take_flags(words, "", True)
     if not words or not words[0][0].islower() or (words[0] in NOUNS and not "".join(words[1:2])[:1].islower()):
         return  # `edgeswarm COMMAND`, `edgeswarm node --help`
+    if words[0] == "is":
+        return  # a message, such as `edgeswarm is not installed`
     if (name := name_in(words)) is None:
         yield f"there is no command `edgeswarm {' '.join(words[:2])}`"
     else:
