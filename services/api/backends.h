@@ -27,6 +27,8 @@
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
+#include "core/wire/task_stream.h"
+#include "platform/linux/os/file_handle.h"
 #include "services/api/notification.h"
 #include "services/api/streams/watchers.h"
 
@@ -192,6 +194,8 @@ class ClusterBackend {
   // Calls `done` when the local tables contain all writes that were acknowledged before this call.
   // Errors: kUnavailable without a leader.
   virtual void barrier(Done<void> done) = 0;
+  // For how long this node has known no leader, at most since its start; 0 if it knows one.
+  virtual Duration time_without_leader() const = 0;
   // The leader runs the command. Calls `done` when the change is in the log and in the local
   // tables.
   virtual void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) = 0;
@@ -201,6 +205,11 @@ class ClusterBackend {
   // Calls `on_batch` until a batch has `end` set, or the stream is destroyed.
   virtual std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                                 std::function<void(wire::LogBatch)> on_batch) = 0;
+  // Asks `node` for a byte stream to its task. If `on_answer` gets no error, it returns the socket
+  // to join to the stream, or an empty handle to give up. Errors: kUnavailable, kLimit; kConflict
+  // with the node's reason.
+  virtual void open_stream(NodeId node, const wire::StreamTarget& target,
+                           std::function<os::FileHandle(const Status&)> on_answer) = 0;
 };
 
 // This node's membership in a cluster.

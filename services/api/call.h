@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/log.h"
 #include "core/base/result.h"
 #include "services/api/backends.h"
 #include "services/api/streams/event_log.h"
@@ -25,9 +26,10 @@ struct Extension;
 
 class Call : public Backends {
  public:
-  Call(const Backends& backends, EventLog& log, http::Request received, http::Responder client)
+  Call(const Backends& backends, EventLog& event_log, http::Request received,
+       http::Responder client)
       : Backends(backends),
-        events(log),
+        events(event_log),
         request(std::move(received)),
         responder(std::move(client)) {}
 
@@ -68,6 +70,7 @@ class Call : public Backends {
   http::Request request;
   http::Responder responder;
   std::vector<std::string> arguments;
+  Logger log;
   Extension* extension = nullptr;  // null if the API has none
   bool is_dry_run = false;         // see as_dry_run()
 };

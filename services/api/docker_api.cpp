@@ -3,6 +3,7 @@
 #include <exception>
 
 #include "services/api/access.h"
+#include "services/api/read_barrier.h"
 #include "services/api/routes/routes.h"
 #include "services/api/routes/unsupported.h"
 
@@ -25,11 +26,12 @@ void authorize_and_run(const Route& route, const CallPtr& call) {
   if (const Status manager = check_manager(call->membership.status()); !manager.ok())
     return call->fail(manager.error());
   if (route.access == Access::kManager) return run(route, call);
-  call->cluster.barrier(Call::then<void>(call, [&route, call] {
-    // The node may have been demoted while it waited.
-    if (call->cluster.tables() == nullptr) return call->fail(check_manager({}).error());
-    run(route, call);
-  }));
+  await_tables(call, Call::then<void>(call, [&route, call] {
+                 // The node may have been demoted while it waited.
+                 if (call->cluster.tables() == nullptr)
+                   return call->fail(check_manager({}).error());
+                 run(route, call);
+               }));
 }
 
 }  // namespace
@@ -41,7 +43,7 @@ DockerApi::DockerApi(const Backends& backends, Extension* extension, Logger log)
        {system_routes(), swarm_routes(), node_routes(), service_routes(), task_routes(),
         log_routes(), event_routes(), network_routes(), file_routes(), volume_routes(),
         container_routes(), image_routes(), registry_routes(), loaded_image_routes(),
-        edgeswarm_routes(), unsupported_routes()}) {
+        edgeswarm_routes(), task_stream_routes(), unsupported_routes()}) {
     routes_.insert(routes_.end(), part.begin(), part.end());
   }
 }
@@ -57,6 +59,7 @@ const Route* DockerApi::route(Call& call, std::string_view path) const {
   auto found = find_route(routes_, call.request.method, path);
   if (!found) return nullptr;
   call.extension = extension_;
+  call.log = log_;
   call.arguments = std::move(found->arguments);
   return found->route;
 }

@@ -112,6 +112,14 @@ constexpr std::array kDaemonFlags{
             "IP[:PORT]", "Listen address for cluster management traffic (default 0.0.0.0:2377)"},
     Setting{"log-level", set_log_level, "LEVEL",
             "Lowest level to log: debug, info, warn or error (default info)"},
+    Setting{"remote-exec",
+            [](const std::string& text, Settings& to) -> Status {
+              if (text != "yes" && text != "no") return invalid("must be yes or no");
+              to.allows_remote_exec = text == "yes";
+              return {};
+            },
+            "yes|no",
+            "Let managers use exec, cp and port-forward on this node's tasks (default yes)"},
     Setting{"node-generic-resource",
             [](const std::string& text, Settings& to) {
               return add_offered_resource(text, to.generic_resources);

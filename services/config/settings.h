@@ -49,6 +49,7 @@ struct Settings {
   SocketAddress listen{"0.0.0.0", 2377};
   uint16_t gossip_port = 7946;
   LogLevel log_level = LogLevel::kInfo;
+  bool allows_remote_exec = true;  // exec, cp and port-forward from other nodes
   Labels engine_labels;
   // Allocatable resources; if not set, the board's total minus a reserve for the system.
   std::optional<int64_t> offered_memory_bytes;

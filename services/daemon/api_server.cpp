@@ -9,7 +9,12 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
       context_(node_.loop, node_.post, node_.images.store(),
                [this] { return node_.containers.runtime(); }),
       api_({system_, host_, tasks_, node_.member, membership, storage_}, &context_,
-           node_.log.with_component("api")) {}
+           node_.log.with_component("api")) {
+  node_.member.connect_stream = [this](NodeId from, const wire::StreamTarget& target,
+                                       Done<os::FileHandle> done) {
+    remote_.connect(from, target, std::move(done));
+  };
+}
 
 Status ApiServer::open() {
   http::ServerOptions options;
@@ -27,12 +32,13 @@ void ApiServer::close(std::function<void()> done) {
   link_.reset();
   server_->close();
   task_server_->close();
+  remote_.close();
   on_closed_ = std::move(done);
   close_timer_.after({});
 }
 
 void ApiServer::poll_close() {
-  if (server_->is_closed() && task_server_->is_closed()) return on_closed_();
+  if (server_->is_closed() && task_server_->is_closed() && remote_.is_closed()) return on_closed_();
   close_timer_.after(milliseconds(5));
 }
 

@@ -10,6 +10,7 @@
 #include "services/container_api/container_api.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/docker_link.h"
+#include "services/daemon/remote_access.h"
 #include "services/http/server.h"
 
 namespace es::daemon {
@@ -37,6 +38,7 @@ class ApiServer {
   LocalTasks tasks_{node_};
   LocalStorage storage_{node_};
   api::DockerApi api_;
+  RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
   std::unique_ptr<http::Server> server_;
   // With its own limit of connections, so that tasks cannot lock the operator out.
   std::unique_ptr<http::Server> task_server_;

@@ -92,6 +92,10 @@ void CurrentMember::barrier(Done<void> done) {
     done(membership::not_in_swarm());
 }
 
+Duration CurrentMember::time_without_leader() const {
+  return member_ == nullptr ? Duration() : member_->time_without_leader();
+}
+
 void CurrentMember::submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) {
   if (member_)
     member_->driver().submit(std::move(command), std::move(done));
@@ -111,6 +115,14 @@ std::unique_ptr<api::LogStream> CurrentMember::fetch_logs(
     return nullptr;
   }
   return std::make_unique<Logs>(*this, member_->logs().open(node, request, std::move(on_batch)));
+}
+
+void CurrentMember::open_stream(NodeId node, const wire::StreamTarget& target,
+                                StreamRelay::OnAnswer on_answer) {
+  if (member_)
+    member_->streams().open(node, target, std::move(on_answer));
+  else
+    on_answer(membership::not_in_swarm());
 }
 
 std::optional<NodeId> MemberLink::leader() const {

@@ -29,11 +29,17 @@ class CurrentMember final : public api::ClusterBackend {
   void begin_path_check() override;
   std::optional<PathCheck> path_check() const override;
   void barrier(Done<void> done) override;
+  Duration time_without_leader() const override;
   void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
   std::unique_ptr<api::Subscription> watch(
       std::function<void(const api::Notification&)> on_notification) override;
   std::unique_ptr<api::LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                              std::function<void(wire::LogBatch)> on_batch) override;
+  void open_stream(NodeId node, const wire::StreamTarget& target,
+                   StreamRelay::OnAnswer on_answer) override;
+
+  // Serves the streams of every member to this node's tasks. Set it before the loop runs.
+  StreamRelay::Connect connect_stream;
 
  private:
   loop::Loop& loop_;

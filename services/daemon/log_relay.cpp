@@ -36,6 +36,10 @@ uint64_t LogRelay::open(NodeId node, const wire::LogRequest& request, OnBatch on
   const uint64_t stream = ++last_stream_;
   if (!request.saved_only) on_batch = with_saved_log(request, std::move(on_batch));
   sinks_.emplace(stream, Sink{node, std::move(on_batch)});
+  if (!request.follow && !request.saved_only && node != ports_.self) {
+    sinks_.at(stream).answer_deadline = ports_.loop.now() + ports_.answer_timeout;
+    if (!answer_timer_.armed()) answer_timer_.after(ports_.answer_timeout);
+  }
   arm_keepalive_timer();
   if (lost_nodes_.contains(node) || ports_.is_down(node))
     fail_sinks([&](const Sink& sink) { return sink.from == node; });
@@ -103,6 +107,9 @@ void LogRelay::receive(NodeId from, const wire::LogSubscribe& ask) {
   }
   sources_.insert_or_assign({from, ask.stream}, Source{std::move(*source)});
   arm_keepalive_timer();
+  // Answers at once, because the first batch may take long to find, or to send.
+  if (!ask.request.follow && from != ports_.self)
+    static_cast<void>(try_deliver(from, driver::Envelope{wire::LogChunk{ask.stream, {}}}).ok());
   timer_.after(milliseconds(0));
 }
 
@@ -128,6 +135,10 @@ void LogRelay::receive(NodeId from, const wire::LogChunk& chunk) {
     return;
   }
   found->second.missed_keepalives = 0;
+  // The answers to other requests may be queued behind this one.
+  for (auto& [stream, sink] : sinks_) {
+    if (sink.from == from) sink.answer_deadline = kNever;
+  }
   if (chunk.batch.records.empty() && !chunk.batch.end) {
     if (chunk.batch.is_caught_up) OnBatch(found->second.on_batch)(chunk.batch);
     return;
@@ -184,6 +195,14 @@ void LogRelay::on_keepalive_timer() {
   fail_sinks([this](const Sink& sink) { return lost_nodes_.contains(sink.from); });
   lost_nodes_.clear();
   if (!sources_.empty() || !sinks_.empty()) arm_keepalive_timer();
+}
+
+void LogRelay::on_answer_timer() {
+  const Instant now = ports_.loop.now();
+  fail_sinks([now](const Sink& sink) { return sink.answer_deadline <= now; });
+  Instant next = kNever;
+  for (const auto& [stream, sink] : sinks_) next = earlier(next, sink.answer_deadline);
+  if (next != kNever) answer_timer_.after(next - now);
 }
 
 void LogRelay::feed_all() {

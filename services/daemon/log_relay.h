@@ -43,6 +43,8 @@ class LogRelay {
     // Of a task of any node.
     std::function<std::optional<SavedLog>(TaskId)> saved = [](TaskId) { return std::nullopt; };
     std::function<bool(NodeId)> is_down = [](NodeId) { return false; };
+    // A client that does not follow waits this long for the first message of a node.
+    Duration answer_timeout = seconds(2);
   };
   using OnBatch = std::function<void(wire::LogBatch)>;
 
@@ -76,6 +78,7 @@ class LogRelay {
     bool paused = false;
     bool owes_credit = false;
     int missed_keepalives = 0;
+    Instant answer_deadline = kNever;
   };
 
   OnBatch with_saved_log(const wire::LogRequest& request, OnBatch on_batch) const;
@@ -84,6 +87,7 @@ class LogRelay {
   void feed_all();
   void arm_keepalive_timer();
   void on_keepalive_timer();
+  void on_answer_timer();
   void fail_sinks(const std::function<bool(const Sink&)>& is_lost);
   // Errors: those of Ports::send.
   Status try_deliver(NodeId to, driver::Envelope envelope);
@@ -96,6 +100,7 @@ class LogRelay {
   uint64_t last_stream_;
   loop::Timer timer_;
   loop::Timer keepalive_timer_;
+  loop::Timer answer_timer_{ports_.loop, [this] { on_answer_timer(); }};
 };
 
 }  // namespace es::daemon

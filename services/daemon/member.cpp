@@ -48,7 +48,16 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
            .saved = [this](TaskId task) { return saved_logs_.find(task); },
            .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; }}),
       log_saver_({ports_.loop, saved_logs_, logs_,
-                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}) {}
+                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}),
+      streams_(
+          {.loop = ports_.loop,
+           .self = signer_.identity().self().node,
+           .send =
+               [this](NodeId to, const driver::Envelope& envelope) {
+                 return driver_->send_out_of_band(to, envelope);
+               },
+           .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; },
+           .connect = ports_.connect_stream}) {}
 
 Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
@@ -111,6 +120,15 @@ void Member::describe(const crypto::NodeIdentity& identity) {
       ports_.use_tunnel_key(crypto::Secret(crypto::view(hash.finish())));
 }
 
+void Member::node_statuses_changed() {
+  if (node().leader())
+    leader_lost_at_.reset();
+  else if (!leader_lost_at_)
+    leader_lost_at_ = ports_.loop.now();
+  log_saver_.node_statuses_changed();
+  ports_.on_notification(api::NodeStatusChanged{});
+}
+
 // Reports changes of containers to clients that watch events.
 void Member::before_event(const node::Event& event) {
   const auto* change = std::get_if<node::ContainerChanged>(&event.body);
@@ -156,6 +174,8 @@ void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
       [&](const auto& content) {
         if constexpr (requires { logs_.receive(from, content); })
           logs_.receive(from, content);
+        else if constexpr (requires { streams_.receive(from, content); })
+          streams_.receive(from, content);
         else
           ports_.image_distribution.exchange().receive(from, envelope);
       },

@@ -20,6 +20,7 @@
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
 #include "services/daemon/rootfs_cache.h"
+#include "services/daemon/stream_relay.h"
 #include "services/distribution/image_distribution.h"
 
 namespace es::daemon {
@@ -42,6 +43,7 @@ struct MemberPorts {
   std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
   std::function<void(std::string reason)> on_end;                 // the membership has ended
   std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
+  StreamRelay::Connect connect_stream;
 };
 
 struct MemberOptions {
@@ -78,6 +80,11 @@ class Member final : private driver::Host {
     return node().address_election().status(ports_.loop.now());
   }
   LogRelay& logs() { return logs_; }
+  StreamRelay& streams() { return streams_; }
+  Duration time_without_leader() const {
+    return node().leader() ? Duration()
+                           : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
+  }
   std::vector<SocketAddress> other_addresses() const {
     return transport_.other_addresses(node().membership().address);
   }
@@ -98,16 +105,14 @@ class Member final : private driver::Host {
     log_saver_.table_changed(change);
     ports_.on_notification(change);
   }
-  void node_statuses_changed() override {
-    log_saver_.node_statuses_changed();
-    ports_.on_notification(api::NodeStatusChanged{});
-  }
+  void node_statuses_changed() override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
   void notify_container(api::ContainerAction action, TaskId task, int64_t exit_code = 0);
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override {
     logs_.peer_lost(peer);
+    streams_.peer_lost(peer);
     ports_.image_distribution.exchange().peer_lost(peer);
   }
   void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
@@ -122,6 +127,7 @@ class Member final : private driver::Host {
   SavedLogStore saved_logs_;
   LogRelay logs_;
   LogSaver log_saver_;
+  StreamRelay streams_;
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {
@@ -129,6 +135,7 @@ class Member final : private driver::Host {
                              driver_->handle(node::DevicesScanned{std::move(scan)});
                          }};
   bool is_shutting_down_ = false;
+  std::optional<Instant> leader_lost_at_ = ports_.loop.now();  // empty: a leader is known
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above
 };
 

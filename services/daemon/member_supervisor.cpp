@@ -57,7 +57,11 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
                              node_.member.notify(notification);
                            },
                            on_end_,
-                           [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); }};
+                           [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
+                           [&current = node_.member](NodeId from, const wire::StreamTarget& target,
+                                                     Done<os::FileHandle> done) {
+                             current.connect_stream(from, target, std::move(done));
+                           }};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};

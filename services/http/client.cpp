@@ -137,8 +137,8 @@ Status Transfer::read_some() {
 
 // Waits for the first data to upload, because the daemon waits only a minute for each chunk, and
 // `docker save` may take longer to write the first one. Checks first that the daemon is running.
-Status wait_for_upload(const std::string& path, int upload_fd) {
-  ES_CHECK(connect_unix(path));
+Status wait_for_upload(const Client::Connect& connect, int upload_fd) {
+  ES_CHECK(connect());
   pollfd poll_fd{upload_fd, POLLIN, 0};
   while (::poll(&poll_fd, 1, -1) < 0 && errno == EINTR) {
   }
@@ -147,11 +147,14 @@ Status wait_for_upload(const std::string& path, int upload_fd) {
 
 }  // namespace
 
+Client::Client(std::string socket_path)
+    : connect_([path = std::move(socket_path)] { return connect_unix(path); }) {}
+
 Result<Response> Client::request(const ClientRequest& request) {
-  if (request.upload_fd >= 0) ES_CHECK(wait_for_upload(path_, request.upload_fd));
+  if (request.upload_fd >= 0) ES_CHECK(wait_for_upload(connect_, request.upload_fd));
   const bool was_connected = static_cast<bool>(connection_);
   if (!was_connected) {
-    ES_TRY(connection_, connect_unix(path_));
+    ES_TRY(connection_, connect_());
   }
   Transfer transfer(connection_.get(), request);
   auto response = transfer.run();

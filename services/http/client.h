@@ -42,14 +42,19 @@ struct ClientRequest {
 
 class Client {
  public:
-  explicit Client(std::string socket_path) : path_(std::move(socket_path)) {}
+  // Returns a new, blocking connection to the server.
+  using Connect = std::function<Result<os::FileHandle>()>;
+
+  explicit Client(Connect connect) : connect_(std::move(connect)) {}
+  explicit Client(std::string socket_path);
+  Result<os::FileHandle> connect() const { return connect_(); }
   // Returns the response, whatever its status is. Response::body is empty if on_body received it.
   // Errors: kUnavailable (no daemon at the socket, the connection broke, or cancelled), kTimeout,
   // kCorrupt (not HTTP), kLimit (a response beyond kMaxCollectedBytes), kIo (reading upload_fd).
   Result<Response> request(const ClientRequest& request);
 
  private:
-  std::string path_;
+  Connect connect_;
   os::FileHandle connection_;  // empty: not connected
 };
 

@@ -51,6 +51,10 @@ bool Connection::accept(const loop::Handle<uv_pipe_t>& listener) {
   return uv_accept(listener.stream(), pipe_.stream()) == 0;
 }
 
+void Connection::adopt(os::FileHandle socket) {
+  ES_ASSERT(uv_pipe_open(pipe_.get(), socket.release()) == 0);
+}
+
 void Connection::open() {
   begin_request();
   update_reading();

@@ -44,7 +44,9 @@ class Connection final : public Exchange, private RequestParser::Events {
 
   // Accepts the waiting client. False if it is gone.
   bool accept(const loop::Handle<uv_pipe_t>& listener);
-  // Starts to read requests. Pre: accept().
+  // Takes a connected socket instead.
+  void adopt(os::FileHandle socket);
+  // Starts to read requests. Pre: accept() or adopt().
   void open();
   // Sends this error without waiting for a request, and closes. Call it instead of open().
   void refuse(int status, std::string_view message);

@@ -12,6 +12,7 @@ PendingResponse::~PendingResponse() {
 
 void Responder::send(Response response) const {
   ES_ASSERT(!pending_->started);
+  for (const Header& header : pending_->added_headers) response.headers.push_back(header);
   if (Exchange* exchange = std::exchange(pending_->exchange, nullptr))
     exchange->send(std::move(response));
 }
@@ -20,6 +21,7 @@ void Responder::start(int status, Headers headers) const {
   ES_ASSERT(!pending_->started);
   if (gone()) return;
   pending_->started = true;
+  for (const Header& header : pending_->added_headers) headers.push_back(header);
   pending_->exchange->start(status, std::move(headers));
 }
 

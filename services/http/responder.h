@@ -44,6 +44,7 @@ struct PendingResponse {
 
   Exchange* exchange;    // null once the response is finished or the client is gone
   bool started = false;  // start() was called
+  Headers added_headers;
   std::function<void()> gone_callback;
   std::function<void()> drained_callback;
 };
@@ -51,6 +52,9 @@ struct PendingResponse {
 class Responder {
  public:
   explicit Responder(std::shared_ptr<PendingResponse> pending) : pending_(std::move(pending)) {}
+
+  // Adds a header to whichever response is sent later.
+  void add_header(Header header) const { pending_->added_headers.push_back(std::move(header)); }
 
   // Sends the whole response. Pre: start() was not called.
   void send(Response response) const;

@@ -64,4 +64,10 @@ void Server::accept(const loop::Handle<uv_pipe_t>& listener) {
     client.open();
 }
 
+void Server::adopt(os::FileHandle socket) {
+  Connection& client = *connections_.emplace_back(new Connection(loop_, *this));
+  client.adopt(std::move(socket));
+  client.open();
+}
+
 }  // namespace es::http

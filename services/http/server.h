@@ -36,6 +36,8 @@ class Server final : private Connection::Owner {
 
   // Serves the client that waits at another listening socket. Does nothing after close().
   void accept(const loop::Handle<uv_pipe_t>& listener);
+  // Serves the client at the other end of a connected socket. Pre: close() was not called.
+  void adopt(os::FileHandle socket);
 
   // Stops listening, removes the socket file and drops all clients. The loop must run until
   // is_closed().

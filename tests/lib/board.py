@@ -281,6 +281,11 @@ class Board:
         assert found, f"expected the metric {name}"
         return float(found[1])
 
+    def has_leader(self):
+        """Whether this board is a manager that can read the current state. Its commands also answer from an old copy."""
+        listed = self.call("node", "ls", "-q")
+        return listed.returncode == 0 and "local copy" not in listed.stderr
+
     def nodes(self):
         return {node["Hostname"]: node for node in self.json_lines("node", "ls")}
 

@@ -158,7 +158,7 @@ class Lab:
     def manager(self):
         """A board that responds as a manager of a cluster with a leader."""
         for board in self.boards.values():
-            if board.is_running and board.call("node", "ls", "-q").returncode == 0:
+            if board.is_running and board.has_leader():
                 return board
         raise Failed("no board responds as a manager")
 

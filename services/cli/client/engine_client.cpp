@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <optional>
 
+#include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/values.h"
@@ -143,16 +144,28 @@ std::string path_escape(std::string_view text) { return http::percent_encode(tex
 Result<http::Response> EngineClient::request(http::ClientRequest request) {
   request.target = std::string(kVersionPrefix) + request.target;
   if (!registry_auth_.empty()) request.headers.push_back({"X-Registry-Auth", registry_auth_});
+  if (stale_.is_accepted && request.method == "GET")
+    request.headers.push_back({"Cache-Control", stale_.age_s ? "only-if-cached" : "max-stale"});
   auto response = client_.request(request);
   if (!response.ok()) return explain_connection_error(response.error());
+  if (const auto age = http::find_header(response->headers, "Age")) {
+    stale_.age_s = parse_integer(*age).value_or(0);
+    if (stale_.on_stale) stale_.on_stale(*stale_.age_s);
+  }
   if (response->status / 100 != 2 && response->status != 304)
     return error_with_flag_names(*response, flag_of_);
   return response;
 }
 
+Result<os::FileHandle> EngineClient::connect() const {
+  auto connection = client_.connect();
+  if (!connection.ok()) return explain_connection_error(connection.error());
+  return connection;
+}
+
 // Finds out why the daemon cannot be reached, and adds advice.
 Error EngineClient::explain_connection_error(const Error& error) const {
-  if (error.code != Errc::kUnavailable) return error;
+  if (error.code != Errc::kUnavailable || path_.empty()) return error;
   const std::string where = "cannot connect to the daemon at unix://" + path_;
   struct stat file_status{};
   if (::stat(path_.c_str(), &file_status) != 0) {

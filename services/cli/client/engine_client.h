@@ -3,6 +3,7 @@
 // errors tell the user what to do.
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -26,6 +27,11 @@ class EngineClient {
  public:
   explicit EngineClient(const std::string& socket_path)
       : path_(socket_path), client_(socket_path) {}
+  // For a daemon behind another; the errors of `connect` are passed on as they are.
+  explicit EngineClient(http::Client::Connect connect) : client_(std::move(connect)) {}
+
+  // Returns a new connection for the caller's own use. Errors: kUnavailable with advice.
+  Result<os::FileHandle> connect() const;
 
   // `target` is a path of Docker's API without its version, with a query. The document is null if
   // the response has no body. Errors: those of request(); kInvalid if `body` has text that is not
@@ -53,6 +59,15 @@ class EngineClient {
     is_cancelled_ = std::move(is_cancelled);
   }
 
+  // Lets a manager without a leader answer later GET requests from its local copy, instead of
+  // failing. Not for reads on which a change is based. `on_stale` is called for each such answer.
+  void set_accepts_stale(bool accepts, std::function<void(int64_t age_s)> on_stale = {}) {
+    stale_ = {accepts, std::move(on_stale)};
+  }
+  // The least age of the stale answers since set_accepts_stale(); empty if there was none. After
+  // one, the manager does not wait for a leader again until the next set_accepts_stale().
+  std::optional<int64_t> stale_age_s() const { return stale_.age_s; }
+
   // Sends any request, for streamed uploads and responses. Errors: kUnavailable with advice if the
   // daemon cannot be reached; the daemon's error if the status is neither 2xx nor 304.
   Result<http::Response> request(http::ClientRequest request);
@@ -70,6 +85,12 @@ class EngineClient {
   std::string registry_auth_;
   http::Client client_;
   std::function<bool()> is_cancelled_;
+  struct StaleReads {
+    bool is_accepted = false;
+    std::function<void(int64_t)> on_stale = {};
+    std::optional<int64_t> age_s = {};
+  };
+  StaleReads stale_;
   FlagLookup flag_of_ = [](const std::string&) { return std::string(); };
 };
 

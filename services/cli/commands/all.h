@@ -82,6 +82,7 @@ Result<int> container_exec(Call& call);
 Result<int> container_cp(Call& call);
 Result<int> container_top(Call& call);
 Result<int> container_stats(Call& call);
+Result<int> port_forward(Call& call);
 Result<int> container_stop_kill_wait(Call& call);
 
 Result<int> system_df(Call& call);

@@ -2,6 +2,7 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
@@ -29,12 +30,14 @@ Result<int> container_ls(Call& call) {
 
 Result<int> container_top(Call& call) {
   std::vector<std::string> names;
-  Syntax syntax(call, {"top 3kx9"});
+  Syntax syntax(call, {"top web", "top web.2"});
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(const Json response,
-         EngineClient(call.endpoint).get("/containers/" + path_escape(names[0]) + "/top"));
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, names[0]));
+  const TaskTarget& task = tasks.front();
+  ES_TRY(const Json response, task.client("inspect").get(task.path() + "/top"));
+  if (tasks.size() > 1) call.console.err(task.name + " on " + task.node + ":\n");
   Listing listing;
   for (const Json& title : value_at(response, "/Titles"))
     listing.columns.push_back({text_of(title), text_of(title), true, 20});

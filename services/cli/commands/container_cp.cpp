@@ -10,6 +10,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/json/json.h"
 
@@ -120,16 +121,23 @@ Status copy_to_container(EngineClient& engine, const CopyLocation& from, const C
 
 Result<int> container_cp(Call& call) {
   std::vector<std::string> words;
-  Syntax syntax(call,
-                {"cp 3kx9:/var/log/app .", "cp site.conf 3kx9:/etc/", "cp 3kx9:/data - | tar -t"});
+  Syntax syntax(
+      call, {"cp web.1:/var/log/app .", "cp site.conf web.2:/etc/", "cp shop_db:/data - | tar -t"});
   syntax.arguments(words, 2, 2);
   if (const auto code = syntax.parse()) return *code;
-  const CopyLocation from(words[0]);
-  const CopyLocation to(words[1]);
+  CopyLocation from(words[0]);
+  CopyLocation to(words[1]);
   if (from.container.empty() == to.container.empty())
-    return syntax.usage_error("exactly one of the two paths must begin with CONTAINER:");
+    return syntax.usage_error("exactly one of the two paths must begin with TASK:");
 
-  EngineClient engine(call.endpoint);
+  std::string& name = (to.container.empty() ? from : to).container;
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
+  // Each task has its own files, so a copy from or to any one of them would mislead.
+  if (tasks.size() > 1 && tasks.front().name != name)
+    return invalid(name + " has " + std::to_string(tasks.size()) + " tasks; name one, such as " +
+                   tasks.front().name);
+  name = tasks.front().id;
+  EngineClient engine = tasks.front().client("cp");
   ES_CHECK(to.container.empty() ? copy_from_container(engine, from, to)
                                 : copy_to_container(engine, from, to));
   return kExitSuccess;

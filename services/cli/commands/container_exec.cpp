@@ -11,42 +11,20 @@
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/task_target.h"
+#include "services/cli/client/upgrade.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/terminal.h"
-#include "services/http/listen_socket.h"
-#include "services/http/response_parser.h"
 #include "services/json/json.h"
 
 namespace es::cli {
 
 namespace {
 
-// Sends a request with "Upgrade: tcp", and returns the raw connection after status 101. Docker
-// calls this hijacking.
-Result<os::FileHandle> upgrade(const std::string& socket_path, const std::string& target,
-                               const std::string& body) {
-  ES_TRY(os::FileHandle socket, http::connect_unix(socket_path));
-  os::write_all(socket.get(),
-                "POST " + target +
-                    " HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n"
-                    "Content-Type: application/json\r\nContent-Length: " +
-                    std::to_string(body.size()) + "\r\n\r\n" + body);
-  http::ResponseParser parser(false, {});
-  std::string head;
-  // Byte by byte, because the command's output follows at once.
-  for (char c = 0; !parser.is_complete() && read(socket.get(), &c, 1) == 1;) {
-    head += c;
-    if (head.starts_with("HTTP/1.1 101 ") && head.ends_with("\r\n\r\n")) return socket;
-    ES_CHECK(parser.feed({&c, 1}));
-  }
-  ES_CHECK(parser.feed_end());
-  return error_of(parser.take());
-}
-
 struct ExecSession {
   const Console& console;
-  std::string socket_path;
+  EngineClient& engine;
   std::string path;
   bool has_input;
   bool has_terminal;
@@ -61,9 +39,10 @@ struct ExecSession {
 
   void resize() const {
     const Console now = system_console();
-    static_cast<void>(EngineClient(socket_path)
-                          .post(path + "/resize?h=" + std::to_string(now.rows) +
-                                "&w=" + std::to_string(now.columns)));
+    const std::string target =
+        path + "/resize?h=" + std::to_string(now.rows) + "&w=" + std::to_string(now.columns);
+    // The daemon may have closed the connection while it was idle.
+    if (!engine.post(target).ok()) static_cast<void>(engine.post(target));
   }
 
   void forward_input(int socket) {
@@ -113,14 +92,15 @@ Result<int> container_attach(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   const std::string path = "/containers/" + path_escape(names[0]);
-  ES_TRY(const Json container, EngineClient(call.endpoint).get(path + "/json"));
+  EngineClient engine(call.endpoint);
+  ES_TRY(const Json container, engine.get(path + "/json"));
   const bool has_input = !ignores_input && value_at(container, "/Config/OpenStdin") == true;
   const bool has_terminal = value_at(container, "/Config/Tty") == true;
   ES_TRY(const os::FileHandle socket,
-         upgrade(call.endpoint,
+         upgrade(engine,
                  path + "/attach?stream=1&stdout=1&stderr=1" + (has_input ? "&stdin=1" : ""), ""));
-  ES_CHECK((ExecSession{call.console, call.endpoint, path, has_input, has_terminal, false}.run(
-      socket.get())));
+  ES_CHECK(
+      (ExecSession{call.console, engine, path, has_input, has_terminal, false}.run(socket.get())));
   return kExitSuccess;
 }
 
@@ -132,7 +112,8 @@ Result<int> container_exec(Call& call) {
   std::string dir;
   std::vector<std::string> env;
   std::vector<std::string> words;
-  Syntax syntax(call, {"exec -it 3kx9 sh", "exec -i -u postgres 3kx9 psql < dump.sql"});
+  Syntax syntax(call, {"exec -it web sh", "exec web.2 cat /etc/hosts",
+                       "exec -i -u postgres shop_db psql < dump.sql"});
   syntax.flag(has_input, "i,interactive", "Pass standard input to the command");
   syntax.flag(has_terminal, "t,tty", "Allocate a pseudo-terminal");
   syntax.flag(detach, "d,detach", "Run the command in the background");
@@ -164,17 +145,20 @@ Result<int> container_exec(Call& call) {
                                     {"Tty", has_terminal},
                                     {"Detach", detach}})
     body[name] = is_on;
-  EngineClient engine(call.endpoint);
-  ES_TRY(const Json created, engine.post("/containers/" + path_escape(words[0]) + "/exec", body));
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, words[0]));
+  const TaskTarget& task = tasks.front();
+  ES_TRY(const Json created, task.client("exec").post(task.path() + "/exec", body));
+  EngineClient engine = task.client("inspect");
   const std::string path = "/exec/" + text_at(created, "/Id");
   if (detach) {
     ES_CHECK(engine.post(path + "/start", body));
     return kExitSuccess;
   }
-  ES_TRY(const os::FileHandle socket, upgrade(call.endpoint, path + "/start", json::print(body)));
-  ES_CHECK(
-      (ExecSession{call.console, call.endpoint, path, has_input, has_terminal}.run(socket.get())));
+  ES_TRY(const os::FileHandle socket, upgrade(engine, path + "/start", json::print(body)));
+  ES_CHECK((ExecSession{call.console, engine, path, has_input, has_terminal}.run(socket.get())));
   ES_TRY(const Json ended, engine.get(path + "/json"));
+  if (value_at(ended, "/ExitCode").is_null())
+    return unavailable("lost the connection to " + task.name + "; the command may still run");
   return static_cast<int>(number_at(ended, "/ExitCode"));
 }
 

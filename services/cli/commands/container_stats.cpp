@@ -1,9 +1,13 @@
 #include <map>
 
+#include "core/base/printable.h"
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/mailbox.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
@@ -16,19 +20,58 @@ namespace {
 
 using Samples = std::map<std::string, Json>;  // by name
 
-Result<Samples> take_samples(EngineClient& engine, std::vector<std::string> names) {
-  const bool takes_all = names.empty();
-  if (takes_all) {
-    ES_TRY(const Json running, engine.get("/containers/json"));
-    for (const Json& one : running) names.push_back(text_at(one, "/Id"));
+// OpenSSH's server allows ten sessions on a connection.
+constexpr size_t kMaxSampledNodes = 8;  // at a time
+
+// Without names: the containers of this node.
+Result<std::vector<TaskTarget>> find_sampled_tasks(const std::string& endpoint,
+                                                   const std::vector<std::string>& names) {
+  std::vector<TaskTarget> tasks;
+  if (names.empty()) {
+    ES_TRY(const Json running, EngineClient(endpoint).get("/containers/json"));
+    for (const Json& one : running) tasks.push_back({endpoint, text_at(one, "/Id")});
   }
-  Samples samples;
   for (const std::string& name : names) {
-    const auto sample =
-        engine.get("/containers/" + path_escape(name) + "/stats?stream=0&one-shot=1");
-    if (!sample.ok() && !takes_all) return sample.error();
-    if (sample.ok()) samples[text_at(*sample, "/name").erase(0, 1)] = *sample;
+    ES_TRY(const auto found, find_tasks(endpoint, name));
+    tasks.insert(tasks.end(), found.begin(), found.end());
   }
+  return tasks;
+}
+
+// A task that has just ended is left out.
+Result<Samples> sample_node(const std::vector<TaskTarget>& tasks) {
+  Samples samples;
+  for (const TaskTarget& task : tasks) {
+    const auto sample = task.client("inspect").get(task.path() + "/stats?stream=0&one-shot=1");
+    if (sample.ok())
+      samples[text_at(*sample, "/name").erase(0, 1)] = *sample;
+    else if (sample.error().code != Errc::kNotFound && sample.error().code != Errc::kConflict)
+      return sample.error();
+  }
+  return samples;
+}
+
+// Asks the nodes at the same time, so that silent ones delay the others only once. Adds an error to
+// `errors` for each of them.
+Samples take_samples(const std::vector<TaskTarget>& tasks, std::vector<Error>& errors) {
+  std::map<std::string, std::vector<TaskTarget>> by_node;
+  for (const TaskTarget& task : tasks) by_node[task.node].push_back(task);
+  Samples samples;
+  loop::Loop loop;
+  loop::Mailbox mailbox(loop, by_node.size() + 1);
+  loop::Jobs jobs([&](std::function<void()> work) { mailbox.post(std::move(work)); },
+                  kMaxSampledNodes);
+  for (const auto& node : by_node) {
+    jobs.start<Samples>([&node](const loop::Job&) { return sample_node(node.second); },
+                        [&](Result<Samples> taken) {
+                          if (taken.ok())
+                            samples.merge(*taken);
+                          else
+                            errors.push_back(taken.error());
+                          if (jobs.count() == 0) loop.stop();
+                        });
+  }
+  if (jobs.count() > 0) loop.run();
   return samples;
 }
 
@@ -56,17 +99,32 @@ Result<int> container_stats(Call& call) {
   bool once = false;
   std::string format;
   std::vector<std::string> names;
-  Syntax syntax(call, {"stats", "stats --no-stream 3kx9"});
+  Syntax syntax(call, {"stats", "stats web", "stats --no-stream web.2 shop_db"});
   syntax.flag(once, "no-stream", "Print one sample and exit");
   declare_format(syntax, format);
   syntax.arguments(names, 0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
-  ES_TRY(Samples before, take_samples(engine, names));
+  ES_TRY(std::vector<TaskTarget> tasks, find_sampled_tasks(call.endpoint, names));
+  std::vector<Error> errors;
+  Samples before = take_samples(tasks, errors);
   do {
     sleep_for(seconds(1));
-    ES_TRY(Samples now, take_samples(engine, names));
+    if (once) {  // does not wait for a silent node twice
+      std::erase_if(tasks, [&](const TaskTarget& task) {
+        return std::ranges::none_of(
+                   before, [&](const auto& one) { return one.first.ends_with(task.id); }) &&
+               !task.is_local;
+      });
+    } else {
+      errors.clear();
+      auto current = find_sampled_tasks(call.endpoint, names);
+      if (current.ok())
+        tasks = std::move(*current);
+      else if (current.error().code != Errc::kConflict)  // between two tasks
+        return current.error();
+    }
+    Samples now = take_samples(tasks, errors);
     Listing listing;
     listing.columns = {{"Name", "NAME", true, 16},
                        {"CPUPerc", "CPU %"},
@@ -77,9 +135,11 @@ Result<int> container_stats(Call& call) {
       listing.rows.push_back(stats_row(name, before[name], sample));
     if (!once && call.console.is_terminal) call.console.out("\033[H\033[J");
     ES_CHECK(listing.print(call.console, format));
+    for (const Error& error : errors)
+      call.console.err("edgeswarm: " + one_line(error.message) + "\n");
     before = std::move(now);
   } while (!once);
-  return kExitSuccess;
+  return errors.empty() ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli

@@ -1,6 +1,7 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/device_text.h"
 #include "services/cli/format/listing.h"
@@ -30,7 +31,7 @@ Result<int> device_ls(Call& call) {
     }
     return {};
   };
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   if (hostnames.empty()) ES_CHECK(engine.for_each("/nodes", add));
   for (const std::string& name : hostnames) {
     ES_TRY(const Json node, engine.get("/nodes/" + path_escape(name)));

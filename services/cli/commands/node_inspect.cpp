@@ -1,6 +1,7 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/board_text.h"
 #include "services/cli/format/device_text.h"
@@ -58,7 +59,7 @@ Result<int> node_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   std::vector<Json> nodes;
   for (std::string name : names) {
     if (name == "self") {

@@ -2,6 +2,7 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
@@ -28,7 +29,7 @@ Result<int> node_ls(Call& call) {
   options.declare(syntax);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   ES_TRY(const Json info, engine.get("/info"));
   const std::string self = text_at(info, "/Swarm/NodeID");
   // Like Docker, show whole IDs, if there is enough space.

@@ -1,3 +1,4 @@
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/task_listing.h"
 
@@ -13,7 +14,7 @@ Result<int> node_ps(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (nodes.empty()) nodes.emplace_back("self");
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   for (const std::string& node : nodes) options.filters.push_back("node=" + node);
   ES_CHECK(print_tasks(call.console, engine, options));
   return kExitSuccess;

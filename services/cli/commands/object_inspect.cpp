@@ -1,5 +1,6 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/inspect.h"
 #include "services/json/json.h"
@@ -18,7 +19,7 @@ Result<int> object_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   std::vector<Json> objects;
   for (const std::string& name : names) {
     ES_TRY(objects.emplace_back(),

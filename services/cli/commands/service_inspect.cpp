@@ -2,6 +2,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/network_names.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/service_text.h"
@@ -18,7 +19,7 @@ Result<int> service_inspect(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   std::vector<Json> services;
   for (const std::string& name : names) {
     // With --pretty, include the defaults of settings that are not set.

@@ -7,6 +7,7 @@
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
@@ -156,8 +157,9 @@ Result<int> service_logs(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   EngineClient for_names(call.endpoint);  // for requests while the stream is open
+  for_names.set_accepts_stale(true);
   ES_TRY(const LogSource source, (is_container ? find_container
                                   : is_stack   ? stack_source
                                                : find_source)(engine, names.front()));

@@ -1,4 +1,5 @@
 #include "services/cli/client/document.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/task_listing.h"
@@ -15,7 +16,7 @@ Result<int> service_ps(Call& call) {
   syntax.arguments(names, 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   // List the services that exist, even if others do not.
   std::vector<std::string> ids;
   const int code = for_each_name(call.console, names, [&](const std::string& name) -> Status {

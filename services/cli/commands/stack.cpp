@@ -2,6 +2,7 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/listing.h"
@@ -53,7 +54,7 @@ Result<int> stack_ls(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   std::map<std::string, int64_t> counts;
-  ES_CHECK(EngineClient(call.endpoint).for_each("/services", [&](const Json& service) {
+  ES_CHECK(reading_client(call).for_each("/services", [&](const Json& service) {
     ++counts[text_at(service, "/Spec/Labels/com.docker.stack.namespace")];
     return Status();
   }));
@@ -73,7 +74,7 @@ Result<int> stack_ps(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   ES_TRY(const StackObjects services, objects_in_stack(engine, "service", names[0]));
   if (services.empty()) return empty_stack(names[0]);
   options.filters.push_back(stack_filter(names[0]));

@@ -5,6 +5,7 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/reading_client.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -53,7 +54,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   if (const auto code = syntax.parse()) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
-  EngineClient engine(call.endpoint);
+  EngineClient engine = reading_client(call);
   Listing listing;
   listing.columns = std::move(columns);
   const std::string target =

@@ -25,7 +25,7 @@ def test_force_new_cluster(lab):
         lab[name].power_off()
     shims = {name: lab[name].shims() for name in ("m1", "w1", "w2")}
     refused = wait_for("a refusal without quorum",
-                       lambda: first.call("node", "ls").returncode != 0)
+                       lambda: not first.has_leader())
     assert refused, "expected a refusal"
 
     output = first.es("init", "--force-new-cluster")
@@ -65,5 +65,5 @@ def test_refused_on_worker(lab):
     assert result.returncode == 1 and "only a manager" in result.stderr, result.stderr
     lab["m1"].kill_daemon()
     lab["m1"].start_daemon()
-    wait_for("a leader", lambda: lab["m1"].call("node", "ls").returncode == 0, 20)
+    wait_for("a leader", lab["m1"].has_leader, 20)
     assert "web" in lab["m1"].es("service", "ls")

@@ -215,7 +215,7 @@ def test_listen_address(lab):
     board.es("init", "--listen-addr", ":12377")
     board.kill_daemon()
     board.start_daemon()
-    wait_for("a leader", lambda: board.call("node", "ls").returncode == 0)
+    wait_for("a leader", board.has_leader)
     ports = board.machine.run("cat", "/proc/net/tcp").stdout
     assert f"00000000:{12377:04X} " in ports and f"00000000:{2377:04X} " not in ports
     board.es("leave", "--force")

@@ -22,7 +22,7 @@ def test_promote(lab):
     lab["m1"].es("node", "promote", "w1")
     wait_for("w1 to be a manager", lambda: lab["m1"].nodes()["w1"]["ManagerStatus"] == "Reachable",
              20)
-    wait_for("w1 to respond as one", lambda: lab["w1"].call("node", "ls").returncode == 0, 20)
+    wait_for("w1 to respond as one", lab["w1"].has_leader, 20)
     lab["w1"].es("service", "create", "--detach", "--name", "byw1", *SLEEPER)
     lab["w1"].wait_running("byw1", 1)
 

@@ -61,7 +61,7 @@ def check_failure_and_recovery(lab, tag, fault, reason, leads):
         set_disk_fault(bad, "")
     began = time.monotonic()
     wait_for(f"{bad.name} to have all that was acknowledged",
-             lambda: bad.call("service", "ls").returncode == 0 and set(acknowledged) <= names(bad), 15)
+             lambda: bad.has_leader() and set(acknowledged) <= names(bad), 15)
     healed = time.monotonic() - began
     lab.wait_ready((*MANAGERS, "w1"), 3)
     wait_for("a write through it", lambda: create(bad, f"after-{tag}"), 10)
@@ -102,7 +102,7 @@ def test_follower_stalls(lab):
     finally:
         set_disk_fault(slow, "")
     wait_for(f"{slow.name} to have all that was acknowledged",
-             lambda: slow.call("service", "ls").returncode == 0 and set(acknowledged) <= names(slow), 30)
+             lambda: slow.has_leader() and set(acknowledged) <= names(slow), 30)
     wait_for(f"{slow.name} to be in service", lambda: not slow.metric("edgeswarm_disk_trouble"), 30)
     print(f"the longest of 10 writes took {longest:.2f} s")
 

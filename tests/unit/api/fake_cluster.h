@@ -70,6 +70,11 @@ class FakeCluster : public ClusterBackend {
   std::string join_token(NodeRole role) const override;
   TrustInfo trust() const override { return {"-----BEGIN CERTIFICATE-----\n", "subject", "key"}; }
   void barrier(Done<void> done) override;
+  Duration time_without_leader() const override { return has_quorum ? Duration() : seconds(42); }
+  void open_stream(NodeId, const wire::StreamTarget&,
+                   std::function<os::FileHandle(const Status&)> on_answer) override {
+    on_answer(unavailable("it did not answer"));
+  }
   void submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) override;
   std::unique_ptr<Subscription> watch(
       std::function<void(const Notification&)> on_notification) override;

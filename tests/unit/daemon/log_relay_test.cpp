@@ -124,6 +124,21 @@ TEST_CASE("a quiet task's log stays open as long as its node sends keepalives") 
   CHECK(batches[0].error == "cannot reach the task's node");
 }
 
+TEST_CASE("slow: a log waits for a node that has answered, but not for a silent one") {
+  RelayFixture fixture;
+  constexpr NodeId kSlow{{0, 3}};
+  std::vector<NodeId> ended;
+  const auto open = [&](NodeId node) {
+    return fixture.relay.open(node, {}, [&ended, node](wire::LogBatch) { ended.push_back(node); });
+  };
+  fixture.relay.receive(kSlow, wire::LogChunk{open(kSlow), {}});
+  open(kOther);
+  // Well before three keepalives are missed.
+  CHECK(fixture.loop.run_until(fixture.loop.now() + seconds(15), [&] { return !ended.empty(); }));
+  CHECK(ended == std::vector{kOther});
+  fixture.relay.peer_lost(kSlow);
+}
+
 TEST_CASE("a node that sends too much, or impossible lines, only loses its own stream") {
   RelayFixture fixture;
   std::vector<wire::LogBatch> batches;

@@ -1,0 +1,105 @@
+#include "services/daemon/relayed_socket.h"
+
+#include <poll.h>
+
+#include <utility>
+
+#include "platform/linux/loop/stream.h"
+
+namespace es::daemon {
+
+namespace {
+
+// One read returns at most this much, so reading stops when less of the window is left.
+constexpr size_t kMaxSocketReadBytes = 64 << 10;
+// Less is not acknowledged, which saves a message for each keystroke. Must stay below the point at
+// which the other end stops reading.
+constexpr size_t kMinAcknowledgedBytes = wire::kStreamWindowBytes / 4;
+
+}  // namespace
+
+RelayedSocket::RelayedSocket(loop::Loop& loop, os::FileHandle socket,
+                             std::function<void(wire::StreamSegment)> send,
+                             std::function<void()> on_done)
+    : send_(std::move(send)),
+      on_done_(std::move(on_done)),
+      pipe_(loop.native(), this, loop::init_pipe) {
+  ES_ASSERT(uv_pipe_open(pipe_.get(), socket.release()) == 0);
+  update();
+}
+
+bool RelayedSocket::receive(const wire::StreamSegment& segment) {
+  if (segment.acknowledged_bytes > unacknowledged_bytes_) return false;
+  unacknowledged_bytes_ -= static_cast<size_t>(segment.acknowledged_bytes);
+  owed_bytes_ += segment.data.size();
+  const bool has_input = !segment.data.empty() || segment.is_end;
+  if (owed_bytes_ > wire::kStreamWindowBytes || (has_input && has_received_end_)) return false;
+  // A write fails if the socket was closed. Reading then finds its end, after its last output.
+  if (!segment.data.empty() && loop::write<&RelayedSocket::on_written>(pipe_, segment.data) == 0)
+    writes_.push_back(segment.data.size());
+  if (segment.is_end) {
+    has_received_end_ = true;
+    loop::shutdown_write(pipe_);
+  }
+  update();
+  return true;
+}
+
+void RelayedSocket::finish() {
+  has_sent_end_ = has_received_end_ = true;
+  update();
+}
+
+void RelayedSocket::check_hang_up() {
+  if (!has_sent_end_ || has_received_end_) return;
+  pollfd socket{-1, 0, 0};
+  uv_fileno(pipe_.handle(), &socket.fd);
+  if (poll(&socket, 1, 0) > 0) reset();
+}
+
+void RelayedSocket::on_read(ssize_t size, const char* bytes) {
+  if (size == UV_EOF) {
+    has_sent_end_ = true;
+    send_({.is_end = true});
+    check_hang_up();
+  } else if (size < 0) {
+    reset();
+  }
+  std::string_view data(bytes, size > 0 ? static_cast<size_t>(size) : 0);
+  unacknowledged_bytes_ += data.size();
+  while (!data.empty()) {
+    const std::string_view part = data.substr(0, wire::kMaxStreamSegmentBytes);
+    data.remove_prefix(part.size());
+    send_({.data = std::string(part)});
+  }
+  update();
+}
+
+void RelayedSocket::on_written(int status) {
+  if (status == 0) written_bytes_ += writes_.front();
+  writes_.pop_front();
+  if (written_bytes_ >= kMinAcknowledgedBytes && !has_received_end_) {
+    owed_bytes_ -= written_bytes_;
+    send_({.acknowledged_bytes = std::exchange(written_bytes_, 0)});
+  }
+  update();
+}
+
+void RelayedSocket::reset() {
+  send_({.is_reset = true});
+  finish();
+}
+
+void RelayedSocket::update() {
+  const bool may_read =
+      !has_sent_end_ && unacknowledged_bytes_ + kMaxSocketReadBytes <= wire::kStreamWindowBytes;
+  if (std::exchange(is_reading_, may_read) != may_read) {
+    if (may_read)
+      loop::start_reading<&RelayedSocket::on_read>(pipe_);
+    else
+      uv_read_stop(pipe_.stream());
+  }
+  if (is_done() && on_done_) std::exchange(on_done_, nullptr)();
+}
+
+}  // namespace es::daemon
