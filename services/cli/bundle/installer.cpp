@@ -45,6 +45,8 @@ class Installer {
   Status run();
 
  private:
+  enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
+
   // "SEQUENCE DIGEST"
   std::string record() const {
     return std::to_string(manifest_.sequence) + " " + bundle_.header().digest;
@@ -60,6 +62,7 @@ class Installer {
   Status deploy(const Part& part);
   Status deploy_all(const std::vector<const Part*>& stacks);
   Status replace_program(const Part& part, const std::string& path);
+  Result<Outcome> load_and_deploy(const std::vector<const Part*>& archives, bool node_needs_apply);
 
   const Console& console_;
   EngineClient& engine_;
@@ -175,34 +178,22 @@ Status Installer::deploy_all(const std::vector<const Part*>& stacks) {
 
 // An older program may be unable to read the store of this node.
 Status Installer::replace_program(const Part& part, const std::string& path) {
-  ES_TRY(const Json version, engine_.get("/version"));
-  if (part.commit_time < time_at(version, "/BuildTime")) {
+  const std::string installed = os::read_file(path, kMaxProgramBytes).value_or("");
+  if (part.commit_time < commit_time_of(installed)) {
     console_.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
     return {};
   }
-  if (layers::digest_of(os::read_file(path, kMaxProgramBytes).value_or("")) == part.digest)
-    return {};
+  if (layers::digest_of(installed) == part.digest) return {};
   ES_TRY(const std::string program, read_part(part, kMaxProgramBytes));
   return update_program(console_, path, program, options_.may_restart);
 }
 
-Status Installer::run() {
-  ES_TRY(const auto archives, matching_parts(PartKind::kImages));
-  ES_TRY(const auto programs, matching_parts(PartKind::kProgram));
+// Asks the daemon anew, because it may be that of the bundle by now.
+Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Part*>& archives,
+                                                      bool node_needs_apply) {
   ES_TRY(const auto stacks, matching_parts(PartKind::kStack));
+  if (archives.empty() && stacks.empty()) return Outcome::kNothingToDeploy;
   ES_TRY(const Json info, engine_.get("/info"));
-  // Serializes concurrent installations, which could otherwise both pass the sequence check.
-  ES_TRY(const os::FileHandle lock,
-         os::open_file(text_at(info, "/DockerRootDir"), O_RDONLY | O_DIRECTORY));
-  while (flock(lock.get(), LOCK_EX) != 0) {
-    if (errno != EINTR) return os::os_error("cannot lock " + text_at(info, "/DockerRootDir"));
-  }
-  const std::string directory = text_at(info, "/DockerRootDir") + "/bundles";
-  const std::string record_file = directory + "/" + manifest_.name;
-  const auto last_record = os::read_small_file(record_file);
-  if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
-  ES_TRY(const bool node_needs_apply,
-         needs_apply(last_record.ok() ? *last_record : "", "this node"));
   const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
   bool cluster_needs_apply = false;
   if (is_manager && !stacks.empty()) {
@@ -210,26 +201,60 @@ Status Installer::run() {
     ES_TRY(cluster_needs_apply,
            needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
   }
-  if (node_needs_apply || cluster_needs_apply)
-    ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
-  ES_CHECK(bundle_.verify());
-  if (cluster_needs_apply) ES_CHECK(check_stacks(stacks));
-
   // The stacks need the bundle's images, whatever has their names by now.
-  if (node_needs_apply || cluster_needs_apply) ES_CHECK(load_all(archives, is_manager));
-  if (cluster_needs_apply) ES_CHECK(deploy_all(stacks));
-  if (node_needs_apply) {
-    if (!programs.empty()) ES_CHECK(replace_program(*programs.back(), text_at(info, "/Program")));
-    ES_CHECK(os::make_directories(directory, 0700));
+  if (node_needs_apply || cluster_needs_apply) {
+    ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
+    if (cluster_needs_apply) ES_CHECK(check_stacks(stacks));
+    ES_CHECK(load_all(archives, is_manager));
+  }
+  if (!cluster_needs_apply)
+    return is_manager || stacks.empty() ? Outcome::kNothingToDeploy : Outcome::kNeedsManager;
+  ES_CHECK(deploy_all(stacks));
+  return Outcome::kDeployed;
+}
+
+// Serializes concurrent installations, which could otherwise both pass the sequence check. Empty
+// if no daemon has made the directory yet.
+Result<os::FileHandle> lock_data_directory(const std::string& path) {
+  if (!os::exists(path)) return os::FileHandle();
+  ES_TRY(os::FileHandle lock, os::open_file(path, O_RDONLY | O_DIRECTORY));
+  while (flock(lock.get(), LOCK_EX) != 0) {
+    if (errno != EINTR) return os::os_error("cannot lock " + path);
+  }
+  return lock;
+}
+
+Status Installer::run() {
+  ES_TRY(const auto archives, matching_parts(PartKind::kImages));
+  ES_TRY(const auto programs, matching_parts(PartKind::kProgram));
+  const Result<Json> info = engine_.get("/info");
+  if (!info.ok() && programs.empty()) return info.error();
+  const std::string data = info.ok() ? text_at(*info, "/DockerRootDir") : options_.data_directory;
+  ES_TRY(const os::FileHandle lock, lock_data_directory(data));
+  const std::string record_file = data + "/bundles/" + manifest_.name;
+  const auto last_record = os::read_small_file(record_file);
+  if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
+  ES_TRY(const bool node_needs_apply,
+         needs_apply(last_record.ok() ? *last_record : "", "this node"));
+  ES_CHECK(bundle_.verify());
+
+  // First, because the rest may fail for the very reason that the program is meant to remove.
+  if (node_needs_apply && !programs.empty())
+    ES_CHECK(replace_program(*programs.back(), info.ok()
+                                                   ? text_at(*info, "/Program")
+                                                   : installed_program(options_.may_restart)));
+  ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
+  if (node_needs_apply && lock) {
+    ES_CHECK(os::make_directories(data + "/bundles", 0700));
     ES_CHECK(os::write_file_atomically(record_file, record(), 0600));
   }
   const std::string title = manifest_.title();
-  console_.out(node_needs_apply || cluster_needs_apply
+  console_.out(node_needs_apply || outcome == Outcome::kDeployed
                    ? "Applied bundle " + title + ".\n"
                    : "Bundle " + title + " is already applied.\n");
-  if (cluster_needs_apply)
+  if (outcome == Outcome::kDeployed)
     console_.out("Its services are updated in the background; see `edgeswarm stack ps STACK`.\n");
-  if (!is_manager && !stacks.empty())
+  if (outcome == Outcome::kNeedsManager)
     console_.out("To deploy its stacks, apply it on a manager.\n");
   return {};
 }

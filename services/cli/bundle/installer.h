@@ -10,13 +10,15 @@
 namespace es::cli::bundle {
 
 struct InstallOptions {
-  bool reapply = false;      // apply the bundle even if it is already applied
-  bool may_restart = false;  // see update_program()
+  bool reapply = false;        // apply the bundle even if it is already applied
+  bool may_restart = false;    // see update_program()
+  std::string data_directory;  // used if the daemon does not answer
 };
 
-// Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than the
-// last one or without its base (kPrecondition), or for other processors (kInvalid). Other errors:
-// kIo, those of the daemon.
+// Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
+// node's last one (kPrecondition), or for other processors (kInvalid). Then installs the program,
+// which needs no daemon, so that a bundle can repair a board. Later errors: kPrecondition (without
+// its base, or older than the cluster's last one), kIo, those of the daemon.
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options);
 

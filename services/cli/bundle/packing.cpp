@@ -39,18 +39,6 @@ std::optional<Platform> platform_of_program(std::string_view program) {
   return machine == EM_ARM ? std::optional(Platform{"arm", "linux", "v7"}) : std::nullopt;
 }
 
-// The executable contains the marker twice: before the time, and as this function's constant.
-std::optional<WallTime> commit_time_of(std::string_view program) {
-  constexpr std::string_view kMarker = ES_COMMIT_TIME_MARK;
-  std::optional<WallTime> found;
-  for (size_t at = program.find(kMarker); at != program.npos; at = program.find(kMarker, at + 1)) {
-    const std::string_view rest = program.substr(at + kMarker.size());
-    found = std::max(found.value_or(WallTime()),
-                     json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
-  }
-  return found;
-}
-
 Status append_content(int file, const std::string& path, const Content& content) {
   std::unique_ptr<layers::ByteSource> source =
       std::make_unique<layers::StringSource>(content.bytes);
@@ -76,6 +64,18 @@ Status write_and_sync(const std::string& path, const std::string& header,
 }
 
 }  // namespace
+
+// The executable contains the marker twice: before the time, and as this function's constant.
+std::optional<WallTime> commit_time_of(std::string_view program) {
+  constexpr std::string_view kMarker = ES_COMMIT_TIME_MARK;
+  std::optional<WallTime> found;
+  for (size_t at = program.find(kMarker); at != program.npos; at = program.find(kMarker, at + 1)) {
+    const std::string_view rest = program.substr(at + kMarker.size());
+    found = std::max(found.value_or(WallTime()),
+                     json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
+  }
+  return found;
+}
 
 Result<Content> pack_images(const std::string& path) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));

@@ -20,6 +20,10 @@ struct Content {
   std::string bytes;
 };
 
+// Returns the time of the commit that an edgeswarm executable was built from; nothing for any other
+// bytes.
+std::optional<WallTime> commit_time_of(std::string_view program);
+
 // Packs an image archive in a format that `edgeswarm image load` accepts.
 Result<Content> pack_images(const std::string& path);
 // Packs an edgeswarm executable for any supported architecture.

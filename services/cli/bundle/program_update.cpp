@@ -8,6 +8,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
 
 namespace es::cli::bundle {
@@ -36,6 +37,13 @@ Status restart_or_roll_back(const std::string& path, const std::string& old) {
 }
 
 }  // namespace
+
+std::string installed_program(bool is_system_daemon) {
+  for (const char* path : {kWritableProgram, "/usr/bin/edgeswarm"}) {
+    if (is_system_daemon && os::exists(path)) return path;
+  }
+  return os::program_path();
+}
 
 Status update_program(const Console& console, std::string path, std::string_view program,
                       bool may_restart) {

@@ -9,6 +9,10 @@
 
 namespace es::cli::bundle {
 
+// Returns the path of the daemon's program while no daemon can tell: the one that systemd starts
+// if `is_system_daemon` is set and there is one, or else this program.
+std::string installed_program(bool is_system_daemon);
+
 // Installs `program` at `path`, or in /usr/local/bin if `path` is on a read-only file system.
 // Checks first that it runs. If `may_restart` is set and systemd runs the daemon, restarts it, and
 // rolls back if that fails. Errors: kInvalid, kIo.

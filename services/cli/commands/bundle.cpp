@@ -180,6 +180,7 @@ Result<int> bundle_apply(Call& call) {
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
   options.may_restart = call.endpoint == kDefaultSocket;
+  options.data_directory = settings.data_dir;
   use_configured_socket(call, settings);
   EngineClient engine(call.endpoint);
   ES_CHECK(bundle::install(call.console, engine, file, options));

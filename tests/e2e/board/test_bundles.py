@@ -2,6 +2,7 @@
 import base64
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -173,3 +174,23 @@ def test_program_upgrade(lab):
     board.stop_daemon()
     board.start_daemon()
     assert (board.get("/version")["BuildTime"][:2], board.shims()) == ("21", processes)
+
+
+@pytest.mark.parametrize("year, fault, error",
+                         [(2201, "a refused stack", "secret"), (2202, "no quorum", "leader"), (2203, "no daemon", "daemon")])
+def test_repair(lab, year, fault, error):
+    """The program is installed even if the rest of the bundle cannot be applied."""
+    board, mark = lab["m2"], b"edgeswarm commit time: "
+    if board.binary == lab.binary:
+        board.binary = shutil.copy(lab["w1"].binary, board.directory)
+        board.stop_daemon()
+        board.start_daemon()
+        lab.wait_ready(list(lab.boards), 2)
+    newer = re.sub(mark + rb"\d{4}", mark + b"%d" % year, pathlib.Path(lab["w1"].binary).read_bytes())
+    stack = lab.write("repair.yaml", "services: {a: {image: 'app:1', secrets: [s]}}\nsecrets: {s: {external: true}}\n")
+    path = create(lab, "r.bundle", "--name", "repair", "-p", lab.write("program", newer), "--stack", f"repair={stack}")
+    if fault != "a refused stack":
+        lab["m1" if fault == "no quorum" else "m2"].kill_daemon()
+    result = apply(board, path)
+    assert result.returncode == 1 and "Installed " in result.stdout and error in result.stderr, result
+    assert pathlib.Path(board.binary).read_bytes() == newer
