@@ -4,7 +4,9 @@
 // never sees these messages (core/driver/envelope.h).
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "core/base/fields.h"
@@ -12,6 +14,10 @@
 #include "core/model/board.h"
 
 namespace es::wire {
+
+// With these limits, a reply stays below the 64 KiB that a manager accepts.
+constexpr size_t kMaxTaskReadings = 1'000;
+constexpr size_t kMaxReadingsErrorBytes = 1'024;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
 struct TaskReadings {
@@ -38,6 +44,7 @@ struct NodeReadings {
   std::optional<int64_t> disk_available_bytes;
   std::optional<int64_t> uptime_ns;
   std::vector<TaskReadings> tasks;  // those that run, if the request asked for them
+  std::string error;  // why the node is out of service, as with a failing disk; empty: it is not
 
   static constexpr auto fields() {
     using R = NodeReadings;
@@ -47,10 +54,13 @@ struct NodeReadings {
                       field(5, "MemoryAvailableBytes", &R::memory_available_bytes),
                       field(6, "DiskTotalBytes", &R::disk_total_bytes),
                       field(7, "DiskAvailableBytes", &R::disk_available_bytes),
-                      field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks));
+                      field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks),
+                      field(10, "Error", &R::error));
   }
   bool operator==(const NodeReadings&) const = default;
 };
+
+using ReadingsByNode = std::map<NodeId, NodeReadings>;
 
 struct ReadingsRequest {
   uint64_t request = 0;  // the manager's number for it

@@ -27,6 +27,7 @@
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
+#include "core/wire/readings.h"
 #include "core/wire/task_stream.h"
 #include "platform/linux/os/file_handle.h"
 #include "services/api/notification.h"
@@ -152,6 +153,8 @@ class HostBackend {
   virtual ~HostBackend() = default;
   virtual ports::HostInfo board() const = 0;
   virtual BoardReadings read_board() const = 0;
+  // `with_tasks`: also those of the containers that run.
+  virtual wire::NodeReadings readings(bool with_tasks) const = 0;
   virtual DaemonInfo daemon_info() const = 0;
   virtual NodeDescription description() const = 0;
   virtual std::vector<Metric> metrics() const = 0;
@@ -210,6 +213,10 @@ class ClusterBackend {
   // with the node's reason.
   virtual void open_stream(NodeId node, const wire::StreamTarget& target,
                            std::function<os::FileHandle(const Status&)> on_answer) = 0;
+  // Asks all other nodes that are not down, and calls `done` with the replies that arrive within
+  // `timeout`. There are none unless this node is a manager. Errors: kLimit, kUnavailable.
+  virtual void collect_readings(bool with_tasks, Duration timeout,
+                                Done<wire::ReadingsByNode> done) = 0;
 };
 
 // This node's membership in a cluster.

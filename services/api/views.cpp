@@ -63,10 +63,34 @@ NodeView node_view(const Backends& backends, const Node& node) {
   return view;
 }
 
-namespace {
+std::string fault_tolerance_warning(const Backends& backends) {
+  const state::Tables* tables = backends.cluster.tables();
+  const LocalStatus status = backends.membership.status();
+  if (tables == nullptr || !status.error.empty()) return {};
+  size_t managers = 0;
+  size_t reachable = 0;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (!node->manager) continue;
+    ++managers;
+    if (backends.cluster.is_reachable(id)) ++reachable;
+  }
+  const bool has_third_board = tables->rows<Node>().size() >= 3;
+  const std::string start = "the managers tolerate no failure: ";
+  const std::string promote = "`edgeswarm node promote NODE`";
+  if (managers == 1 && has_third_board)
+    return start + "there is only one manager; add two more with " + promote;
+  if (managers == 2) {
+    return start + "a quorum of two managers needs both; " +
+           (has_third_board
+                ? "add a third with " + promote
+                : "join a third manager, or keep only one with `edgeswarm node demote NODE`");
+  }
+  if (managers < 3 || reachable != managers / 2 + 1) return {};
+  return start + "only " + std::to_string(reachable) + " of " + std::to_string(managers) +
+         " are reachable, and the quorum needs them all; start or replace the others";
+}
 
-// One early failure may be an accident; a second one in a row is a crash loop.
-constexpr uint64_t kMinCrashLoopFailures = 2;
+namespace {
 
 TaskStatus latest_status(const Backends& backends, NodeId self, const Task& task) {
   const bool is_live = task.status.state > TaskState::kAssigned && !is_terminal(task.status.state);

@@ -8,8 +8,15 @@
 
 namespace es::api {
 
+// One early failure may be an accident; a second one in a row is a crash loop.
+constexpr uint64_t kMinCrashLoopFailures = 2;
+
 Json tls_info(const ClusterBackend& cluster);
 NodeView node_view(const Backends& backends, const Node& node);
+
+// Returns a warning if the loss of one manager would cost the quorum; empty: none is needed. One
+// manager is normal for one or two boards.
+std::string fault_tolerance_warning(const Backends& backends);
 
 // Returns the current status of a task. `self` is this node. For tasks of other nodes, this is the
 // reported status in the tables. For its own tasks, this node uses its own observation: a status

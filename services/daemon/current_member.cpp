@@ -125,6 +125,17 @@ void CurrentMember::open_stream(NodeId node, const wire::StreamTarget& target,
     on_answer(membership::not_in_swarm());
 }
 
+void CurrentMember::collect_readings(bool with_tasks, Duration timeout,
+                                     Done<wire::ReadingsByNode> done) {
+  if (tables() == nullptr) return done(wire::ReadingsByNode());
+  std::vector<NodeId> nodes;
+  for (const auto& [id, node] : tables()->rows<Node>()) {
+    if (id != member_->node().membership().node && liveness(id) != NodeState::kDown)
+      nodes.push_back(id);
+  }
+  member_->readings().collect(nodes, with_tasks, timeout, std::move(done));
+}
+
 std::optional<NodeId> MemberLink::leader() const {
   return current_.get() == nullptr ? std::nullopt : current_.get()->node().leader();
 }

@@ -35,6 +35,8 @@ class CurrentMember final : public api::ClusterBackend {
       std::function<void(const api::Notification&)> on_notification) override;
   std::unique_ptr<api::LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                              std::function<void(wire::LogBatch)> on_batch) override;
+  void collect_readings(bool with_tasks, Duration timeout,
+                        Done<wire::ReadingsByNode> done) override;
   void open_stream(NodeId node, const wire::StreamTarget& target,
                    StreamRelay::OnAnswer on_answer) override;
 

@@ -19,6 +19,7 @@
 #include "services/daemon/log_saver.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/peer_transport.h"
+#include "services/daemon/readings_collector.h"
 #include "services/daemon/rootfs_cache.h"
 #include "services/daemon/stream_relay.h"
 #include "services/distribution/image_distribution.h"
@@ -44,6 +45,7 @@ struct MemberPorts {
   std::function<void(std::string reason)> on_end;                 // the membership has ended
   std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
   StreamRelay::Connect connect_stream;
+  std::function<wire::NodeReadings(bool with_tasks)> read_node;
 };
 
 struct MemberOptions {
@@ -85,6 +87,7 @@ class Member final : private driver::Host {
     return node().leader() ? Duration()
                            : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
   }
+  ReadingsCollector& readings() { return readings_; }
   std::vector<SocketAddress> other_addresses() const {
     return transport_.other_addresses(node().membership().address);
   }
@@ -128,6 +131,10 @@ class Member final : private driver::Host {
   LogRelay logs_;
   LogSaver log_saver_;
   StreamRelay streams_;
+  ReadingsCollector readings_{
+      {ports_.loop, ports_.read_node, [this](NodeId to, const driver::Envelope& envelope) {
+         return driver_->send_out_of_band(to, envelope);
+       }}};
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {

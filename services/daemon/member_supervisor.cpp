@@ -6,6 +6,7 @@
 #include "platform/linux/os/process.h"
 #include "services/daemon/network_address.h"
 #include "services/daemon/new_membership.h"
+#include "services/daemon/node_readings.h"
 
 namespace es::daemon {
 
@@ -42,26 +43,25 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   }
   runtime::ContainerRuntime* const runtime = node_.containers.runtime();
   runtime->network().set_handed_over(0);  // an earlier membership may have ended in a handover
-  MemberPorts member_ports{node_.loop,
-                           node_.data.store(),
-                           node_.images,
-                           *runtime,
-                           node_.image_distribution,
-                           node_.data.vault(),
-                           [runtime](TaskId task) { return runtime->log_directory(task); },
-                           [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
-                           node_.post,
-                           node_.log,
-                           [this](const api::Notification& notification) {
-                             reconcile_lock();
-                             node_.member.notify(notification);
-                           },
-                           on_end_,
-                           [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
-                           [&current = node_.member](NodeId from, const wire::StreamTarget& target,
-                                                     Done<os::FileHandle> done) {
-                             current.connect_stream(from, target, std::move(done));
-                           }};
+  MemberPorts member_ports{
+      node_.loop,
+      node_.data.store(),
+      node_.images,
+      *runtime,
+      node_.image_distribution,
+      node_.data.vault(),
+      [runtime](TaskId task) { return runtime->log_directory(task); },
+      [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
+      node_.post,
+      node_.log,
+      [this](const api::Notification& notification) {
+        reconcile_lock();
+        node_.member.notify(notification);
+      },
+      on_end_,
+      [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
+      std::cref(node_.member.connect_stream),
+      [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); }};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};

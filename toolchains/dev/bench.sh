@@ -1,4 +1,4 @@
-# usage: ./dev bench create|failover|grow|idle|images|network|per_byte|pull|store      run tests/bench/run.sh
+# usage: ./dev bench create|failover|grow|idle|images|network|per_byte|pull|status|store      run tests/bench/run.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/packages.bash
 [[ ${1:-} != pull ]] || fetch_registry >&2

@@ -12,10 +12,12 @@ Result<int> join_token(Call& call);
 Result<int> leave(Call& call);
 Result<int> shutdown_node(Call& call);
 Result<int> info(Call& call);
+Result<int> cluster_status(Call& call);
 Result<int> version(Call& call);
 
 Result<int> node_ls(Call& call);
 Result<int> node_ps(Call& call);
+Result<int> node_stats(Call& call);
 Result<int> node_inspect(Call& call);
 Result<int> node_update(Call& call);
 Result<int> node_promote(Call& call);

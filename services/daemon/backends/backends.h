@@ -9,6 +9,7 @@
 #include "platform/linux/dataplane/address_probe.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/api/backends.h"
+#include "services/daemon/node_readings.h"
 #include "services/daemon/resources.h"
 
 namespace es::daemon {
@@ -38,6 +39,9 @@ class LocalHost final : public api::HostBackend {
 
   ports::HostInfo board() const override { return node_.host.info(); }
   BoardReadings read_board() const override { return node_.host.read_board(); }
+  wire::NodeReadings readings(bool with_tasks) const override {
+    return read_node(node_, with_tasks);
+  }
   api::DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return node_.host.description(); }
   std::vector<api::Metric> metrics() const override;

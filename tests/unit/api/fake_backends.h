@@ -51,6 +51,7 @@ struct FakeHost final : HostBackend {
 
   ports::HostInfo board() const override;
   BoardReadings read_board() const override { return {}; }
+  wire::NodeReadings readings(bool) const override { return {}; }
   DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return described; }
   std::vector<Metric> metrics() const override;

@@ -80,6 +80,14 @@ class FakeCluster : public ClusterBackend {
       std::function<void(const Notification&)> on_notification) override;
   std::unique_ptr<LogStream> fetch_logs(NodeId node, const wire::LogRequest& request,
                                         std::function<void(wire::LogBatch)> on_batch) override;
+  // All nodes that are not down answer, but know no value.
+  void collect_readings(bool, Duration, Done<wire::ReadingsByNode> done) override {
+    wire::ReadingsByNode replies;
+    for (const auto& [id, node] : tables_.rows<Node>()) {
+      if (liveness(id) != NodeState::kDown) replies[id] = {};
+    }
+    done(std::move(replies));
+  }
 
  private:
   struct Stream;

@@ -1,0 +1,61 @@
+#include "services/cli/args/syntax.h"
+#include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/inspect.h"
+#include "services/cli/progress/wait.h"
+#include "services/cli/status/overview.h"
+#include "services/cli/status/status_text.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr Duration kWatchInterval = seconds(2);  // as in watch(1)
+
+struct StatusOptions {
+  std::string format;
+  bool shows_all = false;
+  bool watches = false;
+};
+
+// Returns the exit code. Errors: those of print_document().
+Result<int> print_status(const Console& console, const StatusOptions& options, Json overview) {
+  const std::vector<Problem> problems = find_problems(overview);
+  if (options.format.empty()) {
+    const int columns = console.is_terminal ? console.columns : kDefaultColumns;
+    // One line stays free for the prompt.
+    const int rows = std::max(console.is_terminal ? console.rows : kDefaultRows, 9) - 1;
+    console.out(status_text(overview, problems, static_cast<size_t>(columns),
+                            options.shows_all ? SIZE_MAX : static_cast<size_t>(rows)));
+  } else {
+    ES_CHECK(
+        print_document(console, status_document(std::move(overview), problems), options.format));
+  }
+  return problems.empty() ? kExitSuccess : kExitFailure;
+}
+
+}  // namespace
+
+Result<int> cluster_status(Call& call) {
+  StatusOptions options;
+  Syntax syntax(call, {"status", "status --watch", "status --format json"});
+  syntax.flag(options.shows_all, "a,all", "Show everything, even if it fills more than one screen");
+  syntax.text(options.format, "format", "FORMAT", "Print \"json\", or use a Go template");
+  syntax.flag(options.watches, "w,watch", "Refresh every 2 seconds, until interrupted");
+  if (const auto code = syntax.parse()) return *code;
+
+  const Console& console = call.console;
+  EngineClient engine(call.endpoint);
+  ES_TRY(Json first, fetch_overview(engine, false));
+  if (!options.watches) return print_status(console, options, std::move(first));
+  for (Result<Json> overview = std::move(first);; overview = fetch_overview(engine, false)) {
+    if (options.format.empty()) console.out(console.is_terminal ? "\033[H\033[J" : "\n");
+    if (overview.ok())
+      ES_CHECK(print_status(console, options, std::move(*overview)));
+    else  // the daemon may come back
+      console.err("edgeswarm: " + overview.error().message + "\n");
+    sleep_for(kWatchInterval);
+  }
+}
+
+}  // namespace es::cli

@@ -1,0 +1,94 @@
+#include "services/daemon/readings_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/utf8.h"
+
+namespace es::daemon {
+
+namespace {
+
+void keep_between(std::optional<int64_t>& value, int64_t least, int64_t most = INT64_MAX) {
+  if (value && (*value < least || *value > most)) value.reset();
+}
+
+// Another node may send anything. Afterwards, no difference of two values overflows, and no part is
+// larger than its whole.
+wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
+  BoardReadings& board = readings.board;
+  keep_between(board.temperature_millicelsius, -100'000, 200'000);
+  for (int64_t* value : {&board.cpu_hz, &board.cpu_max_hz, &board.card_written_bytes})
+    *value = std::max<int64_t>(*value, 0);
+  for (const auto& [part, whole] :
+       {std::pair(&readings.cpu_busy_ns, &readings.cpu_total_ns),
+        std::pair(&readings.memory_available_bytes, &readings.memory_total_bytes),
+        std::pair(&readings.disk_available_bytes, &readings.disk_total_bytes)}) {
+    keep_between(*whole, 1);
+    keep_between(*part, 0, whole->value_or(-1));
+  }
+  keep_between(readings.uptime_ns, 0);
+  readings.error = shortened(readings.error, wire::kMaxReadingsErrorBytes);
+  readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
+  for (wire::TaskReadings& task : readings.tasks) {
+    keep_between(task.cpu_ns, 0);
+    keep_between(task.memory_bytes, 0);
+  }
+  return readings;
+}
+
+}  // namespace
+
+// Numbers start at the current time, so that a late reply to an earlier membership matches none.
+ReadingsCollector::ReadingsCollector(Ports ports)
+    : ports_(std::move(ports)),
+      last_request_(static_cast<uint64_t>(ports_.loop.now().ns)),
+      timer_(ports_.loop, [this] { finish_due(); }) {}
+
+ReadingsCollector::~ReadingsCollector() {
+  for (const auto& [request, collection] : std::exchange(collections_, {}))
+    collection.done(unavailable("this node left the cluster"));
+}
+
+void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
+                                Done<wire::ReadingsByNode> done) {
+  if (collections_.size() >= kMaxCollections)
+    return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
+  const wire::ReadingsRequest request{++last_request_, with_tasks};
+  Collection collection{ports_.loop.now() + timeout, std::move(done)};
+  for (const NodeId node : nodes) {
+    if (ports_.send(node, driver::Envelope{request}).ok()) collection.awaited.insert(node);
+  }
+  collections_.emplace(request.request, std::move(collection));
+  finish_due();
+}
+
+void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& request) {
+  const wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
+  // After an error, the manager reports that this node did not answer.
+  static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());
+}
+
+void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
+  const auto found = collections_.find(reply.request);
+  if (found == collections_.end() || found->second.awaited.erase(from) == 0) return;
+  found->second.replies.emplace(from, without_impossible_values(reply.readings));
+  finish_due();
+}
+
+void ReadingsCollector::finish_due() {
+  Instant next = kNever;
+  std::vector<Collection> due;
+  for (auto one = collections_.begin(); one != collections_.end();) {
+    if (one->second.awaited.empty() || one->second.deadline <= ports_.loop.now()) {
+      due.push_back(std::move(one->second));
+      one = collections_.erase(one);
+    } else {
+      next = earlier(next, (one++)->second.deadline);
+    }
+  }
+  timer_.at(next);
+  for (Collection& collection : due) collection.done(std::move(collection.replies));
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,56 @@
+#pragma once
+// ReadingsCollector: asks other nodes for their readings, all at once, and answers such requests.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "core/base/done.h"
+#include "core/driver/envelope.h"
+#include "platform/linux/loop/timer.h"
+
+namespace es::daemon {
+
+// Collections that may be in progress at a time. Each holds the replies of all nodes.
+constexpr size_t kMaxCollections = 32;
+
+class ReadingsCollector {
+ public:
+  struct Ports {
+    loop::Loop& loop;
+    std::function<wire::NodeReadings(bool with_tasks)> read;  // of this node
+    std::function<Status(NodeId, const driver::Envelope&)> send;
+  };
+
+  explicit ReadingsCollector(Ports ports);
+  ~ReadingsCollector();  // fails the collections in progress
+
+  // Calls `done` when all `nodes` have replied, or after `timeout` with the replies so far; possibly
+  // before it returns. Impossible values in a reply become absent. Pre: this node is not in `nodes`.
+  // Errors: kLimit; kUnavailable if this object is destroyed earlier.
+  void collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
+               Done<wire::ReadingsByNode> done);
+
+  void receive(NodeId from, const wire::ReadingsRequest& request);
+  void receive(NodeId from, const wire::ReadingsReply& reply);
+
+ private:
+  struct Collection {
+    Instant deadline;
+    Done<wire::ReadingsByNode> done;
+    std::set<NodeId> awaited = {};
+    wire::ReadingsByNode replies = {};
+  };
+
+  // Ends the collections that are complete or overdue, and arms the timer for the others.
+  void finish_due();
+
+  Ports ports_;
+  std::map<uint64_t, Collection> collections_;  // by ReadingsRequest::request
+  uint64_t last_request_;
+  loop::Timer timer_;
+};
+
+}  // namespace es::daemon

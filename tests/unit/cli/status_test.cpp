@@ -1,0 +1,177 @@
+// What `status` regards as a problem, and its screen.
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "doctest/doctest.h"
+#include "services/cli/client/document.h"
+#include "services/cli/status/status_text.h"
+
+namespace es::cli {
+namespace {
+
+Json healthy_overview() {
+  return Json::parse(R"({
+    "Scope": "cluster",
+    "Self": {"ID": "m", "Name": "pi-0", "State": "active", "Manager": true, "HasLeader": true},
+    "Nodes": [{
+      "ID": "a", "Name": "pi-1", "Role": "worker", "State": "ready", "Availability": "active",
+      "Reachable": true, "MemoryController": true, "TaskNetworks": true, "Running": 3,
+      "Readings": {"Board": {"TemperatureMillicelsius": 48200},
+                   "MemoryTotalBytes": 1000000000, "MemoryAvailableBytes": 600000000,
+                   "DiskTotalBytes": 32000000000, "DiskAvailableBytes": 24000000000}}],
+    "Services": [{"Name": "web", "Mode": "replicated", "Image": "web:2", "Running": 3, "Desired": 3}]
+  })");
+}
+
+// `changes`: values by JSON pointer.
+Json changed_overview(const char* changes) {
+  Json overview = healthy_overview();
+  const Json parsed = Json::parse(changes);
+  for (const auto& [pointer, value] : parsed.items()) overview[Json::json_pointer(pointer)] = value;
+  return overview;
+}
+
+TEST_CASE("status finds each kind of problem") {
+  struct Case {
+    const char* changes;
+    const char* kinds;  // errors have a "!"
+    const char* cause = "";
+    const char* command = "";
+  };
+  const Case cases[] = {
+      {"{}", ""},
+      {R"({"/Self/State": "locked"})", "!locked", "locked", "swarm unlock"},
+      {R"({"/Self/State": "inactive"})", "!no-cluster", "not in a cluster", "edgeswarm init"},
+      {R"({"/Self/State": "pending", "/Self/Error": "no manager answers"})", "!no-cluster",
+       "no manager answers"},
+      {R"({"/Self/State": "error", "/Self/Manager": false, "/Self/Error": "run `edgeswarm leave`"})",
+       "!node-error", "", "edgeswarm leave"},
+      {R"({"/StaleSeconds": 42, "/Self/Error": "The swarm does not have a leader."})", "!no-quorum",
+       "42 s old", "--force-new-cluster"},
+      {R"({"/ClusterError": "The cluster does not have a leader."})", "!no-quorum"},
+      {R"({"/ClusterError": "the disk has failed"})", "!unavailable", "the disk has failed"},
+      {R"({"/Self/Manager": false, "/Self/HasLeader": false, "/Self/Managers": ["10.0.0.1"]})",
+       "!no-leader", "10.0.0.1"},
+      {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
+      {R"({"/FaultTolerance": "add two with `edgeswarm node promote NODE`"})", "no-fault-tolerance",
+       "", "edgeswarm node promote NODE"},
+
+      {R"({"/Nodes/0/State": "down", "/Nodes/0/Readings": null})", "!node-down", "power"},
+      {R"({"/Nodes/0/State": "down", "/Nodes/0/Message": "check the MTU"})", "!node-down", "MTU",
+       "on pi-1: sudo edgeswarm doctor"},
+      {R"({"/Nodes/0/State": "down", "/Nodes/0/Availability": "drain"})", "node-down", "drained"},
+      {R"({"/Nodes/0/Availability": "drain"})", ""},
+      {R"({"/Nodes/0/State": "disconnected"})", "!node-disconnected"},
+      {R"({"/Nodes/0/State": "unknown"})", "!node-disconnected"},
+      {R"({"/Nodes/0/Readings": null})", "!node-silent"},
+      {R"({"/Nodes/0/Readings": {}})", ""},
+      {R"({"/Nodes/0/Reachable": false})", "!manager-unreachable"},
+      {R"({"/Nodes/0/Message": "silent on UDP port 7946"})", "node-network", "7946"},
+      {R"({"/Nodes/0/Readings/Error": "the disk hangs"})", "!node-error", "the disk hangs"},
+      {R"({"/Nodes/0/DataPath": "no data path to pi-2"})", "!data-path", "pi-2", "doctor"},
+      {R"({"/Nodes/0/RefusedPorts": ["80/tcp"]})", "!port-in-use", "80/tcp"},
+      {R"({"/Nodes/0/Readings/Board": {"Undervoltage": true, "Throttled": true}})",
+       "!undervoltage"},
+      {R"({"/Nodes/0/Board/HadUndervoltage": true})", "undervoltage", "since the last boot"},
+      {R"({"/Nodes/0/Readings/Board/TemperatureMillicelsius": 79999})", ""},
+      {R"({"/Nodes/0/Readings/Board/TemperatureMillicelsius": 80000})", "hot", "80.0 °C"},
+      {R"({"/Nodes/0/Readings/Board": {"Throttled": true}})", "hot"},
+      {R"({"/Nodes/0/Board/WasThrottled": true})", "hot", "since the last boot"},
+      {R"({"/Nodes/0/Board/Card": {"Kind": "eMMC", "SpareBlocks": "low"}})", "card-worn", "eMMC"},
+      {R"({"/Nodes/0/Readings/DiskAvailableBytes": 2000000000})", ""},
+      {R"({"/Nodes/0/Readings/DiskAvailableBytes": 900000000})", "disk-low", "900MB", "prune"},
+      {R"({"/Nodes/0/Readings/DiskAvailableBytes": 0})", "disk-low"},
+      {R"({"/Nodes/0/Readings/DiskAvailableBytes": null})", ""},
+      {R"({"/Nodes/0/Readings/MemoryAvailableBytes": 40000000})", "memory-low", "40MB"},
+      {R"({"/Nodes/0/MemoryController": false})", "kernel", "memory", "doctor --fix"},
+      {R"({"/Nodes/0/TaskNetworks": false})", "kernel"},
+      {R"({"/Nodes/0/OverlayNetworks": false})", ""},  // a single node needs none
+
+      {R"({"/Services/0/CrashLooping": {"Count": 2, "Reason": "exit 1"}})", "!crash-loop",
+       "2 tasks are in a crash loop: exit 1", "service logs --tail 20 web"},
+      {R"({"/Services/0/Running": 2, "/Services/0/Pending": {"Count": 1, "Reason": "no node"}})",
+       "!task-pending", "1 task is pending: no node", "service ps"},
+      {R"({"/Services/0/Mode": "global job", "/Services/0/Failed": {"Count": 1}})", "!task-failed"},
+      {R"({"/Services/0/Mode": "replicated job", "/Services/0/Running": 0})", ""},
+      {R"({"/Services/0/Stranded": {"Count": 1, "Reason": "pi-2"}})", "!task-stranded", "pi-2"},
+      {R"({"/Services/0/Running": 2, "/Services/0/Starting": {"Count": 1, "Reason": "pulling"}})",
+       "tasks-missing", "2 of 3 tasks run; 1 task is starting: pulling"},
+      {R"({"/Services/0/Running": 0})", "!tasks-missing"},
+      {R"({"/Services/0/Running": 0, "/Services/0/Exited/Count": 3})", ""},
+      {R"({"/Services/0/Running": 0, "/Services/0/Desired": 0})", ""},
+      {R"({"/Services/0": {"Name": "a", "Mode": "global", "Running": 0, "Desired": 0}})",
+       "no-node"},
+      {R"({"/Services/0/Running": 2, "/Services/0/Update/State": "updating"})", ""},
+      {R"({"/Services/0/Running": 0, "/Services/0/Update/State": "updating"})", "!tasks-missing"},
+      {R"({"/Services/0/Update": {"State": "updating", "IdleSeconds": 660}})", "!update-stuck",
+       "11 minutes"},
+      {R"({"/Services/0/Update": {"State": "paused", "Message": "update paused: exit 1"}})",
+       "!update-paused", "exit 1", "service rollback web"},
+      {R"({"/Services/0/Update/State": "rollback_paused"})", "!update-paused", "", "service ps"},
+      {R"({"/Services/0/Update/State": "rollback_completed"})", ""},
+      {R"({"/FaultTolerance": "one manager", "/Services/0/Running": 0, "/Nodes/0/State": "down"})",
+       "!node-down !tasks-missing no-fault-tolerance"},
+  };
+  for (const Case& one : cases) {
+    CAPTURE(std::string(one.changes));
+    const std::vector<Problem> problems = find_problems(changed_overview(one.changes));
+    std::vector<std::string> kinds;
+    for (const Problem& problem : problems) {
+      kinds.push_back((problem.is_error ? "!" : "") + problem.kind);
+      CHECK(!problem.command.empty());
+    }
+    CHECK(joined_with(kinds, " ") == one.kinds);
+    if (problems.empty()) continue;
+    CHECK(problems[0].cause.find(one.cause) != std::string::npos);
+    CHECK(problems[0].command.find(one.command) != std::string::npos);
+  }
+}
+
+TEST_CASE("status shows problems first, and no control characters") {
+  const Json overview =
+      changed_overview(R"({"/Services/0/CrashLooping": {"Count": 1, "Reason": "a\u001bb"}})");
+  CHECK(status_text(overview, find_problems(overview), 80, 23) ==
+        "1 problem. 1 of 1 node ready, 1 service, 3 tasks running.\n"
+        "\n"
+        "ERROR    service web: 1 task is in a crash loop: a b\n"
+        "         > edgeswarm service logs --tail 20 web\n"
+        "\n"
+        "NODE      STATUS    ROLE      TASKS     MEMORY    DISK      TEMP\n"
+        "pi-1      Ready     worker    3         40%       25%       48.2 °C\n"
+        "\n"
+        "SERVICE   RUNNING   IMAGE\n"
+        "web       3/3       web:2\n");
+}
+
+TEST_CASE("status fits one screen with 100 nodes and 100 services") {
+  for (const int broken : {0, 1, 5, 60}) {
+    CAPTURE(broken);
+    Json overview = healthy_overview();
+    const Json node = overview["Nodes"][0];
+    const Json service = overview["Services"][0];
+    for (size_t i = 0; i < 100; ++i) {
+      const std::string number = std::to_string(i);
+      overview["Nodes"][i] = node;
+      overview["Nodes"][i]["Name"] = "a-board-with-a-long-name-" + number;
+      overview["Services"][i] = service;
+      overview["Services"][i]["Name"] = "web" + number;
+      if (static_cast<int>(i) < 100 - broken) continue;
+      overview["Nodes"][i]["State"] = "down";
+      overview["Services"][i]["Failed"] = {{"Count", 1},
+                                           {"Reason", number + std::string(500, 'x')}};
+    }
+    const std::vector<Problem> problems = find_problems(overview);
+    const std::string text = status_text(overview, problems, 80, 23);
+    CAPTURE(text);
+    CHECK(std::ranges::count(text, '\n') <= 23);
+    for (const std::string_view line : split_nonempty(text, '\n')) CHECK(text_width(line) <= 80);
+    if (broken == 1) CHECK(text.find("\na-board-with-a-long-name-99 ") != std::string::npos);
+    if (broken == 60) CHECK(text.find("and 57 more: down") != std::string::npos);
+    if (broken == 60) CHECK(text.find("more: edgeswarm status --all") != std::string::npos);
+    CHECK(std::ranges::count(status_text(overview, problems, 80), '\n') > 200 + 4 * broken);
+  }
+}
+
+}  // namespace
+}  // namespace es::cli

@@ -1,0 +1,88 @@
+// Readings of other nodes, which may be silent or lie.
+
+#include "services/daemon/readings_collector.h"
+
+#include <doctest.h>
+
+#include <optional>
+
+namespace es::daemon {
+
+namespace {
+
+struct CollectorFixture {
+  static constexpr NodeId kFirst{{0, 1}};
+  static constexpr NodeId kSecond{{0, 2}};
+  static constexpr NodeId kUnreachable{{0, 3}};
+
+  void collect(const std::vector<NodeId>& nodes, Duration timeout) {
+    collector->collect(nodes, false, timeout,
+                       [this](Result<wire::ReadingsByNode> replies) { result = replies; });
+  }
+  void reply(NodeId from, wire::NodeReadings readings = {}) {
+    collector->receive(from, wire::ReadingsReply{request, std::move(readings)});
+  }
+  Status send(NodeId to, const driver::Envelope& envelope) {
+    request = std::get<wire::ReadingsRequest>(envelope.content).request;
+    return to == kUnreachable ? Status(unavailable("no address")) : Status();
+  }
+
+  loop::Loop loop;
+  uint64_t request = 0;
+  std::optional<Result<wire::ReadingsByNode>> result;
+  std::optional<ReadingsCollector> collector{
+      std::in_place, ReadingsCollector::Ports{loop, [](bool) { return wire::NodeReadings(); },
+                                              [this](NodeId to, const driver::Envelope& envelope) {
+                                                return send(to, envelope);
+                                              }}};
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(CollectorFixture,
+                  "a collection ends with the last reply of a node that was asked") {
+  collect({kFirst, kSecond, kUnreachable}, hours(1));
+  reply(kFirst);
+  reply(kFirst);
+  reply(NodeId{{0, 9}});
+  collector->receive(kSecond, wire::ReadingsReply{request + 1, {}});
+  CHECK(!result);
+  reply(kSecond);
+  REQUIRE(result);
+  CHECK(result->value() == wire::ReadingsByNode{{kFirst, {}}, {kSecond, {}}});
+}
+
+TEST_CASE_FIXTURE(CollectorFixture, "a silent node is left out after the timeout") {
+  collect({kFirst, kSecond}, milliseconds(5));
+  reply(kSecond);
+  REQUIRE(loop.run_until(loop.now() + seconds(10), [this] { return result.has_value(); }));
+  reply(kFirst);
+  CHECK(result->value() == wire::ReadingsByNode{{kSecond, {}}});
+}
+
+TEST_CASE_FIXTURE(CollectorFixture, "impossible readings become absent") {
+  wire::NodeReadings lies;
+  lies.board.temperature_millicelsius = INT64_MIN;
+  lies.board.card_written_bytes = -1;
+  lies.cpu_busy_ns = 5;  // without a total
+  lies.memory_total_bytes = 100;
+  lies.memory_available_bytes = 101;
+  lies.disk_total_bytes = -1;
+  lies.disk_available_bytes = -2;
+  collect({kFirst}, hours(1));
+  reply(kFirst, lies);
+  wire::NodeReadings rest;
+  rest.memory_total_bytes = 100;
+  CHECK(result->value().at(kFirst) == rest);
+}
+
+TEST_CASE_FIXTURE(CollectorFixture, "collections are limited, and end with the membership") {
+  for (size_t i = 0; i < kMaxCollections; ++i) collect({kFirst}, hours(1));
+  CHECK(!result);
+  collect({kFirst}, hours(1));
+  CHECK(result->error().code == Errc::kLimit);
+  collector.reset();
+  CHECK(result->error().code == Errc::kUnavailable);
+}
+
+}  // namespace es::daemon
