@@ -95,6 +95,15 @@ constexpr std::array kDaemonFlags{
         "gossip-port",
         [](const std::string& text, Settings& to) { return set_port_number(text, to.gossip_port); },
         "PORT", "Gossip port, the same on every node (default 7946)"},
+    Setting{"group",
+            [](const std::string& text, Settings& to) -> Status {
+              if (text.empty()) return invalid("must be the name or number of a group");
+              to.socket_group = text;
+              return {};
+            },
+            "GROUP",
+            "Group that may use the daemon socket, and so become root "
+            "(default: edgeswarm, if it exists)"},
     Setting{"hostname",
             [](const std::string& text, Settings& to) -> Status {
               ES_CHECK(identity::check_hostname(text));

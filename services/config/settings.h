@@ -19,6 +19,9 @@ namespace es::config {
 
 constexpr std::string_view kOpenWifi = "none";  // too short for a password
 
+// The Debian package and the card image create it.
+constexpr const char* kDefaultSocketGroup = "edgeswarm";
+
 // Returns the path of the API socket.
 inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
 
@@ -45,7 +48,8 @@ struct Settings {
   std::string saved_logs_dir() const { return data_dir + "/saved-logs"; }
   std::string leave_marker_path() const { return data_dir + "/left"; }
   std::string run_dir = "/run/edgeswarm";
-  std::string hostname;  // empty: the machine's
+  std::string socket_group;  // name or number; empty: kDefaultSocketGroup, if it exists
+  std::string hostname;      // empty: the machine's
   SocketAddress listen{"0.0.0.0", 2377};
   uint16_t gossip_port = 7946;
   LogLevel log_level = LogLevel::kInfo;

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "platform/linux/runtime/user_database.h"
+
 namespace es::daemon {
 
 ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& membership)
@@ -19,6 +21,10 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
 Status ApiServer::open() {
   http::ServerOptions options;
   options.path = config::socket_in(node_.settings.run_dir);
+  const std::string& group = node_.settings.socket_group;
+  options.group = runtime::find_host_group(group.empty() ? config::kDefaultSocketGroup : group);
+  if (!options.group && !group.empty())
+    return invalid("the group " + group + " is not in /etc/group; create it, or change --group");
   options.common_headers = api::DockerApi::common_headers(host_);
   ES_TRY(server_, http::Server::open(node_.loop, options, api_));
   link_.emplace(options.path);

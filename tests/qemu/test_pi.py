@@ -123,6 +123,12 @@ def test_login(lab):
     assert len(lab.machine_id) == 32
 
 
+def test_docker_name(lab):
+    """What Docker's client runs over ssh reaches the daemon, whose socket belongs to the group."""
+    assert "200 OK" in ssh(lab, r"(printf 'GET /_ping HTTP/1.0\r\n\r\n'; sleep 5) | docker system dial-stdio")
+    assert ssh(lab, "stat -c %G /run/edgeswarm/docker.sock") == "edgeswarm"
+
+
 def test_multicast_dns(lab):
     """The board responds at pi.local."""
     address = socket.inet_aton(address_of(lab["pi"]))

@@ -129,13 +129,17 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
   return result;
 }
 
+std::optional<uint32_t> find_host_group(std::string_view group) {
+  const auto id =
+      group_id(group, os::read_small_file("/etc/group", kMaxDatabaseBytes).value_or(""));
+  return id.ok() ? std::optional(*id) : std::nullopt;
+}
+
 std::vector<std::string> with_host_groups(std::vector<std::string> groups,
                                           const std::vector<std::string>& host_groups) {
-  if (host_groups.empty()) return groups;
-  const std::string database = os::read_small_file("/etc/group", kMaxDatabaseBytes).value_or("");
   for (const std::string& name : host_groups) {
-    const auto entry = find_entry(database, name);
-    groups.push_back(entry ? std::to_string(entry->id) : name);
+    const auto id = find_host_group(name);
+    groups.push_back(id ? std::to_string(*id) : name);
   }
   return groups;
 }

@@ -3,6 +3,7 @@
 // is not trusted: its files are opened inside its root, even if they are links.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,6 +29,9 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
 // Calls resolve_user() with /etc/passwd and /etc/group of `rootfs`. Errors: kInvalid, kIo.
 Result<ContainerUser> resolve_user_in(const std::string& rootfs, std::string_view user,
                                       const std::vector<std::string>& groups);
+
+// Returns the number of a group of the node, given as a number or as a name in its /etc/group.
+std::optional<uint32_t> find_host_group(std::string_view group);
 
 // Appends the numbers that `host_groups` have in the node's /etc/group, which owns the devices. A
 // name that the node does not have is appended as it is, and is then looked up in the image.

@@ -69,6 +69,12 @@ TEST_CASE("every flag of the daemon") {
   CHECK(started.log_level == LogLevel::kWarn);
 }
 
+TEST_CASE("the group of the socket") {
+  REQUIRE(run({"daemon", "--group", "docker"}).code == 0);
+  CHECK(started.socket_group == "docker");
+  CHECK(run({"daemon", "--group="}).code == kExitUsage);
+}
+
 TEST_CASE("the command line overrides the file") {
   const config::ConfigFile file("# a board\n\n hostname = pi-2 \r\nlabel = a=1\nrun-dir=/file");
   REQUIRE(run({"daemon", "--run-dir", "/x", "--config", file.path}).code == 0);
