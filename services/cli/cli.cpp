@@ -8,6 +8,7 @@
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/commands.h"
 #include "services/version/version.h"
 
@@ -18,15 +19,17 @@ namespace {
 bool is_help(const std::string& word) { return word == "--help" || word == "-h" || word == "help"; }
 
 // Removes the global flags before the command, and returns them. The caller adds them after the
-// command's name, where each command parses them. --host becomes -H, because a command may have its
-// own flag --host. Errors: kInvalid (a flag without its value).
+// command's name, where each command parses them. --host becomes -H, and -c becomes --context, because
+// a command may have its own flags with these names. Errors: kInvalid (a flag without its value).
 Result<std::vector<std::string>> extract_global_flags(std::vector<std::string>& words) {
   constexpr std::string_view kHost = "--host";
   std::vector<std::string> flags;
   while (!words.empty()) {
-    const std::string word = words.front();
-    const bool takes_next = word == "-H" || word == kHost || word == "--run-dir";
+    const std::string word = words.front() == "-c" ? "--context" : words.front();
+    const bool takes_next =
+        word == "-H" || word == kHost || word == "--run-dir" || word == "--context";
     const bool has_value = word.starts_with("--host=") || word.starts_with("--run-dir=") ||
+                           word.starts_with("--context=") ||
                            (word.starts_with("-H") && word.size() > 2);
     if (!takes_next && !has_value) break;
     flags.push_back(word.starts_with(kHost) ? "-H" : word);
@@ -71,20 +74,22 @@ int global_usage_error(const Console& console, const std::string& message) {
   return kExitUsage;
 }
 
-Result<std::string> default_socket(const std::string& host) {
+Result<std::string> default_endpoint(const std::string& host) {
   if (host.empty()) return std::string(kDefaultSocket);
-  auto path = parse_host(host);
-  if (!path.ok()) return invalid("EDGESWARM_HOST: \"" + host + "\": " + path.error().message);
-  return path;
+  auto endpoint = parse_endpoint(host);
+  if (!endpoint.ok())
+    return invalid("EDGESWARM_HOST: \"" + host + "\": " + endpoint.error().message);
+  return endpoint;
 }
 
 int run_command(const Command& command, std::vector<std::string> words, const std::string& host,
                 Console& console, const Command* daemon) {
   Call call{command, std::move(words), console, "", daemon};
   if (command.is_client) {
-    auto socket_path = default_socket(host);
-    if (!socket_path.ok()) return global_usage_error(console, socket_path.error().message);
-    call.endpoint = std::move(*socket_path);
+    auto endpoint = default_endpoint(host);
+    if (!endpoint.ok()) return global_usage_error(console, endpoint.error().message);
+    call.endpoint = std::move(*endpoint);
+    if (host.empty()) call.context = "";
   }
   const Result<int> code = command.run(call);
   if (code.ok()) return *code;

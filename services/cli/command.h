@@ -1,6 +1,7 @@
 #pragma once
 // Command: a row in the table of commands. Call: one invocation of a command.
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,7 +27,7 @@ struct Command {
   // Returns the exit code. If it returns an error, the caller prints one line, and exits with
   // kExitFailure.
   Result<int> (*run)(Call& call);
-  bool is_client = true;  // it sends requests to the daemon, so it has the flags -H and --run-dir
+  bool is_client = true;  // it sends requests to the daemon, so it has flags such as -H
 
   std::string group() const { return std::string(name.substr(0, name.find(' '))); }  // "node"
 };
@@ -47,9 +48,12 @@ struct Call {
   const Command& command;
   std::vector<std::string> arguments;  // after the command's name
   Console& console;
-  std::string endpoint;                // of the daemon: the path of its socket
+  std::string endpoint;                // of the daemon; see client/endpoint.h
   const Command* daemon = nullptr;     // the only command outside the table
   Description* description = nullptr;  // if set, the command fills it in instead of running
+  // The context from which Syntax::parse() is to select the endpoint; "" is the user's current one.
+  // Not set if the endpoint is final.
+  std::optional<std::string> context = {};
 };
 
 }  // namespace es::cli

@@ -10,7 +10,6 @@
 #include <cstdio>
 
 #include "platform/linux/os/os_error.h"
-#include "services/http/listen_socket.h"
 #include "services/http/response_parser.h"
 
 namespace es::http {
@@ -146,9 +145,6 @@ Status wait_for_upload(const Client::Connect& connect, int upload_fd) {
 }
 
 }  // namespace
-
-Client::Client(std::string socket_path)
-    : connect_([path = std::move(socket_path)] { return connect_unix(path); }) {}
 
 Result<Response> Client::request(const ClientRequest& request) {
   if (request.upload_fd >= 0) ES_CHECK(wait_for_upload(connect_, request.upload_fd));

@@ -1,5 +1,5 @@
 #pragma once
-// Client: a blocking HTTP/1.1 client for unix sockets, used by the command line. It sends one
+// Client: a blocking HTTP/1.1 client for stream sockets, used by the command line. It sends one
 // request at a time, and reuses the connection.
 
 #include <cstdint>
@@ -46,10 +46,9 @@ class Client {
   using Connect = std::function<Result<os::FileHandle>()>;
 
   explicit Client(Connect connect) : connect_(std::move(connect)) {}
-  explicit Client(std::string socket_path);
   Result<os::FileHandle> connect() const { return connect_(); }
   // Returns the response, whatever its status is. Response::body is empty if on_body received it.
-  // Errors: kUnavailable (no daemon at the socket, the connection broke, or cancelled), kTimeout,
+  // Errors: those of Connect, kUnavailable (the connection broke, or cancelled), kTimeout,
   // kCorrupt (not HTTP), kLimit (a response beyond kMaxCollectedBytes), kIo (reading upload_fd).
   Result<Response> request(const ClientRequest& request);
 

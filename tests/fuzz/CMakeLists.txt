@@ -59,6 +59,7 @@ es_fuzz(settings
         LIBS es_identity es_json es_linux_os)
 es_fuzz(text_template SOURCES services/cli/format/format_template.cpp LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)
+es_fuzz(ssh_url SOURCES services/cli/client/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

@@ -31,7 +31,7 @@ BOOT = f"""
 mount --bind . .
 cd "$PWD"
 mount --bind run run
-mount --bind -o ro /usr usr
+eval "$MOUNT_USR"
 mount -t proc proc proc
 mount --bind proc/sys/net proc/sys/net
 mount --rbind proc/sys proc/sys
@@ -40,9 +40,12 @@ mount -t sysfs -o ro sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs tmpfs dev
 cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty dev
+mkdir dev/pts
+mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts
+ln -s pts/ptmx dev/ptmx
 pivot_root . mnt
 umount -l /mnt
-exec env -i container=lab SYSTEMD_UNIT_PATH=/units setpriv --bounding-set -sys_boot,-sys_time,-sys_module,-sys_rawio \\
+exec env -i container=lab SYSTEMD_UNIT_PATH="$UNIT_PATH" setpriv --bounding-set -sys_boot,-sys_time,-sys_module,-sys_rawio \\
     {SYSTEMD} --unit=multi-user.target
 """
 
@@ -65,6 +68,8 @@ def missing_for_systemd():
 
 class SystemdBoard(Board):
     """Its directory is its root file system."""
+    mount_usr = "mount --bind -o ro /usr usr"
+    unit_path = "/units"
 
     def __init__(self, lab, name):
         super().__init__(lab, name, len(lab.boards) + 1)
@@ -74,6 +79,7 @@ class SystemdBoard(Board):
         self._cgroup = f"{cgroup2_mount()}/{os.path.basename(lab.directory)}.{name}"
         self._init = None
         self._make_root()
+        self._install()
         lab.boards[name] = self
 
     def _write(self, path, text):
@@ -84,20 +90,25 @@ class SystemdBoard(Board):
             os.makedirs(f"{self.directory}/{name}")
         for name in ("bin", "sbin", "lib", "lib64"):
             os.symlink(f"usr/{name}", f"{self.directory}/{name}")
-        shutil.copy2(self.binary, f"{self.directory}/edgeswarm")
         self._write("etc/passwd", "root:x:0:0::/root:/bin/sh\n")
         self._write("etc/edgeswarm.conf", f"runtime = {shutil.which('runc')}\nhostname = {self.name}\n")
         for name in SYSTEM_UNITS:
             shutil.copy(f"/usr/lib/systemd/system/{name}", f"{self.directory}/units")
-        for path in glob.glob(f"{ROOT}/config/systemd/*.service"):
-            with open(path) as file:
-                self._write(f"units/{os.path.basename(path)}", file.read().replace("/usr/bin/edgeswarm", "/edgeswarm"))
         self._write("units/network.service", NETWORK_UNIT)
         # The default timeout is shorter than the grace periods in tests, as 90 s may be on a board.
         self._write("etc/systemd/system.conf", "[Manager]\nDefaultTimeoutStopSec=2\n")
         self._write("units/service.d/log.conf", "[Service]\nStandardOutput=append:/daemon.log\n")
-        for name in ("edgeswarm.service", "network.service"):
-            os.symlink(f"../{name}", f"{self.directory}/units/multi-user.target.wants/{name}")
+        self._enable("network.service")
+
+    def _enable(self, unit):
+        os.symlink(f"../{unit}", f"{self.directory}/units/multi-user.target.wants/{unit}")
+
+    def _install(self):
+        shutil.copy2(self.binary, f"{self.directory}/edgeswarm")
+        for path in glob.glob(f"{ROOT}/config/systemd/*.service"):
+            with open(path) as file:
+                self._write(f"units/{os.path.basename(path)}", file.read().replace("/usr/bin/edgeswarm", "/edgeswarm"))
+        self._enable("edgeswarm.service")
 
     def start_daemon(self):
         """Boots."""
@@ -106,10 +117,14 @@ class SystemdBoard(Board):
         with open(self.log_path, "ab") as log:
             self._process = self.machine.start(
                 "sh", "-ec", f'echo 0 >{self._cgroup}/cgroup.procs; cd {self.directory}; '
-                'exec unshare --mount --pid --cgroup --ipc --fork sh -ec "$0"', BOOT, output=log)
+                'exec unshare --mount --pid --cgroup --ipc --fork sh -ec "$0"', BOOT, output=log,
+                environment={"MOUNT_USR": self.mount_usr, "UNIT_PATH": self.unit_path})
         self._init = wait_for("systemd", lambda: next((
             pid for unshare in children_of(self._process.pid) for pid in children_of(unshare)
             if command_of(pid) == "systemd"), None))
+        self._wait_for_boot()
+
+    def _wait_for_boot(self):
         wait_for(f"the API of {self.name}", self.is_responding)
         wait_for("the end of the boot", lambda: self.run("systemctl", "is-active", "edgeswarm-shutdown").returncode == 0)
 

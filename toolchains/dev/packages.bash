@@ -72,6 +72,13 @@ fetch_host_programs() {
   fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/host-programs"
 }
 
+# What a board needs for a login (tests/lib/laptop.py). Installed, sshd would start on this machine.
+fetch_login_programs() {
+  ./dev setup openssh-client
+  fetch_packages "$EDGESWARM_CACHE/login-programs" openssh-server libwrap0 libwtmpdb0 sudo libapparmor1 ||
+    fetch_packages "$EDGESWARM_CACHE/login-programs" openssh-server libwrap0 libnsl2 sudo # Debian 12
+}
+
 # A registry, and the tools to fill it.
 fetch_registry() {
   ./dev setup openssl skopeo
@@ -125,6 +132,7 @@ fetch_e2e_tools() {
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
+  fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"

@@ -56,7 +56,8 @@ constexpr std::array kDockerCommands{
     DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
     DockerCommand{"network disconnect", "use `edgeswarm service update --network-rm`"},
     DockerCommand{"plugin", "plugins are not supported"},
-    DockerCommand{"context", "select a daemon with -H or $EDGESWARM_HOST"},
+    DockerCommand{"context inspect", "use `edgeswarm context ls`"},
+    DockerCommand{"context show", "use `edgeswarm context ls`"},
     DockerCommand{"system prune",
                   "use `edgeswarm image prune`, `network prune` and `volume prune`"},
 };

@@ -99,7 +99,8 @@ std::string flag_list(std::string_view title, const std::vector<FlagHelp>& flags
 std::vector<FlagHelp> global_flags(bool is_client = true) {
   const FlagHelp help{"help", "", "Show this help"};
   if (!is_client) return {help};
-  return {{"H", "unix://PATH", "Daemon socket (or set $EDGESWARM_HOST)"},
+  return {{"H", "URL", "ssh://[USER@]HOST or unix://PATH (or set $EDGESWARM_HOST)"},
+          {"context", "NAME", "Use a board of this context (or set $EDGESWARM_CONTEXT)"},
           {"run-dir", "DIR", "Directory of the daemon socket (default /run/edgeswarm)"},
           help};
 }

@@ -7,26 +7,16 @@
 #include "core/base/utf8.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/values.h"
+#include "services/cli/client/endpoint.h"
+#include "services/cli/remote/board_selection.h"
 #include "services/config/settings.h"
 
 namespace es::cli {
-
-namespace {
-
-constexpr std::string_view kUnixScheme = "unix://";
-
-}  // namespace
 
 std::string long_name(std::string_view names) {
   if (names.size() == 1) return "-" + std::string(names);
   const size_t comma = names.find(',');
   return "--" + std::string(comma == std::string_view::npos ? names : names.substr(comma + 1));
-}
-
-Result<std::string> parse_host(const std::string& text) {
-  if (!text.starts_with(kUnixScheme) || text.size() == kUnixScheme.size())
-    return invalid("must be unix://PATH");
-  return text.substr(kUnixScheme.size());
 }
 
 struct Syntax::State {
@@ -191,13 +181,22 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
   if (!call.command.is_client) return;
   State& state = *state_;
   state.long_names.emplace_back("--run-dir");
+  state.long_names.emplace_back("--context");
   state.add("H", State::Kind::kValue, [&call](const std::string& text) -> Status {
-    ES_TRY(call.endpoint, parse_host(text));
+    ES_TRY(call.endpoint, parse_endpoint(text));
+    call.context.reset();
     return {};
   });
   state.add("run-dir", State::Kind::kValue, [&call](const std::string& text) -> Status {
     if (text.empty()) return invalid("must be the directory of the daemon socket");
     call.endpoint = config::socket_in(text);
+    call.context.reset();
+    return {};
+  });
+  state.add("context", State::Kind::kValue, [&call](const std::string& text) -> Status {
+    if (text.empty()) return invalid("must be the name of a context");
+    call.endpoint = kDefaultSocket;
+    call.context = text;
     return {};
   });
 }
@@ -272,6 +271,9 @@ std::optional<int> Syntax::parse() {
   };
   if (is_given(state.find('H')) && is_given(state.find("--run-dir")))
     return usage_error("-H and --run-dir both select the daemon socket; use only one of them");
+  if (is_given(state.find("--context")) &&
+      (is_given(state.find('H')) || is_given(state.find("--run-dir"))))
+    return usage_error("--context selects the daemon, so leave out -H and --run-dir");
   if (const Status status = state.run_handlers(); !status.ok())
     return usage_error(status.error().message);
   std::vector<std::string> rest = std::move(read).value();
@@ -283,6 +285,10 @@ std::optional<int> Syntax::parse() {
   if (empty != rest.end() && !state.stops_at_first)
     return usage_error("argument " + std::to_string(empty - rest.begin() + 1) + " is empty");
   if (state.arguments != nullptr) *state.arguments = std::move(rest);
+  if (const Status selected = apply_context(state.call); !selected.ok()) {
+    state.call.console.err("edgeswarm: " + one_line(selected.error().message) + "\n");
+    return kExitFailure;
+  }
   return std::nullopt;
 }
 

@@ -15,9 +15,6 @@
 
 namespace es::cli {
 
-// Returns the path of the daemon's socket from unix://PATH. Errors: kInvalid.
-Result<std::string> parse_host(const std::string& text);
-
 // Returns the name of a flag for messages: "--quiet" for "q,quiet", "-H" for "H".
 std::string long_name(std::string_view names);
 
@@ -53,7 +50,8 @@ class Syntax {
   // Treats all words after the first argument as arguments: they are a command for a container.
   void stop_at_first_argument();
 
-  // Returns nothing if the command can run, or its exit code after help or an error.
+  // Returns nothing if the command can run, or its exit code after help or an error. Also selects
+  // the endpoint, for which it may ask the boards of a context.
   std::optional<int> parse();
 
   // Prints `message`, the usage line, and how to get help. Returns kExitUsage.

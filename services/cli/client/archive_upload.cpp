@@ -11,9 +11,9 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/image_loading.h"
-#include "services/http/listen_socket.h"
 #include "services/images/image_config.h"
 
 namespace es::cli {
@@ -23,9 +23,10 @@ namespace {
 // They only help to find a base, and must fit into the head of a request.
 constexpr size_t kMaxNamesInQuery = 16;
 
-// False if the socket is forwarded, for example by ssh.
-Result<bool> is_served_by_edgeswarm(const std::string& socket_path) {
-  ES_TRY(const os::FileHandle socket, http::connect_unix(socket_path));
+// False over ssh, and if the socket is forwarded.
+Result<bool> is_served_by_edgeswarm(const std::string& endpoint) {
+  ES_TRY(const os::FileHandle socket, connect_endpoint(endpoint));
+  if (is_ssh_endpoint(endpoint)) return false;
   ucred peer{};
   socklen_t size = sizeof peer;
   getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size);
@@ -35,8 +36,8 @@ Result<bool> is_served_by_edgeswarm(const std::string& socket_path) {
 
 class ArchiveUpload {
  public:
-  ArchiveUpload(const std::string& socket_path, int archive, http::ClientRequest request)
-      : socket_path_(socket_path), archive_(archive), request_(std::move(request)) {}
+  ArchiveUpload(const std::string& endpoint, int archive, http::ClientRequest request)
+      : endpoint_(endpoint), archive_(archive), request_(std::move(request)) {}
 
   Result<http::Response> run();
 
@@ -50,7 +51,7 @@ class ArchiveUpload {
   void read_document(const std::string& text);
   Result<std::vector<layers::LayerSummary>> plan_delta(layers::DeltaBase& base);
 
-  const std::string& socket_path_;
+  const std::string& endpoint_;
   int archive_;
   const http::ClientRequest request_;
   off_t start_ = 0;  // of the archive in its file
@@ -67,7 +68,7 @@ Result<http::Response> ArchiveUpload::send(layers::ByteSource* source) const {
     request.upload_fd = archive_;
   else
     request.upload = [source] { return source->next(); };
-  return EngineClient(socket_path_).request(std::move(request));
+  return EngineClient(endpoint_).request(std::move(request));
 }
 
 layers::FilePart ArchiveUpload::rewind() const {
@@ -99,7 +100,7 @@ Result<Json> ArchiveUpload::ask(Parameters parameters) const {
   http::ClientRequest request;
   request.method = "POST";
   request.target = kLayersTarget + query(parameters);
-  ES_TRY(const http::Response response, EngineClient(socket_path_).request(std::move(request)));
+  ES_TRY(const http::Response response, EngineClient(endpoint_).request(std::move(request)));
   return json::parse(response.body);
 }
 
@@ -160,13 +161,11 @@ Result<http::Response> ArchiveUpload::copy_pipe() {
     copied_bytes += bytes.size();
   }
   lseek(copy->get(), 0, SEEK_SET);
-  return ArchiveUpload(socket_path_, copy->get(), request_).run();
+  return ArchiveUpload(endpoint_, copy->get(), request_).run();
 }
 
 Result<http::Response> ArchiveUpload::run() {
-  const auto is_local = is_served_by_edgeswarm(socket_path_);
-  if (!is_local.ok()) return send(nullptr);  // explains why the daemon cannot be reached
-  is_local_ = *is_local;
+  ES_TRY(is_local_, is_served_by_edgeswarm(endpoint_));
   // On a board, a copy of a pipe would cost card writes and save nothing.
   if (struct stat info{}; fstat(archive_, &info) != 0 || !S_ISREG(info.st_mode))
     return is_local_ ? send(nullptr) : copy_pipe();
@@ -194,9 +193,9 @@ Result<os::FileHandle> open_temporary_file() {
   return file;
 }
 
-Result<http::Response> upload_archive(const std::string& socket_path, int archive,
+Result<http::Response> upload_archive(const std::string& endpoint, int archive,
                                       http::ClientRequest request) {
-  return ArchiveUpload(socket_path, archive, std::move(request)).run();
+  return ArchiveUpload(endpoint, archive, std::move(request)).run();
 }
 
 }  // namespace es::cli

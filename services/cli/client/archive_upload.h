@@ -15,7 +15,7 @@ Result<os::FileHandle> open_temporary_file();
 // Reads the descriptor `archive` from its position, and returns the response to `request`, which is
 // from load_request(). Sends the archive unchanged if a delta is impossible, useless, or refused
 // because the node has changed meanwhile. Errors: those of EngineClient::request().
-Result<http::Response> upload_archive(const std::string& socket_path, int archive,
+Result<http::Response> upload_archive(const std::string& endpoint, int archive,
                                       http::ClientRequest request);
 
 }  // namespace es::cli

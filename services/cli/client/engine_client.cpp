@@ -1,11 +1,7 @@
 #include "services/cli/client/engine_client.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <optional>
 
 #include "core/base/amount.h"
@@ -13,6 +9,7 @@
 #include "core/base/utf8.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/format/human.h"
 #include "services/json/response.h"
 
@@ -141,13 +138,16 @@ std::string filters_document(const std::vector<std::string>& filters) {
 
 std::string path_escape(std::string_view text) { return http::percent_encode(text); }
 
+EngineClient::EngineClient(const std::string& endpoint)
+    : client_([endpoint] { return connect_endpoint(endpoint); }) {}
+
 Result<http::Response> EngineClient::request(http::ClientRequest request) {
   request.target = std::string(kVersionPrefix) + request.target;
   if (!registry_auth_.empty()) request.headers.push_back({"X-Registry-Auth", registry_auth_});
   if (stale_.is_accepted && request.method == "GET")
     request.headers.push_back({"Cache-Control", stale_.age_s ? "only-if-cached" : "max-stale"});
   auto response = client_.request(request);
-  if (!response.ok()) return explain_connection_error(response.error());
+  if (!response.ok()) return response;
   if (const auto age = http::find_header(response->headers, "Age")) {
     stale_.age_s = parse_integer(*age).value_or(0);
     if (stale_.on_stale) stale_.on_stale(*stale_.age_s);
@@ -155,35 +155,6 @@ Result<http::Response> EngineClient::request(http::ClientRequest request) {
   if (response->status / 100 != 2 && response->status != 304)
     return error_with_flag_names(*response, flag_of_);
   return response;
-}
-
-Result<os::FileHandle> EngineClient::connect() const {
-  auto connection = client_.connect();
-  if (!connection.ok()) return explain_connection_error(connection.error());
-  return connection;
-}
-
-// Finds out why the daemon cannot be reached, and adds advice.
-Error EngineClient::explain_connection_error(const Error& error) const {
-  if (error.code != Errc::kUnavailable || path_.empty()) return error;
-  const std::string where = "cannot connect to the daemon at unix://" + path_;
-  struct stat file_status{};
-  if (::stat(path_.c_str(), &file_status) != 0) {
-    if (errno == EACCES)
-      return unavailable("permission denied for unix://" + path_ + ": run this command with sudo");
-    return unavailable(where +
-                       ": no such socket; start `edgeswarm daemon`, "
-                       "or select another socket with -H or --run-dir");
-  }
-  if (::access(path_.c_str(), W_OK) != 0) {
-    return unavailable("permission denied for unix://" + path_ +
-                       ": run this command with sudo, or join the group that owns the socket");
-  }
-  if (!S_ISSOCK(file_status.st_mode)) return unavailable(where + ": not a socket");
-  if (error.message.starts_with("cannot reach")) {
-    return unavailable(where + ": the daemon is not running; start `edgeswarm daemon`");
-  }
-  return error;
 }
 
 http::ClientRequest EngineClient::prepare(const char* method, const std::string& target) const {

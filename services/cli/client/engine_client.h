@@ -25,13 +25,13 @@ std::string filters_document(const std::vector<std::string>& filters);
 
 class EngineClient {
  public:
-  explicit EngineClient(const std::string& socket_path)
-      : path_(socket_path), client_(socket_path) {}
+  // Connects to `endpoint` (endpoint.h) with the first request, and keeps the connection.
+  explicit EngineClient(const std::string& endpoint);
   // For a daemon behind another; the errors of `connect` are passed on as they are.
   explicit EngineClient(http::Client::Connect connect) : client_(std::move(connect)) {}
 
   // Returns a new connection for the caller's own use. Errors: kUnavailable with advice.
-  Result<os::FileHandle> connect() const;
+  Result<os::FileHandle> connect() const { return client_.connect(); }
 
   // `target` is a path of Docker's API without its version, with a query. The document is null if
   // the response has no body. Errors: those of request(); kInvalid if `body` has text that is not
@@ -79,9 +79,7 @@ class EngineClient {
  private:
   http::ClientRequest prepare(const char* method, const std::string& target) const;
   Result<Json> send_json(const char* method, const std::string& target, std::string body);
-  Error explain_connection_error(const Error& error) const;
 
-  std::string path_;
   std::string registry_auth_;
   http::Client client_;
   std::function<bool()> is_cancelled_;

@@ -15,6 +15,7 @@ Result<int> info(Call& call);
 Result<int> cluster_status(Call& call);
 Result<int> version(Call& call);
 
+Result<int> node_add(Call& call);
 Result<int> node_ls(Call& call);
 Result<int> node_ps(Call& call);
 Result<int> node_stats(Call& call);
@@ -89,6 +90,7 @@ Result<int> container_stop_kill_wait(Call& call);
 
 Result<int> system_df(Call& call);
 Result<int> system_events(Call& call);
+Result<int> system_dial_stdio(Call& call);
 Result<int> doctor(Call& call);
 Result<int> provision(Call& call);
 
@@ -96,6 +98,12 @@ Result<int> bundle_key(Call& call);
 Result<int> bundle_create(Call& call);
 Result<int> bundle_inspect(Call& call);
 Result<int> bundle_apply(Call& call);
+
+Result<int> context_create(Call& call);
+Result<int> context_update(Call& call);
+Result<int> context_ls(Call& call);
+Result<int> context_use(Call& call);
+Result<int> context_rm(Call& call);
 
 Result<int> completion(Call& call);
 Result<int> manual(Call& call);

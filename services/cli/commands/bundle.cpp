@@ -11,10 +11,12 @@
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/table.h"
+#include "services/cli/remote/run_on_board.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {
@@ -175,6 +177,10 @@ Result<int> bundle_apply(Call& call) {
   declare_config(syntax, config);
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (is_ssh_endpoint(call.endpoint)) {
+    ES_CHECK(bundle::BundleFile::open(paths[0]));  // before a long copy; the board checks the key
+    return run_on_board(call, options.reapply ? "--again" : "", config, paths[0]);
+  }
 
   ES_TRY(const config::Settings settings, settings_in(call.console, config));
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));

@@ -7,6 +7,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/remote/board_selection.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -66,6 +67,7 @@ void add_arguments(Call& call, const Command& command, const std::vector<std::st
   }
   for (const NameSource& source : kNameSources) {
     if (!found.empty() || command.usage.find(source.metavar) == std::string_view::npos) continue;
+    if (!select_manager(call).ok()) return;
     static_cast<void>(EngineClient(call.endpoint).for_each(source.target, [&](const Json& object) {
       const std::string name = text_at(object, source.name);
       if (!name.empty()) found.insert(one_line(name.substr(name.starts_with('/') ? 1 : 0)));

@@ -9,9 +9,11 @@
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
+#include "services/cli/remote/run_on_board.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {
@@ -125,6 +127,7 @@ Result<int> doctor(Call& call) {
               "and restrict access to a configuration file with secrets");
   declare_config(syntax, path);
   if (const auto code = syntax.parse()) return *code;
+  if (is_ssh_endpoint(call.endpoint)) return run_on_board(call, fixes ? "--fix" : "", path);
 
   Report report{EngineClient(call.endpoint)};
   const auto hardware = board::make_board();

@@ -10,8 +10,10 @@
 #include "platform/linux/runtime/task_directory.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/endpoint.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/remote/run_on_board.h"
 #include "services/config/config_file.h"
 #include "services/json/json.h"
 
@@ -58,6 +60,8 @@ Result<int> shutdown_node(Call& call) {
   syntax.flag(cancels, "cancel", "The node stays on: start its tasks again");
   declare_config(syntax, config_path);
   if (const auto code = syntax.parse()) return *code;
+  if (is_ssh_endpoint(call.endpoint))
+    return run_on_board(call, cancels ? "--cancel" : "", config_path);
 
   // A mistake in the file must not keep tasks from their stop signal.
   config::Settings settings;

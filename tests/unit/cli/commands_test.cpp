@@ -441,9 +441,9 @@ TEST_CASE("without a daemon there is a one-line error") {
   for (const char* host : {"tcp://1.2.3.4:2375", "unix://"}) {
     Recorder refused;
     CHECK(dispatch({"node", "ls"}, host, refused.console) == kExitUsage);
-    CHECK(refused.err ==
-          "edgeswarm: EDGESWARM_HOST: \"" + std::string(host) +
-              "\": must be unix://PATH\nRun `edgeswarm --help` for more information.\n");
+    CHECK(refused.err == "edgeswarm: EDGESWARM_HOST: \"" + std::string(host) +
+                             "\": must be unix://PATH or ssh://[USER@]HOST[:PORT]\nRun `edgeswarm "
+                             "--help` for more information.\n");
   }
 }
 
@@ -460,10 +460,13 @@ TEST_CASE("the daemon's address can be given only once, and in full") {
            Case{{"--run-dir", "/x", "--host"}, "edgeswarm: flag --host needs a value"},
            Case{{"-H", "unix:///x", "--run-dir", "/x", "node", "ls"}, kBoth},
            Case{{"-H", "unix:///x", "node", "ls", "--run-dir=/x"}, kBoth},
+           Case{{"-c", "home", "node", "ls", "-H", "unix:///x"},
+                "edgeswarm node ls: --context selects the daemon, so leave out -H and --run-dir"},
            Case{{"node", "ls", "--run-dir="},
                 "edgeswarm node ls: --run-dir: must be the directory of the daemon socket"},
            Case{{"node", "ls", "-H", "unix://"},
-                "edgeswarm node ls: -H: \"unix://\": must be unix://PATH"},
+                "edgeswarm node ls: -H: \"unix://\": must be unix://PATH or "
+                "ssh://[USER@]HOST[:PORT]"},
        }) {
     CAPTURE(c.message);
     Recorder recorder;
@@ -601,7 +604,7 @@ TEST_CASE("a Docker-only command gets a hint or a reason") {
 TEST_CASE("every Docker command gets a hint that names existing commands") {
   // The commands in `docker --help`, except those that edgeswarm has, too.
   std::istringstream all(
-      "run build push search builder buildx compose context manifest plugin trust commit create "
+      "run build push search builder buildx compose manifest plugin trust commit create "
       "diff export import pause port rename rm start unpause update");
   for (std::string name; all >> name;) {
     const std::string advice = advice_on(name);

@@ -179,7 +179,8 @@ TEST_CASE("errors name the flag, and come before any request to the daemon") {
       {{"--isolation", "x"}, "--isolation: not supported: applies only to Windows containers"},
       {{"--health-cmd", "true", "--no-healthcheck"},
        "--no-healthcheck: cannot be combined with the --health-* options"},
-      {{"-H", "tcp://1.2.3.4"}, "-H: \"tcp://1.2.3.4\": must be unix://PATH"},
+      {{"-H", "tcp://1.2.3.4"},
+       "-H: \"tcp://1.2.3.4\": must be unix://PATH or ssh://[USER@]HOST[:PORT]"},
   };
   for (const Case& one : cases) {
     CAPTURE(one.message);

@@ -15,6 +15,10 @@
 namespace es::http {
 namespace {
 
+Client client_of(const std::string& path) {
+  return Client([path] { return connect_unix(path); });
+}
+
 class ServerThread {
  public:
   explicit ServerThread(ServerOptions options = {})
@@ -41,7 +45,7 @@ class ServerThread {
 
 TEST_CASE("requests over one connection") {
   ServerThread server;
-  Client client(server.path());
+  Client client = client_of(server.path());
   for (int i = 0; i < 3; ++i) {
     ClientRequest request;
     request.method = "POST";
@@ -64,7 +68,7 @@ TEST_CASE("the client reconnects if the daemon closed an idle connection") {
   ServerOptions options;
   options.timeouts = {20, 20};
   ServerThread server(std::move(options));
-  Client client(server.path());
+  Client client = client_of(server.path());
   ClientRequest request;
   request.target = "/one";
   for (int i = 0; i < 3; ++i) {
@@ -88,7 +92,7 @@ TEST_CASE("an upload from a descriptor") {
     request.target = "/stream";
     request.upload_fd = descriptor;
     request.on_upload_progress = [&](uint64_t sent) { progress = sent; };
-    Client client(server.path());
+    Client client = client_of(server.path());
     const auto response = client.request(request);
     REQUIRE(response.ok());
     CHECK(response->body == "streamed 3000000");
@@ -100,7 +104,7 @@ TEST_CASE("an upload from a descriptor") {
     request.method = "POST";
     request.target = "/early";
     request.upload_fd = descriptor;
-    Client client(server.path());
+    Client client = client_of(server.path());
     const auto response = client.request(request);
     REQUIRE(response.ok());
     CHECK(response->status == 403);
@@ -123,7 +127,7 @@ TEST_CASE("an upload whose first byte is late") {
   request.method = "POST";
   request.target = "/stream";
   request.upload_fd = ends[0];
-  Client client(server.path());
+  Client client = client_of(server.path());
   const auto response = client.request(request);
   writer.join();
   ::close(ends[0]);
@@ -149,7 +153,7 @@ TEST_CASE("an incomplete upload ends with the server's response") {
   request.method = "POST";
   request.target = "/stream";
   request.upload_fd = ends[0];
-  const auto response = Client(server.path()).request(request);
+  const auto response = client_of(server.path()).request(request);
   has_response = true;
   writer.join();
   ::close(ends[0]);
@@ -174,7 +178,7 @@ TEST_CASE("a signal ends a request that waits") {
   request.target = "/hold";
   int signals = 0;
   request.is_cancelled = [&] { return ++signals == 3; };
-  const auto response = Client(server.path()).request(request);
+  const auto response = client_of(server.path()).request(request);
   ended = true;
   interrupter.join();
   ::sigaction(SIGUSR1, &before, nullptr);
@@ -184,7 +188,7 @@ TEST_CASE("a signal ends a request that waits") {
 
 TEST_CASE("the callback gets the chunks of a response and can stop it") {
   ServerThread server;
-  Client client(server.path());
+  Client client = client_of(server.path());
   ClientRequest request;
   request.method = "POST";
   request.target = "/echo";
@@ -203,7 +207,7 @@ TEST_CASE("the callback gets the chunks of a response and can stop it") {
 }
 
 TEST_CASE("no daemon, a silent one, and one with another protocol") {
-  CHECK(Client("/tmp/es-no-such.sock").request({}).error().code == Errc::kUnavailable);
+  CHECK(client_of("/tmp/es-no-such.sock").request({}).error().code == Errc::kUnavailable);
   struct Case {
     std::string name;
     std::string response;
@@ -231,7 +235,7 @@ TEST_CASE("no daemon, a silent one, and one with another protocol") {
       ::close(peer);
     });
     {
-      Client client(path);
+      Client client = client_of(path);
       ClientRequest request;
       request.target = "/";
       request.timeout_ms = 200;

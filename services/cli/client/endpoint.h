@@ -1,0 +1,50 @@
+#pragma once
+// An endpoint says where a daemon is: it is the path of its socket, or an ssh:// URL (SshUrl). Any
+// thread can connect to one.
+
+#include <optional>
+#include <string>
+
+#include "platform/linux/os/file_handle.h"
+#include "services/cli/client/ssh_process.h"
+
+namespace es::cli {
+
+// Converts unix://PATH or ssh://…, as users write them, to an endpoint. Errors: kInvalid.
+Result<std::string> parse_endpoint(const std::string& url);
+// The inverse of parse_endpoint().
+std::string endpoint_url(const std::string& endpoint);
+
+inline bool is_ssh_endpoint(const std::string& endpoint) {
+  return endpoint.starts_with(kSshScheme);
+}
+
+// Returns a blocking stream socket that is connected to the daemon. After shutdown(SHUT_WR), the
+// daemon can still send. Over ssh, the end of what the daemon sends ends both directions. Errors:
+// kUnavailable with advice, kInvalid, kTimeout, kIo.
+Result<os::FileHandle> connect_endpoint(const std::string& endpoint);
+
+// A connection whose daemon has been sent a ping, and has not yet answered. Nothing here waits for
+// the network, so a caller can try several boards at once.
+class PendingConnection {
+ public:
+  // `may_prompt`: see SshOptions. Errors: as connect_endpoint().
+  static Result<PendingConnection> start(const std::string& endpoint, bool may_prompt);
+
+  int descriptor() const { return socket_.get(); }
+  // Call it when descriptor() is readable. Returns true when the answer is complete. Errors:
+  // kUnavailable with advice. Do not call it again after true or an error.
+  Result<bool> read_answer();
+
+  // These two need a complete answer.
+  bool is_manager() const;
+  os::FileHandle take_socket() { return std::move(socket_); }
+
+ private:
+  std::string endpoint_;
+  os::FileHandle socket_;
+  std::optional<SshProcess> ssh_;
+  std::string received_;
+};
+
+}  // namespace es::cli

@@ -1,0 +1,30 @@
+#pragma once
+// Selects the board of a context to which a command is sent (decision 0050).
+
+#include <string>
+#include <vector>
+
+#include "services/cli/command.h"
+
+namespace es::cli {
+
+struct SelectedBoard {
+  std::string endpoint;
+  bool is_manager = false;
+};
+
+// Returns the first of `endpoints` that answers as a manager, or else the first that answers at
+// all. ssh asks no questions. Once any board has answered, none is awaited for more than 2 s.
+// `context` is for messages. Errors: kUnavailable, with the reason of each board.
+Result<SelectedBoard> find_manager(const std::string& context,
+                                   const std::vector<std::string>& endpoints);
+
+// If a context is to decide, sets the endpoint of `call` as its command requires. Errors: kInvalid
+// (the command changes one board, and the context has several), those of find_manager() and
+// Contexts.
+Status apply_context(Call& call);
+
+// Like apply_context(), but for any command, as if it concerned the whole cluster.
+Status select_manager(Call& call);
+
+}  // namespace es::cli

@@ -1,0 +1,99 @@
+#include "services/cli/remote/contexts.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "core/base/ascii.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/endpoint.h"
+#include "services/cli/command.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr size_t kMaxContextNameBytes = 64;
+constexpr const char* kContextsFile = "/contexts.json";
+
+// Empty without a home directory, as in a unit of systemd.
+std::string contexts_directory() {
+  const char* const config = std::getenv("XDG_CONFIG_HOME");
+  if (config != nullptr && config[0] == '/') return std::string(config) + "/edgeswarm";
+  const char* const home = std::getenv("HOME");
+  return home != nullptr && home[0] == '/' ? std::string(home) + "/.config/edgeswarm" : "";
+}
+
+Result<Contexts> parse_contexts(const std::string& text) {
+  ES_TRY(const Json document, json::parse(text));
+  Contexts contexts;
+  ES_TRY(contexts.current, json::text_member(document, "Current"));
+  ES_TRY(const auto all, json::objects_member(document, "Contexts"));
+  for (const Json* one : all) {
+    const std::string name = text_at(*one, "/Name");
+    ES_CHECK(check_context_name(name));
+    ES_TRY(std::vector<std::string> urls, json::texts_member(*one, "Endpoints"));
+    if (urls.empty()) return invalid(name + " has no endpoint");
+    for (std::string& url : urls) {
+      ES_TRY(url, parse_endpoint(url));
+    }
+    contexts.endpoints[name] = std::move(urls);
+  }
+  ES_CHECK(contexts.endpoints_of(contexts.current));
+  return contexts;
+}
+
+}  // namespace
+
+Result<Contexts> Contexts::load() {
+  const std::string directory = contexts_directory();
+  const std::string path = directory + kContextsFile;
+  if (directory.empty() || !os::exists(path)) return Contexts();
+  ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
+  auto contexts = parse_contexts(text);
+  if (contexts.ok()) return contexts;
+  return invalid(path + " is damaged; repair or remove it");
+}
+
+Status Contexts::save() const {
+  const std::string directory = contexts_directory();
+  if (directory.empty()) return invalid("cannot store contexts, because $HOME is not set");
+  Json document;
+  document["Current"] = current;
+  for (const auto& [name, all] : endpoints) {
+    Json one;
+    one["Name"] = name;
+    for (const std::string& endpoint : all) one["Endpoints"].push_back(endpoint_url(endpoint));
+    document["Contexts"].push_back(std::move(one));
+  }
+  ES_CHECK(os::make_directories(directory, 0700));
+  return os::write_file_atomically(directory + kContextsFile, json::print(document) + "\n", 0600);
+}
+
+std::string Contexts::selected() const {
+  const char* const variable = std::getenv("EDGESWARM_CONTEXT");
+  return variable != nullptr && *variable != '\0' ? variable : current;
+}
+
+Result<std::vector<std::string>> Contexts::endpoints_of(const std::string& name) const {
+  if (name == kDefaultContext) return std::vector{std::string(kDefaultSocket)};
+  const auto found = endpoints.find(name);
+  if (found != endpoints.end()) return found->second;
+  return not_found("no such context: " + name + "; `edgeswarm context ls` lists them");
+}
+
+Status check_context_name(const std::string& name) {
+  if (name == kDefaultContext)
+    return invalid("the context default is the daemon of this machine, and cannot be changed");
+  const auto is_allowed = [](char c) {
+    return is_alphanumeric(c) || c == '.' || c == '_' || c == '-';
+  };
+  if (name.empty() || name.size() > kMaxContextNameBytes || !is_alphanumeric(name.front()) ||
+      !std::ranges::all_of(name, is_allowed))
+    return invalid("the name of a context must have up to 64 letters, digits and . _ -");
+  return {};
+}
+
+}  // namespace es::cli
