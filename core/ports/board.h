@@ -20,6 +20,7 @@ struct HostInfo {
   bool pids_controller = true;
   std::string memory_controller_remedy;  // how to enable it if it cannot be used
   bool has_voltage_sensor = false;
+  bool detects_throttling = false;
   // The file with the kernel command line, if a change of it enables the memory controller
   std::string boot_file_to_fix;
 };

@@ -127,6 +127,9 @@ ports::HostInfo ArmBoard::host_info() const {
   // A Zero has no circuit that watches the voltage; its firmware never reports a low one.
   info.has_voltage_sensor = (!voltage_alarm_file_.empty() || firmware_ != nullptr) &&
                             !description_.model.starts_with("Raspberry Pi Zero");
+  info.detects_throttling =
+      firmware_ != nullptr ||
+      (description_.model.starts_with("Raspberry Pi") && machine_.has(temperature_file_));
   if (info.memory_controller) return info;
   const std::string line = machine_.text("/proc/cmdline");
   if (cmdline_has(line, "cgroup_enable=memory")) {

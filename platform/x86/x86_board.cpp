@@ -7,6 +7,9 @@ namespace es::board {
 
 namespace {
 
+constexpr const char* kThrottleCountFile =
+    "/sys/devices/system/cpu/cpu0/thermal_throttle/package_throttle_count";
+
 // Only a kernel with CONFIG_IA32_EMULATION has this setting. Its command line can turn that off.
 bool has_ia32_emulation(const Machine& machine) {
   const std::string line = machine.text("/proc/cmdline");
@@ -35,6 +38,7 @@ ports::HostInfo X86Board::host_info() const {
   ports::HostInfo info = LinuxBoard::host_info();
   info.platform.architecture = machine_.pointer_bits == 64 ? "amd64" : "386";
   info.platform.runs_32_bit = machine_.pointer_bits == 64 && has_ia32_emulation(machine_);
+  info.detects_throttling = machine_.has(kThrottleCountFile);
   if (!info.memory_controller) {
     info.memory_controller_remedy =
         cmdline_has(machine_.text("/proc/cmdline"), "cgroup_disable=memory")
@@ -48,8 +52,7 @@ ports::HostInfo X86Board::host_info() const {
 // briefly at boot, so only an increase counts.
 BoardReadings X86Board::read() {
   BoardReadings readings = LinuxBoard::read();
-  const std::optional<int64_t> count =
-      machine_.number("/sys/devices/system/cpu/cpu0/thermal_throttle/package_throttle_count");
+  const std::optional<int64_t> count = machine_.number(kThrottleCountFile);
   readings.is_throttled = throttle_count_ && count > throttle_count_;
   if (readings.is_throttled) description_.was_throttled = true;
   throttle_count_ = count;

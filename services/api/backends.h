@@ -87,13 +87,7 @@ struct TrustInfo {
   std::string issuer_public_key;  // DER
 };
 
-struct Metric {
-  std::string name;  // "edgeswarm_raft_commits_total"
-  std::string help;
-  bool is_counter = false;
-  Labels labels;
-  double value = 0;
-};
+class MetricList;
 
 // Information about this daemon, for /info and /version.
 struct DaemonInfo {
@@ -157,7 +151,8 @@ class HostBackend {
   virtual wire::NodeReadings readings(bool with_tasks) const = 0;
   virtual DaemonInfo daemon_info() const = 0;
   virtual NodeDescription description() const = 0;
-  virtual std::vector<Metric> metrics() const = 0;
+  // Adds the metrics of the daemon's components and of the board.
+  virtual void add_metrics(MetricList& all) const = 0;
 };
 
 // The tasks of this node, on workers and managers.

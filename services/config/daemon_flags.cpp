@@ -121,6 +121,15 @@ constexpr std::array kDaemonFlags{
             "IP[:PORT]", "Listen address for cluster management traffic (default 0.0.0.0:2377)"},
     Setting{"log-level", set_log_level, "LEVEL",
             "Lowest level to log: debug, info, warn or error (default info)"},
+    Setting{"metrics-addr",
+            [](const std::string& text, Settings& to) -> Status {
+              constexpr uint16_t kDockerMetricsPort = 9323;
+              ES_TRY(to.metrics_address, SocketAddress::parse(text, kDockerMetricsPort));
+              return {};
+            },
+            "IP[:PORT]",
+            "Serve metrics for Prometheus, without authentication, for example at 0.0.0.0:9323 "
+            "(default: off)"},
     Setting{"remote-exec",
             [](const std::string& text, Settings& to) -> Status {
               if (text != "yes" && text != "no") return invalid("must be yes or no");

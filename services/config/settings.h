@@ -52,6 +52,7 @@ struct Settings {
   std::string hostname;      // empty: the machine's
   SocketAddress listen{"0.0.0.0", 2377};
   uint16_t gossip_port = 7946;
+  SocketAddress metrics_address;  // empty: only the API's socket has /metrics
   LogLevel log_level = LogLevel::kInfo;
   bool allows_remote_exec = true;  // exec, cp and port-forward from other nodes
   Labels engine_labels;

@@ -11,7 +11,8 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
       context_(node_.loop, node_.post, node_.images.store(),
                [this] { return node_.containers.runtime(); }),
       api_({system_, host_, tasks_, node_.member, membership, storage_}, &context_,
-           node_.log.with_component("api")) {
+           node_.log.with_component("api")),
+      metrics_server_(node_, {system_, host_, tasks_, node_.member, membership, storage_}) {
   node_.member.connect_stream = [this](NodeId from, const wire::StreamTarget& target,
                                        Done<os::FileHandle> done) {
     remote_.connect(from, target, std::move(done));
@@ -31,6 +32,7 @@ Status ApiServer::open() {
   node_.log.info("API listening", {{"path", options.path}});
   options.path.clear();
   task_server_ = std::move(http::Server::open(node_.loop, options, api_)).value();
+  metrics_server_.open();
   return {};
 }
 
@@ -39,12 +41,15 @@ void ApiServer::close(std::function<void()> done) {
   server_->close();
   task_server_->close();
   remote_.close();
+  metrics_server_.close();
   on_closed_ = std::move(done);
   close_timer_.after({});
 }
 
 void ApiServer::poll_close() {
-  if (server_->is_closed() && task_server_->is_closed() && remote_.is_closed()) return on_closed_();
+  if (server_->is_closed() && task_server_->is_closed() && remote_.is_closed() &&
+      metrics_server_.is_closed())
+    return on_closed_();
   close_timer_.after(milliseconds(5));
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // ApiServer: serves Docker's API, with the routes of services/container_api, on the daemon's socket
-// and on those of tasks.
+// and on those of tasks; and the metrics on their port.
 
 #include <functional>
 #include <memory>
@@ -10,6 +10,7 @@
 #include "services/container_api/container_api.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/docker_link.h"
+#include "services/daemon/metrics_server.h"
 #include "services/daemon/remote_access.h"
 #include "services/http/server.h"
 
@@ -39,6 +40,7 @@ class ApiServer {
   LocalStorage storage_{node_};
   api::DockerApi api_;
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
+  MetricsServer metrics_server_;
   std::unique_ptr<http::Server> server_;
   // With its own limit of connections, so that tasks cannot lock the operator out.
   std::unique_ptr<http::Server> task_server_;

@@ -43,6 +43,7 @@ class DataDirectory {
   void close_store() { store_.reset(); }
   // Pre: open_store() has succeeded.
   ports::Store& store() { return *store_; }
+  bool is_store_open() const { return store_ != nullptr; }
   store::StoreCounters counters() const {
     return store_ ? store_->counters() : store::StoreCounters{};
   }

@@ -30,6 +30,8 @@ class HostMonitor {
 
   // Logs and keeps one sentence for the operator, unless it is known already.
   void warn(std::string message);
+  // The problem of an earlier warn() is gone.
+  void withdraw_warning(const std::string& message) { std::erase(warnings_, message); }
   const std::vector<std::string>& warnings() const { return warnings_; }
 
   // Asks crun or runc for its version. `path`: as Settings::runtime.

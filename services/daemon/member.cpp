@@ -131,6 +131,7 @@ void Member::node_statuses_changed() {
 
 // Reports changes of containers to clients that watch events.
 void Member::before_event(const node::Event& event) {
+  statistics_.before_event(node(), event);
   const auto* change = std::get_if<node::ContainerChanged>(&event.body);
   if (change == nullptr) return;
   const auto* started = std::get_if<ports::ContainerStarted>(&change->event);
@@ -143,6 +144,7 @@ void Member::before_event(const node::Event& event) {
 }
 
 void Member::before_effect(const node::Effect& effect) {
+  statistics_.before_effect(node(), effect);
   if (const auto* start = std::get_if<agent::StartContainer>(&effect)) {
     notify_container(api::ContainerAction::kCreated, start->config.task);
     images_.before_start(start->config);

@@ -18,6 +18,7 @@
 #include "services/daemon/log_relay.h"
 #include "services/daemon/log_saver.h"
 #include "services/daemon/loop_clock.h"
+#include "services/daemon/member_statistics.h"
 #include "services/daemon/peer_transport.h"
 #include "services/daemon/readings_collector.h"
 #include "services/daemon/rootfs_cache.h"
@@ -81,6 +82,7 @@ class Member final : private driver::Host {
   FloatingStatus floating_status() const {
     return node().address_election().status(ports_.loop.now());
   }
+  const MemberStatistics& statistics() const { return statistics_; }
   LogRelay& logs() { return logs_; }
   StreamRelay& streams() { return streams_; }
   Duration time_without_leader() const {
@@ -141,6 +143,7 @@ class Member final : private driver::Host {
                            if (!node().has_left())
                              driver_->handle(node::DevicesScanned{std::move(scan)});
                          }};
+  MemberStatistics statistics_;
   bool is_shutting_down_ = false;
   std::optional<Instant> leader_lost_at_ = ports_.loop.now();  // empty: a leader is known
   std::unique_ptr<driver::Driver> driver_;  // destroyed first: it uses all of the above

@@ -138,6 +138,9 @@ fetch_e2e_tools() {
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||
     warn "cannot fetch Prometheus"
+  # Debian 13 has it in a package of its own.
+  command -v promtool >/dev/null || fetch_from_package promtool usr/bin/promtool "$EDGESWARM_CACHE/bin" ||
+    fetch_from_package prometheus usr/bin/promtool "$EDGESWARM_CACHE/bin" || warn "cannot fetch promtool"
   [[ -d $collections/docker ]] ||
     fetch_from_package ansible usr/lib/python3/dist-packages/ansible_collections/community/docker "$collections" ||
     warn "cannot fetch the Docker modules of Ansible"

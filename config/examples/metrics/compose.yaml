@@ -1,4 +1,5 @@
-# Prometheus at port 9090 collects the metrics of all boards. Before the first deploy:
+# Prometheus at port 9090 collects the metrics of all boards, and shows alerts. Before the first deploy, list the boards in
+# boards.yml, and choose the one that stores the data:
 #   edgeswarm node update --label-add storage=true NODE
 services:
   prometheus:
@@ -11,6 +12,8 @@ services:
     volumes: ["data:/prometheus"]
     configs:
       - {source: prometheus, target: /etc/prometheus/prometheus.yml}
+      - {source: alerts, target: /etc/prometheus/alerts.yml}
+      - {source: boards, target: /etc/prometheus/boards.yml}
     deploy:
       placement:
         constraints: [node.labels.storage == true]
@@ -30,3 +33,7 @@ volumes:
 configs:
   prometheus:
     file: ./prometheus.yml
+  alerts:
+    file: ./alerts.yml
+  boards:
+    file: ./boards.yml

@@ -1,5 +1,7 @@
 #include "platform/linux/store/disk.h"
 
+#include "platform/linux/os/cancellation.h"
+
 namespace es::store {
 
 Result<bool> Disk::exists(const std::string& name) {
@@ -20,13 +22,19 @@ Status Disk::write(const std::string& name, uint64_t offset, std::string_view by
 }
 
 Status Disk::sync(const std::string& name) {
-  ++wear_.flushes;
-  return do_sync(name);
+  const Instant began = os::steady_now();
+  return count_flush(began, do_sync(name));
 }
 
 Status Disk::sync_directory() {
+  const Instant began = os::steady_now();
+  return count_flush(began, do_sync_directory());
+}
+
+Status Disk::count_flush(Instant began, Status outcome) {
   ++wear_.flushes;
-  return do_sync_directory();
+  flush_durations_.observe(os::steady_now() - began);
+  return outcome;
 }
 
 Status Disk::remove(const std::string& name) {

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "core/base/fields.h"
+#include "core/base/histogram.h"
 #include "core/base/result.h"
 
 namespace es::store {
@@ -72,14 +73,18 @@ class Disk {
   virtual Status probe() { return {}; }
 
   Wear& wear() { return wear_; }
+  // Of sync() and sync_directory(), since this object was created.
+  const Histogram& flush_durations() const { return flush_durations_; }
 
  private:
   virtual Status do_write(const std::string& name, uint64_t offset, std::string_view bytes) = 0;
   virtual Status do_sync(const std::string& name) = 0;
   virtual Status do_sync_directory() = 0;
   virtual Status do_remove(const std::string& name) = 0;
+  Status count_flush(Instant began, Status outcome);
 
   Wear wear_;
+  Histogram flush_durations_;
 };
 
 }  // namespace es::store

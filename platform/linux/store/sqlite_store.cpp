@@ -67,6 +67,7 @@ Result<ports::Loaded> SqliteStore::open_database() {
 void SqliteStore::record_result(const Status& status) {
   const std::lock_guard lock(mutex_);
   counters_.wear = disk_.wear();
+  counters_.flush_durations = disk_.flush_durations();
   if (!status.ok()) failure_ = status.error();
 }
 

@@ -58,6 +58,7 @@ struct StoreCounters {
   uint64_t payload_bytes = 0;  // passed to write(): entries, records and snapshots
   uint64_t rejected = 0;       // batches, because the queue was full
   uint64_t queued = 0;         // batches now
+  Histogram flush_durations;
   Wear wear;  // since the store was created; the others count from the start of this object
 };
 

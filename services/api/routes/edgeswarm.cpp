@@ -2,9 +2,9 @@
 
 #include "core/model/volume.h"
 #include "services/api/access.h"
-#include "services/api/documents/metrics_text.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/lookup.h"
+#include "services/api/metrics.h"
 #include "services/api/routes/routes.h"
 
 namespace es::api {
@@ -118,10 +118,7 @@ void show_path_check(const CallPtr& call) {
                {"Gateway", std::string(to_string(check->paths.gateway))}});
 }
 
-void show_metrics(const CallPtr& call) {
-  call->responder.send(
-      {200, {{"Content-Type", "text/plain; version=0.0.4"}}, metrics_text(call->host.metrics())});
-}
+void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*call)); }
 
 constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},

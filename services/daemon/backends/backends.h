@@ -44,7 +44,7 @@ class LocalHost final : public api::HostBackend {
   }
   api::DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return node_.host.description(); }
-  std::vector<api::Metric> metrics() const override;
+  void add_metrics(api::MetricList& all) const override;
 
  private:
   const Resources& node_;

@@ -64,13 +64,14 @@ def test_proxy(lab):
 
 
 def test_metrics(lab):
-    """Metrics: Prometheus has data of every node."""
+    """Metrics: Prometheus has data of every node, and the alert rules."""
     deploy(lab["m1"].es, "metrics")
 
     def scraped_nodes():
         response = fetch_page(lab, "w2", ":9090/api/v1/query?query=node_uname_info")
         return response and {one["metric"]["nodename"] for one in json.loads(response)["data"]["result"]}
     wait_for("all nodes", lambda: scraped_nodes() == set(lab.boards), 90, 0.5)
+    assert "EdgeswarmNodeDown" in fetch_page(lab, "w2", ":9090/api/v1/rules")
 
 
 @pytest.fixture

@@ -66,12 +66,6 @@ DaemonInfo FakeHost::daemon_info() const {
   return info;
 }
 
-std::vector<Metric> FakeHost::metrics() const {
-  return {{"edgeswarm_tasks", "tasks of this node", false, {{"state", "run\"ning"}}, 3},
-          {"edgeswarm_raft_commits_total", "entries committed", true, {}, 12},
-          {"edgeswarm_tasks", "tasks of this node", false, {{"state", "failed"}}, 0.5}};
-}
-
 std::vector<Task> FakeTasks::local_tasks() const {
   std::vector<Task> own;
   for (const auto& task : tables.tasks_of_node(self)) own.push_back(*task);

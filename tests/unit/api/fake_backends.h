@@ -54,7 +54,7 @@ struct FakeHost final : HostBackend {
   wire::NodeReadings readings(bool) const override { return {}; }
   DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return described; }
-  std::vector<Metric> metrics() const override;
+  void add_metrics(MetricList&) const override {}
 };
 
 struct FakeTasks final : TaskBackend {

@@ -4,7 +4,6 @@
 
 #include "core/base/base64.h"
 #include "doctest/doctest.h"
-#include "services/api/documents/metrics_text.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {
@@ -299,18 +298,6 @@ TEST_CASE("every route of Docker's API has a response") {
     }
     CHECK(message == one.message);
   }
-}
-
-TEST_CASE("metrics as text") {
-  ApiFixture it;
-  CHECK(it.call("GET", "/metrics")->body ==
-        "# HELP edgeswarm_raft_commits_total entries committed\n"
-        "# TYPE edgeswarm_raft_commits_total counter\n"
-        "edgeswarm_raft_commits_total 12\n"
-        "# HELP edgeswarm_tasks tasks of this node\n"
-        "# TYPE edgeswarm_tasks gauge\n"
-        "edgeswarm_tasks{state=\"run\\\"ning\"} 3\n"
-        "edgeswarm_tasks{state=\"failed\"} 0.5\n");
 }
 
 }  // namespace

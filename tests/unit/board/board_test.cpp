@@ -89,6 +89,7 @@ TEST_CASE("3B+: undervoltage") {
   CHECK_FALSE(power_condition(board.description()).empty());
   CHECK(thermal_condition(board.description()).empty());
   CHECK(board.host_info().has_voltage_sensor);
+  CHECK(board.host_info().detects_throttling);
   CHECK(board.host_info().boot_file_to_fix == tree.root() + "/boot/cmdline.txt");
 }
 
@@ -237,6 +238,8 @@ TEST_CASE("a PC") {
   tree.put(count, "0\n");
   X86Board board(tree.machine("x86_64"));
   CHECK(board.read() == BoardReadings{45'000});
+  CHECK(board.host_info().detects_throttling);
+  CHECK_FALSE(ArmBoard(tree.machine()).host_info().detects_throttling);
   CHECK(board.description() ==
         BoardDescription{"LENOVO 10MQS0", "", "Intel(R) Core(TM) i5-7500T", 0, {}, {}});
   CHECK(board.host_info().memory_controller_remedy.starts_with("Remove cgroup_disable=memory"));
