@@ -1,1 +1,2 @@
-es_module(cli DEPS base text_template model identity json http images registry config linux board version LIBS tp_yaml)
+add_subdirectory(dashboard)
+es_module(cli DEPS base text_template model identity json http images registry config linux board version LIBS tp_yaml tp_zstd es_embedded_dashboard)

@@ -22,6 +22,7 @@ constexpr std::array kCommands{
             shutdown_node},
     Command{"status", "", "[OPTIONS]", "Show the problems, nodes and services of the cluster",
             cluster_status},
+    Command{"dashboard", "", "[OPTIONS]", "Show the cluster in a web browser", dashboard},
     Command{"info", "system info", "[OPTIONS]", "Show this node's status and resources", info},
     Command{"version", "", "[OPTIONS]", "Show client and daemon versions", version},
     Command{"doctor", "", "[OPTIONS]", "Check this board, and suggest fixes", doctor},

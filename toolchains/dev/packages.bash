@@ -129,6 +129,7 @@ fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
   ./dev setup ethtool fish groff-base zsh
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
+  command -v chromium >/dev/null || ./dev setup chromium fonts-dejavu-core || warn "cannot install Chromium"
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"

@@ -3,8 +3,8 @@
 # Fetch programs that only tests need. `./dev test` does this by itself.
 #   docker   the newest client of Docker that can be had, and the oldest that edgeswarm supports; to get a newer one, remove
 #            docker-newest from the cache
-#   e2e      a registry, Ansible, Prometheus, valgrind, the programs of config/examples, and others that share a board
-#            with edgeswarm, such as NetworkManager, ufw and dockerd
+#   e2e      a registry, Ansible, Chromium, Prometheus, valgrind, the programs of config/examples, and others that
+#            share a board with edgeswarm, such as NetworkManager, ufw and dockerd
 #   qemu     the emulator, and the Debian system of its guests for arm64
 #   lint     clangd and actionlint
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"

@@ -13,6 +13,7 @@ Result<int> leave(Call& call);
 Result<int> shutdown_node(Call& call);
 Result<int> info(Call& call);
 Result<int> cluster_status(Call& call);
+Result<int> dashboard(Call& call);
 Result<int> version(Call& call);
 
 Result<int> node_add(Call& call);

@@ -237,7 +237,7 @@ void check_service(const Json& service, std::vector<Problem>& all) {
               kServiceTasks);
   found.error("task-stranded",
               slots_text(service, "Stranded", "waits for a node that is down",
-                         "wait for nodes that are down"),
+                         "wait for nodes that are down, among them"),
               kServiceTasks);
   const bool is_updating = check_update(service, found);
   const std::string mode = text_at(service, "/Mode");

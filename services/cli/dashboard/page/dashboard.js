@@ -1,0 +1,373 @@
+// The dashboard's page. Text from the cluster enters the document only through element(), as text nodes. dygraphs writes
+// HTML, so it gets nothing but numbers.
+'use strict';
+
+const POLL_INTERVAL_MS = 2000;
+const POLL_TIMEOUT_MS = 9000;  // above that of the server, whose error says more
+const HISTORY_MS = 3600e3;
+const MIN_PLOT_MS = 120e3;
+const MAX_SAMPLE_GAP_MS = 30e3;  // samples that are further apart are not joined by a line
+const MAX_PLOTTED_NODES = 8;  // more lines cannot be told apart
+const MAX_TASKS_OF_CARD = 24;
+const MAX_LOG_LINES = 500;
+const MAX_LOG_LINE_LENGTH = 4096;
+
+let knownNodes = [];  // of the last refresh
+
+const byId = id => document.getElementById(id);
+const sleep = ms => new Promise(resolve => setTimeout(resolve, ms));
+const plural = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+const percent = ratio => `${Math.round(ratio * 100)}%`;
+const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1);
+const clock = time => new Date(time).toLocaleTimeString([], {hourCycle: 'h23'});
+const taskName = task => task.Slot ? `${task.Service}.${task.Slot}` : task.Service;
+
+// element('span muted', 'text') is <span class="muted">text</span>. Children that are not set are left out.
+function element(tagAndClasses, ...children) {
+  const [tag, ...classes] = tagAndClasses.trim().split(/ +/);
+  const made = document.createElement(tag);
+  if (classes.length) made.className = classes.join(' ');
+  made.append(...children.filter(Boolean));
+  return made;
+}
+
+// Replaces only what has changed, so that the focus and selected text outlast a refresh.
+function setChildren(parent, children) {
+  const focused = parent.contains(document.activeElement) && document.activeElement.value;
+  children.forEach((child, i) => {
+    const old = parent.childNodes[i];
+    if (!old) parent.append(child);
+    else if (!old.isEqualNode(child)) old.replaceWith(child);
+  });
+  while (parent.childNodes.length > children.length) parent.lastChild.remove();
+  if (focused) [...parent.querySelectorAll('button')].find(one => one.value === focused)?.focus({preventScroll: true});
+}
+
+// A screen reader would repeat a text that is set again.
+function setText(id, text) {
+  if (byId(id).textContent !== text) byId(id).textContent = text;
+}
+
+function sizeText(bytes, base = 1024) {
+  const power = bytes >= base ** 2 * 1000 ? 3 : 2;
+  const value = bytes / base ** power;
+  return `${value.toFixed(value < 10 ? 1 : 0)} ${power === 3 ? 'G' : 'M'}${base === 1024 ? 'i' : ''}B`;
+}
+
+// "1.2 of 3.7 GiB", "310 MiB of 3.7 GiB"
+function fractionText(part, whole) {
+  const [partText, wholeText] = [sizeText(part), sizeText(whole)];
+  return `${partText.slice(-3) === wholeText.slice(-3) ? partText.slice(0, -4) : partText} of ${wholeText}`;
+}
+
+async function errorOf(response) {
+  return new Error((await response.json().catch(() => ({}))).message ?? `HTTP status ${response.status}`);
+}
+
+// --- problems, nodes and services
+
+function toneOf(status, object, name) {
+  return status.Problems.find(one => one.Object === object && one.Name === name)?.Severity ?? 'good';
+}
+
+function showVerdict(text, tone) {
+  setText('verdict', text);
+  byId('verdict').className = `badge ${tone}`;
+  document.title = `${text} · edgeswarm`;
+}
+
+function showProblems(status) {
+  const count = status.Problems.length;
+  const isCluster = status.Scope === 'cluster';
+  const ready = status.Nodes.filter(node => node.State === 'ready').length;
+  const running = status.Nodes.reduce((sum, node) => sum + node.Running, 0);
+  showVerdict((count ? plural(count, 'problem') : 'No problems') + (isCluster ? '' : ` on ${status.Self.Name}`),
+              status.Problems[0]?.Severity ?? 'good');
+  setText('summary', !isCluster ? 'Only this node is shown; a manager shows the cluster.' :
+    `${ready} of ${plural(status.Nodes.length, 'node')} ready · ${plural(status.Services.length, 'service')} · ` +
+    `${plural(running, 'task')} running`);
+  setText('source', `from ${status.Self.Name} at ${clock(Date.now())}`);
+  byId('problems-section').hidden = !count;
+  setChildren(byId('problems'), status.Problems.map(problem => element(
+    `li card ${problem.Severity}`,
+    element('span badge', capitalized(problem.Severity)),
+    problem.Name ? element('p', element('b', problem.Name), `: ${problem.Cause}`) : element('p', capitalized(problem.Cause)),
+    element('code', problem.Command))));
+}
+
+function bar(used, reserved, isHigh) {
+  const fill = element(isHigh ? 'div used high' : 'div used');
+  fill.style.width = percent(Math.min(used, 1));
+  const mark = reserved > 0 && element('div reserved');
+  if (mark) mark.style.left = percent(Math.min(reserved, 1));
+  return element('div bar', fill, mark);
+}
+
+// `used` and `reserved` are ratios; `used` is NaN or undefined if it is unknown.
+function gauge(name, used, usedText, reserved, reservedText) {
+  const isKnown = used >= 0;
+  return element('div gauge',
+    element('p', name, reserved > 0 && element('span muted', `${reservedText} reserved`), element('span', isKnown ? usedText : '–')),
+    bar(isKnown ? used : 0, reserved, used > 0.9));
+}
+
+function gauges(node) {
+  const {MemoryTotalBytes: memory, MemoryAvailableBytes: available, DiskTotalBytes: disk, DiskAvailableBytes: free} = node.Readings;
+  const {NanoCPUs: cpus = 0, MemoryBytes: reserved = 0} = node.Reserved ?? {};
+  return [
+    gauge('CPU', node.CPUUsed, percent(node.CPUUsed), cpus / node.Allocatable?.NanoCPUs, percent(cpus / node.Allocatable?.NanoCPUs)),
+    gauge('Memory', 1 - available / memory, fractionText(memory - available, memory), reserved / memory, sizeText(reserved)),
+    gauge('Disk', 1 - free / disk, `${sizeText(free, 1000)} free`)];
+}
+
+function taskList(node) {
+  const tasks = (node.Tasks ?? []).sort((a, b) => taskName(a).localeCompare(taskName(b), 'en', {numeric: true}));
+  const items = tasks.slice(0, MAX_TASKS_OF_CARD).map(task => {
+    const state = node.State === 'down' ? 'unknown' : task.State;
+    const item = state === 'running' ? element('li', taskName(task)) : element('li warning', `${taskName(task)} · ${state}`);
+    const memory = node.Readings?.Tasks?.find(one => one.Task === task.ID)?.MemoryBytes;
+    if (memory) item.title = `${sizeText(memory)} of memory`;
+    return item;
+  });
+  if (tasks.length > items.length) items.push(element('li', `and ${tasks.length - items.length} more`));
+  return items.length ? element('ul tasks', ...items) : element('p facts muted', 'No tasks');
+}
+
+function nodeCard(status, node) {
+  const tone = toneOf(status, 'node', node.Name);
+  const temperature = node.Readings?.Board?.TemperatureMillicelsius;
+  const isActive = (node.Availability ?? 'active') === 'active';
+  const state = node.State === 'ready' && !node.Readings ? 'No answer' : capitalized(node.State);
+  const facts = [node.Addr, node.Board?.Model, ...Object.entries(node.Labels ?? {}).map(label => label.join('='))];
+  return element(`article card node ${tone}`,
+    element('div',
+      element('div title', element('h3', node.Name), element('span muted', node.Role),
+        temperature !== undefined && element('span', `${Math.round(temperature / 1000)}\u00a0°C`),
+        element('span badge', isActive ? state : `${state}, ${node.Availability}`)),
+      element('p facts muted', facts.filter(Boolean).join(' · '))),
+    ...(node.Readings ? gauges(node) : [element('p facts muted', 'No readings')]),
+    taskList(node));
+}
+
+function updateCell({Update: update, Desired: desired}) {
+  if (!update?.State || update.State === 'completed') return element('td muted', '–');
+  const state = capitalized(update.State.replace('_', ' '));
+  if (update.Updated === undefined) return element('td', state);
+  return element('td', `${state}, ${update.Updated} of ${desired}`, bar(update.Updated / (desired || 1), 0, state.endsWith('aused')));
+}
+
+function serviceRow(status, service) {
+  const button = element('button', 'Logs');
+  button.value = service.ID;
+  button.setAttribute('aria-label', `Logs of ${service.Name}`);
+  const running = service.Mode?.endsWith('job') ? `${service.Running}, ${service.Completed} done` : `${service.Running} of ${service.Desired}`;
+  return element('tr', element('th', service.Name),
+    element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, running)),
+    element('td wide muted', service.Image), updateCell(service), element('td', button));
+}
+
+function showServices(status) {
+  const none = element('td muted', 'No services');
+  none.colSpan = 5;
+  setChildren(byId('services'), status.Services.length ? status.Services.map(one => serviceRow(status, one)) : [element('tr', none)]);
+  const select = byId('log-service');
+  const chosen = select.value;
+  setChildren(select, [new Option('Choose a service', ''), ...status.Services.map(one => new Option(one.Name, one.ID))]);
+  select.value = chosen;
+  if (select.selectedIndex < 0) followLogs('');
+}
+
+function eventText({Type: type, Action: action, Actor: {Attributes: attributes = {}}}) {
+  const changes = Object.keys(attributes).filter(key => key.endsWith('.new')).map(key => {
+    const name = key.slice(0, -'.new'.length);
+    const [before, after] = [attributes[`${name}.old`], attributes[key]].map(value => value?.split('@')[0]);
+    if (name === 'updatestate') return after === 'completed' || after === 'paused' ? `update ${after}` : after.replace('_', ' ');
+    return `${name === 'state' ? '' : `${name} `}${before && before !== after ? `${before} → ` : ''}${after}`;
+  });
+  return element('span', `${type} `, element('b', attributes.name), changes.length ? `: ${changes.join(', ')}` : ` ${action}d`);
+}
+
+function showEvents(events) {
+  const items = events.reverse().map(event => element('li', element('time', clock(event.time * 1000)), eventText(event)));
+  setChildren(byId('events'), items.length ? items : [element('li muted', 'No events yet')]);
+}
+
+// --- plots
+
+// Its legend sets style attributes, which the Content-Security-Policy forbids. The page has a legend of its own.
+Dygraph.PLUGINS = Dygraph.PLUGINS.filter(plugin => plugin !== Dygraph.Plugins.Legend);
+
+let samples = [];
+const plots = [...document.querySelectorAll('figure')].map((figure, index) => ({figure, index, unit: index < 2 ? '%' : '°C'}));
+
+// Each has a name, and a function from the values of all nodes, by ID, to its own.
+function plotSeries(index) {
+  if (knownNodes.length <= MAX_PLOTTED_NODES)
+    return knownNodes.map(node => ({name: node.Name, of: nodes => nodes[node.ID]?.[index] ?? null}));
+  const combined = combine => nodes => {
+    const values = Object.values(nodes).map(one => one[index]).filter(value => value !== null);
+    return values.length ? combine(values) : null;
+  };
+  return [{name: 'mean', of: combined(values => values.reduce((a, b) => a + b) / values.length)},
+          {name: 'highest', of: combined(values => Math.max(...values))}];
+}
+
+function drawPlot(plot, colors, lineColor) {
+  const series = plotSeries(plot.index);
+  const rows = samples.flatMap((sample, i) => {
+    const row = [new Date(sample.Time), ...series.map(one => one.of(sample.Nodes))];
+    const followsGap = i > 0 && sample.Time - samples[i - 1].Time > MAX_SAMPLE_GAP_MS;
+    return followsGap ? [[new Date(sample.Time - 1), ...series.map(() => null)], row] : [row];
+  });
+  plot.figure.hidden = plot.unit !== '%' && !rows.some(row => row.slice(1).some(value => value !== null));
+  if (plot.figure.hidden) return;
+  const end = samples.at(-1).Time;
+  const readout = plot.figure.querySelector('span');
+  const options = {
+    file: rows, labels: ['time', ...series.map((_, i) => `${i}`)], colors, gridLineColor: lineColor, axisLineColor: lineColor,
+    dateWindow: [Math.min(samples[0].Time, end - MIN_PLOT_MS), end],
+    highlightCallback: (event, time, points) => {
+      const values = points.filter(point => point.yval !== null).map(point => `${series[point.name].name} ${Math.round(point.yval)}${plot.unit}`);
+      readout.textContent = [clock(time), ...values].join(' · ');
+    },
+  };
+  if (plot.graph) return plot.graph.updateOptions(options);
+  plot.graph = new Dygraph(plot.figure.querySelector('.plot'), rows, {
+    ...options, strokeWidth: 1.6, interactionModel: {}, resizable: 'passive', rightGap: 14,
+    valueRange: [0, 105],
+    unhighlightCallback: () => { readout.textContent = ''; },
+    axes: {
+      x: {drawGrid: false, pixelsPerLabel: 70, axisLabelFormatter: time => clock(time).replace(/\D00$/, '')},
+      y: {axisLabelWidth: 34, pixelsPerLabel: 20, axisLabelFormatter: value => `${Number(value)}${plot.unit}`},
+    },
+  });
+}
+
+function showPlots() {
+  if (!samples.length) return;
+  const style = getComputedStyle(document.body);
+  const colors = style.getPropertyValue('--series').trim().split(' ');
+  for (const plot of plots) drawPlot(plot, colors, style.getPropertyValue('--line'));
+  for (const plot of plots) if (!plot.figure.hidden) plot.graph.resize();  // a plot that appears takes room from the others
+  setChildren(byId('legend'), plotSeries(0).map((series, i) => {
+    const swatch = element('i');
+    swatch.style.background = colors[i];
+    return element('span', swatch, series.name);
+  }));
+}
+
+// --- logs
+
+const taskNames = new Map();  // by ID, of the tasks of the service whose logs are shown
+let logAbort = new AbortController();
+
+function addLogLines(lines) {
+  const list = byId('logs');
+  const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30;
+  for (const line of lines.slice(-MAX_LOG_LINES)) {
+    const [, time, details, text] = /^(\S*) (\S*) ?(.*)$/s.exec(line) ?? [line, '', '', line];
+    const task = /com\.docker\.swarm\.task\.id=(\w+)/.exec(details)?.[1] ?? '';
+    const source = element('b', taskNames.get(task) ?? task.slice(0, 8));
+    if (!taskNames.has(task)) source.dataset.task = task;  // a new task writes before the next refresh names it
+    list.append(element('li', task && element('time', clock(time)), source,
+      element('span', (task ? text : line).replace(/\x1b\[[0-9;]*[A-Za-z]|\r$/g, '').slice(0, MAX_LOG_LINE_LENGTH))));
+  }
+  while (list.childNodes.length > MAX_LOG_LINES) list.firstChild.remove();
+  if (isAtEnd) list.scrollTop = list.scrollHeight;
+}
+
+// Returns the complete lines at the start of `bytes`, and the rest. Docker's frames have a header of 8 bytes: the stream, three
+// zeros and the length. The output of a terminal has none, and its lines begin with the digits of the time.
+function splitLog(bytes) {
+  const lines = [];
+  for (;;) {
+    const isFramed = bytes[0] <= 3;
+    if (isFramed && bytes.length < 8) break;
+    const end = isFramed ? 8 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(4) :
+      bytes.indexOf(10) + 1 || (bytes.length > MAX_LOG_LINE_LENGTH ? bytes.length : 0);
+    if (!end || end > bytes.length) break;
+    lines.push(new TextDecoder().decode(bytes.subarray(isFramed ? 8 : 0, end)).replace(/\n$/, ''));
+    bytes = bytes.subarray(end);
+  }
+  return [lines, bytes];
+}
+
+async function readLogs(serviceId, signal) {
+  setText('log-state', 'waiting for output');
+  const response = await fetch(`logs?service=${encodeURIComponent(serviceId)}`, {signal});
+  if (!response.ok) throw await errorOf(response);
+  setText('log-state', 'live');
+  byId('logs').replaceChildren();  // each stream begins with the last lines
+  const reader = response.body.getReader();
+  let rest = new Uint8Array();
+  for (let chunk; (chunk = (await reader.read()).value);) {
+    const bytes = new Uint8Array(rest.length + chunk.length);
+    bytes.set(rest);
+    bytes.set(chunk, rest.length);
+    let lines;
+    [lines, rest] = splitLog(bytes);
+    addLogLines(lines);
+  }
+  throw new Error('interrupted');
+}
+
+async function followLogs(serviceId) {
+  logAbort.abort();
+  const {signal} = logAbort = new AbortController();
+  byId('log-service').value = serviceId;
+  byId('logs').replaceChildren(serviceId ? '' : element('li muted', 'Choose a service to follow its output.'));
+  setText('log-state', '');
+  taskNames.clear();
+  rememberTaskNames();
+  while (serviceId && !signal.aborted) {
+    await readLogs(serviceId, signal).catch(error => signal.aborted || setText('log-state', error.message));
+    await sleep(POLL_INTERVAL_MS * 2);
+  }
+}
+
+function rememberTaskNames() {
+  const service = byId('log-service').selectedOptions[0]?.text;
+  for (const node of knownNodes)
+    for (const task of node.Tasks ?? []) if (task.Service === service) taskNames.set(task.ID, `${taskName(task)}@${node.Name}`);
+  for (const source of byId('logs').querySelectorAll('[data-task]'))
+    if (taskNames.has(source.dataset.task)) source.replaceWith(element('b', taskNames.get(source.dataset.task)));
+}
+
+// --- refreshing
+
+async function refresh() {
+  const response = await fetch(`status?after=${samples.at(-1)?.Time ?? 0}`, {signal: AbortSignal.timeout(POLL_TIMEOUT_MS)})
+    .catch(() => { throw new Error('`edgeswarm dashboard` does not answer'); });
+  if (!response.ok) throw await errorOf(response);
+  const {Status: status, Events: events, History: history} = await response.json();
+  samples.push(...history);
+  samples = samples.filter(sample => sample.Time > samples.at(-1).Time - HISTORY_MS);
+  knownNodes = status.Nodes;
+  showProblems(status);
+  setChildren(byId('nodes'), status.Nodes.map(node => nodeCard(status, node)));
+  showServices(status);
+  showEvents(events);
+  rememberTaskNames();
+  showPlots();
+}
+
+async function main() {
+  byId('log-service').addEventListener('change', event => followLogs(event.target.value));
+  byId('services').addEventListener('click', event => {
+    if (!event.target.matches('button')) return;
+    followLogs(event.target.value);
+    byId('logs').focus();
+  });
+  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', showPlots);
+  followLogs('');
+  for (let shownAt; ; await sleep(POLL_INTERVAL_MS)) {
+    const error = await refresh().catch(reason => reason);
+    if (!error) shownAt = Date.now();
+    else showVerdict('No contact', 'error');
+    setText('contact', !error ? '' : `Lost contact: ${error.message}.` + (shownAt ? ` This page shows the state at ${clock(shownAt)}.` : ''));
+    byId('contact').hidden = !error;
+    document.body.classList.toggle('lost', Boolean(error));
+  }
+}
+
+main();

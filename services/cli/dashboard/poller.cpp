@@ -1,0 +1,145 @@
+#include "services/cli/dashboard/poller.h"
+
+#include <utility>
+
+#include "core/base/text.h"
+#include "platform/linux/os/wall_clock.h"
+#include "services/cli/client/document.h"
+#include "services/cli/status/overview.h"
+#include "services/cli/status/problems.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr Duration kIdlePollInterval = seconds(10);  // while no page is open
+// However many pages are open, the boards are asked at most once in this time.
+constexpr Duration kStatusTtl = milliseconds(1'500);
+// Above the 2 s by which a silent board may delay a poll, and below the timeout of the page.
+constexpr Duration kPollTimeout = seconds(6);
+constexpr Duration kHistoryInterval = seconds(5);
+constexpr size_t kMaxHistorySamples = hours(1).ns / kHistoryInterval.ns;
+constexpr size_t kMaxShownEvents = 50;
+
+// Adds the member Events, with those from `since` to the time of the overview.
+Result<Json> overview_with_events(EngineClient& engine, WallTime since) {
+  ES_TRY(Json overview, fetch_overview(engine, true));
+  const std::string target = "/events" + query({{"since", json::rfc3339(since)},
+                                                {"until", text_at(overview, "/Self/Time")}});
+  Json events = Json::array();
+  http::ClientRequest request;
+  request.target = target;
+  request.timeout_ms = static_cast<int>(kPollTimeout.ms());
+  ES_TRY(const http::Response response, engine.request(std::move(request)));
+  for (const std::string_view line : split_nonempty(response.body, '\n')) {
+    ES_TRY(Json event, json::parse(line));
+    // Only the node that is asked reports its containers, which would mislead.
+    if (text_at(event, "/scope") == "swarm") events.push_back(std::move(event));
+  }
+  overview["Events"] = std::move(events);
+  return overview;
+}
+
+// With one decimal.
+Json rounded_number(double value) { return static_cast<double>(static_cast<int>(value * 10)) / 10; }
+
+}  // namespace
+
+StatusPoller::StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine)
+    : loop_(loop),
+      engine_(engine),
+      timeout_timer_(loop,
+                     [this] {
+                       error_ = "the daemon does not answer";
+                       answer_waiters();
+                     }),
+      jobs_(std::move(post), 1) {
+  poll();
+}
+
+void StatusPoller::respond(http::Responder responder, int64_t after_ms) {
+  std::erase_if(waiters_, [](const Waiter& waiter) { return waiter.responder.gone(); });
+  waiters_.push_back({std::move(responder), after_ms});
+  if (loop_.now() < fresh_until_) return answer_waiters();
+  if (!timeout_timer_.armed()) timeout_timer_.after(kPollTimeout);
+  poll();
+}
+
+void StatusPoller::poll() {
+  if (jobs_.count() > 0) return;
+  const WallTime since = time_at(status_, "/Self/Time") + Duration{1};
+  jobs_.start<Json>(
+      [&engine = engine_, since](const loop::Job&) { return overview_with_events(engine, since); },
+      [this](Result<Json> overview) { on_polled(std::move(overview)); });
+}
+
+void StatusPoller::on_polled(Result<Json> overview) {
+  error_ = overview.ok() ? "" : overview.error().message;
+  if (overview.ok()) {
+    for (const Json& event : value_at(*overview, "/Events")) events_.push_back(json::print(event));
+    while (events_.size() > kMaxShownEvents) events_.pop_front();
+    overview->erase("Events");
+    // Both lists are sorted, so a node changes its place only when the cluster's members change.
+    const Json& before = value_at(status_, "/Nodes");
+    Json& nodes = (*overview)["Nodes"];
+    for (size_t i = 0; i < std::min(nodes.size(), before.size()); ++i) {
+      const std::optional<double> cpu = cpu_use(before[i], nodes[i]);
+      if (cpu && text_at(before[i], "/ID") == text_at(nodes[i], "/ID")) nodes[i]["CPUUsed"] = *cpu;
+    }
+    const std::vector<Problem> problems = find_problems(*overview);
+    status_ = status_document(std::move(*overview), problems);
+  }
+  add_sample(error_.empty() ? value_at(status_, "/Nodes") : Json());
+  fresh_until_ = loop_.now() + kStatusTtl;
+  poll_timer_.after(kIdlePollInterval);
+  answer_waiters();
+}
+
+void StatusPoller::add_sample(const Json& nodes) {
+  if (loop_.now() < next_sample_at_) return;
+  next_sample_at_ = loop_.now() + kHistoryInterval;
+  const int64_t now_ms = os::wall_now().ns / milliseconds(1).ns;
+  Json sample;
+  sample["Time"] = now_ms;
+  sample["Nodes"] = Json::object();
+  for (const Json& node : nodes) {
+    const Json& cpu = value_at(node, "/CPUUsed");
+    const std::optional<Use> memory = memory_use(node);
+    const std::optional<int64_t> temperature = temperature_millicelsius(node);
+    Json& values = sample["Nodes"][text_at(node, "/ID")];
+    values.push_back(cpu.is_null() ? Json() : rounded_number(100 * cpu.get<double>()));
+    values.push_back(memory ? rounded_number(100 * memory->ratio()) : Json());
+    values.push_back(temperature ? rounded_number(static_cast<double>(*temperature) / 1e3)
+                                 : Json());
+  }
+  // The clock may have been set back.
+  while (!history_.empty() && history_.back().time_ms >= now_ms) history_.pop_back();
+  history_.push_back({now_ms, json::print(sample)});
+  while (history_.size() > kMaxHistorySamples || history_.front().time_ms < now_ms - hours(1).ms())
+    history_.pop_front();
+}
+
+void StatusPoller::answer_waiters() {
+  // A response stays far below http::kMaxQueuedBytes; the page gets the rest with its next request.
+  constexpr size_t kMaxHistoryBytes = 1 << 20;
+  timeout_timer_.cancel();
+  for (const Waiter& waiter : std::exchange(waiters_, {})) {
+    if (!error_.empty()) {
+      waiter.responder.send(http::error_response(502, error_));
+      continue;
+    }
+    std::string history;
+    for (const Sample& sample : history_) {
+      if (sample.time_ms > waiter.after_ms && history.size() < kMaxHistoryBytes)
+        history += (history.empty() ? "" : ",") + sample.text;
+    }
+    std::string events;
+    for (const std::string& event : events_) events += (events.empty() ? "" : ",") + event;
+    waiter.responder.send({200,
+                           {{"Content-Type", "application/json"}},
+                           "{\"Status\":" + json::print(status_) + ",\"Events\":[" + events +
+                               "],\"History\":[" + history + "]}"});
+  }
+}
+
+}  // namespace es::cli

@@ -1,0 +1,58 @@
+#pragma once
+// StatusPoller: asks the daemon for the status, for all open pages together, and keeps the history of
+// the last hour and the recent events. The boards keep no history.
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/timer.h"
+#include "services/cli/client/engine_client.h"
+#include "services/http/responder.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+class StatusPoller {
+ public:
+  // Begins at once. `engine` outlives this object, and nothing else uses it meanwhile.
+  StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine);
+
+  // Responds with {Status, Events, History} from a recent poll, or with an error within a few
+  // seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. History has the
+  // samples after `after_ms`, each {Time, Nodes: {ID: [CPU %, memory %, °C]}}; null is unknown. Times
+  // are in milliseconds since 1970, by this machine's clock.
+  void respond(http::Responder responder, int64_t after_ms);
+
+ private:
+  struct Waiter {
+    http::Responder responder;
+    int64_t after_ms;
+  };
+  struct Sample {
+    int64_t time_ms;
+    std::string text;  // JSON, which takes a tenth of the memory of a document
+  };
+
+  void poll();
+  void on_polled(Result<Json> overview);
+  void add_sample(const Json& nodes);
+  void answer_waiters();
+
+  loop::Loop& loop_;
+  EngineClient& engine_;
+  Json status_;        // of the last poll that has succeeded
+  std::string error_;  // of the last poll; empty: it has succeeded
+  Instant fresh_until_;
+  Instant next_sample_at_;
+  std::deque<std::string> events_;  // JSON; the oldest first, as in `history_`
+  std::deque<Sample> history_;
+  std::vector<Waiter> waiters_;
+  loop::Timer poll_timer_{loop_, [this] { poll(); }};
+  loop::Timer timeout_timer_;
+  loop::Jobs jobs_;
+};
+
+}  // namespace es::cli

@@ -1,0 +1,192 @@
+"""The dashboard in Chromium, against a real cluster. Both run in a network namespace that has only loopback.
+
+ES_SCREENSHOTS names a directory for pictures of the page.
+"""
+import contextlib
+import os
+import re
+import shutil
+import subprocess
+import urllib.parse
+
+import pytest
+
+from lib.browser import Browser
+from lib.programs import SLEEPER
+from lib.waiting import wait_for
+
+MARKUP = "<b id=injected>bold</b>"
+
+
+class Dashboard:
+    def __init__(self, board, *flags):
+        self.process = subprocess.Popen(
+            ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh",
+             board.lab.binary, "--run-dir", board.run_dir, "dashboard", *flags], stdout=subprocess.PIPE, text=True)
+        self.url = self.process.stdout.readline().strip()
+        self.enter = ["nsenter", "--target", str(self.process.pid), "--net"]
+
+    def close(self):
+        self.process.kill()
+        self.process.communicate()
+
+    def status_of(self, url, *flags):
+        return int(subprocess.run([*self.enter, "curl", "-s", "--noproxy", "*", "-m", "20", "-o", "/dev/null", "-w", "%{http_code}",
+                                   *flags, url], capture_output=True, text=True).stdout)
+
+    def threads(self):
+        return len(os.listdir(f"/proc/{self.process.pid}/task"))
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    manager = lab.form(("m1", "m2", "m3"), ("w1",))
+    manager.es("service", "create", "-d", "--name", "web", "--replicas", "4", "--reserve-cpu", "0.25", "--reserve-memory", "64M",
+               "--update-delay", "1h", "busybox", "sh", "-c", f"trap exit TERM; while :; do echo '{MARKUP}' $((++n)); sleep 1; done")
+    manager.es("service", "create", "-d", "--name", "quiet", "--tty", "--constraint", "node.hostname==m1", *SLEEPER)
+    manager.wait_running("web", 4)
+    return lab
+
+
+@pytest.fixture(scope="module")
+def dashboard(lab):
+    with contextlib.closing(Dashboard(lab["m1"])) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def page(lab, dashboard):
+    if shutil.which("chromium") is None:
+        pytest.skip("no chromium here (./dev tools e2e)")
+    with contextlib.closing(Browser(os.path.join(lab.directory, "browser"), dashboard.enter)) as browser:
+        browser.emulate(1280, 900)
+        browser.call("Page.navigate", url=dashboard.url)
+        yield browser
+
+
+def keep_picture(page, name):
+    if directory := os.environ.get("ES_SCREENSHOTS"):
+        page.screenshot(os.path.join(directory, name + ".png"))
+
+
+def test_access(dashboard):
+    """Only GET with the token, a local Host and no foreign Origin is answered, and nothing of the API is reachable."""
+    url = dashboard.url
+    origin = re.fullmatch(r"(http://127\.0\.0\.1:\d+)/[0-9a-f]{32}/", url)[1]
+    for expected, target, *flags in (
+            (200, url), (200, url + "status"), (302, url[:-1]),
+            (200, url + "status", "-H", f"Origin: {origin}"), (200, url, "-H", "Host: localhost:9000"),
+            (403, origin + "/"), (403, origin + "/status"), (403, origin + "/" + "0" * 32 + "/status"), (403, url[:-2] + "/status"),
+            (403, url + "status", "-H", "Host: example.org"), (403, url + "status", "-H", "Origin: http://example.org"),
+            (405, url + "status", "-X", "DELETE"), (405, url + "status", "-d", "{}"),
+            (404, url + "secrets"), (400, url + "logs?service=../secrets")):
+        assert dashboard.status_of(target, *flags) == expected, (target, flags)
+
+
+def test_wall_display(lab):
+    """With --listen and --token-file, the address stays the same, and the token stays private."""
+    token_file = os.path.join(lab.directory, "token")
+    urls = []
+    for _ in range(2):
+        with contextlib.closing(Dashboard(lab["w1"], "--listen", "0.0.0.0:8080", "--token-file", token_file)) as wall:
+            urls.append(urllib.parse.urlsplit(wall.url))
+            assert wall.status_of(f"http://127.0.0.2:8080{urls[0].path}status", "-H", f"Host: {urls[0].netloc}") == 200
+    assert urls[0] == urls[1] and os.stat(token_file).st_mode & 0o777 == 0o600
+    lab["m1"].expect_refusal("a token has at least", "dashboard", "--token-file", lab.write("short", "1234"))
+
+
+def test_cluster(page):
+    """Cards show tasks, use and reservations, and the plots get values. All files together have at most 300 KB."""
+    page.wait_text("#summary", "4 of 4 nodes ready · 2 services · 5 tasks running")
+    assert page.text(".node h3").split() == ["m1", "m2", "m3", "w1"]
+    assert sorted(page.text(".tasks li").split()) == ["quiet.1", "web.1", "web.2", "web.3", "web.4"]
+    assert "% reserved" in page.text(".gauge")
+    wait_for("the use of the processors in a plot", lambda: page.evaluate(
+        "plots[0].graph.getValue(plots[0].graph.numRows() - 1, 4)") is not None, 60, 0.5)
+    files = page.evaluate("performance.getEntries().filter(one => one.decodedBodySize && one.initiatorType !== 'fetch')"
+                          ".map(one => one.decodedBodySize)")
+    assert len(files) == 4 and sum(files) <= 300_000
+
+
+def test_logs_by_keyboard(page, dashboard):
+    """Tab and Enter open live logs. A stream ends with its reader, even if the service is quiet."""
+    for service, line in (("web", MARKUP), ("quiet", "begun")):
+        def has_focus():
+            page.press("Tab", 9)
+            return page.evaluate("document.activeElement.ariaLabel") == f"Logs of {service}"
+        wait_for("the focus on the button", has_focus)
+        page.press("Enter", 13, "\r")
+        page.wait_text("#logs", line)
+        page.wait_text("#logs", f"{service}.1@")
+        if service == "web":
+            count = page.evaluate("byId('logs').childNodes.length")
+            wait_for("more lines", lambda: page.evaluate("byId('logs').childNodes.length") > count)
+    page.evaluate("followLogs('')")
+    wait_for("the end of the streams' threads", lambda: dashboard.threads() == 1)
+
+
+def test_markup_is_text(lab, page):
+    """Labels, errors and logs are shown as they are. Names cannot contain markup."""
+    manager = lab["m1"]
+    manager.es("node", "update", "--label-add", f"room={MARKUP}", "w1")
+    manager.es("service", "create", "-d", "--name", "broken", "--restart-condition", "none", "busybox", MARKUP)
+    assert manager.call("service", "create", "-d", "--name", MARKUP, *SLEEPER).returncode != 0
+    page.evaluate(f"void followLogs('{manager.get('/services/web')['ID']}')")
+    for selector in (".node", "#problems", "#logs"):
+        page.wait_text(selector, MARKUP)
+    assert page.evaluate("document.getElementById('injected')") is None
+    manager.es("service", "rm", "broken")
+    page.wait_text("#events", "service broken removed")
+
+
+def test_board_dies_and_returns(lab, page):
+    """The page follows by itself."""
+    lab["w1"].power_off()
+    page.wait_text("#problems", "w1: down")
+    assert "Down" in page.text(".node.error") and "problem" in page.evaluate("document.title")
+    page.wait_text("#events", "→ down")
+    keep_picture(page, "board-down")
+    lab["w1"].power_on()
+    page.wait_text("#summary", "4 of 4 nodes ready")
+    page.wait_text("#problems", "w1: down", is_shown=False)
+
+
+def test_update_progress(lab, page):
+    lab["m1"].wait_running("web", 4)
+    lab["m1"].es("service", "update", "-d", "--env-add", "A=1", "web")
+    page.wait_text("#services", "Updating, 1 of 4")
+
+
+def test_dark_mode_and_phone(page):
+    background = "getComputedStyle(document.body).backgroundColor"
+    light = page.evaluate(background)
+    keep_picture(page, "light")
+    page.emulate(1280, 900, "dark")
+    assert page.evaluate(background) != light
+    keep_picture(page, "dark")
+    page.emulate(360, 740, is_phone=True)
+    wait_for("no sideways scrolling", lambda: page.evaluate("document.documentElement.scrollWidth") <= 360)
+    keep_picture(page, "phone")
+    page.emulate(1280, 900)
+
+
+def test_no_errors_and_no_foreign_requests(page, dashboard):
+    assert page.events_of("Runtime.exceptionThrown") == []
+    assert [one["entry"] for one in page.events_of("Log.entryAdded") if one["entry"]["source"] == "security"] == []
+    urls = {one["request"]["url"] for one in page.events_of("Network.requestWillBeSent")}
+    assert urls and all(url.startswith((dashboard.url, "data:")) for url in urls)
+
+
+def test_lost_contact(lab, page, dashboard):
+    """The page says when the daemon hangs or is gone, or the command has ended, and recovers when it can."""
+    with lab["m1"].frozen():
+        page.wait_text("#contact", "the daemon does not answer")
+        assert page.text("#verdict") == "No contact"
+        keep_picture(page, "lost")
+    page.wait_text("#contact", "Lost contact", is_shown=False)
+    lab["m1"].stop_daemon()
+    page.wait_text("#contact", "cannot connect to the daemon")
+    lab["m1"].start_daemon()
+    page.wait_text("#contact", "Lost contact", is_shown=False)
+    dashboard.process.terminate()
+    page.wait_text("#contact", "`edgeswarm dashboard` does not answer")
