@@ -13,6 +13,7 @@
 #include "core/model/feature_level.h"
 #include "core/model/floating_address.h"
 #include "core/model/job_schedule.h"
+#include "core/model/manager_policy.h"
 #include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
@@ -63,6 +64,11 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFailoverSettings[2].label, LabelPlace::kCluster},
     {kFailoverSettings[3].label, LabelPlace::kCluster},
     {kFloatingAddressLabel, LabelPlace::kCluster, kHardwareLevel},
+    {kManagersLabel, LabelPlace::kCluster, kLifecycleLevel, check_manager_label},
+    {kManagerReplaceDelayLabel, LabelPlace::kCluster, kLifecycleLevel, check_manager_label},
+
+    // Of nodes
+    {kManagerCandidateLabel, LabelPlace::kNode, kLifecycleLevel, check_manager_label},
 
     // Of secrets, configs and volumes
     {kFormerNameLabel, LabelPlace::kFile},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/floating_address.h"
+#include "core/node/leader/manager_reconciler.h"
 #include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/state/bounds.h"
@@ -44,9 +45,11 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
                          "follow; update this node, or join later");
   }
   ticket.node.id = NodeId::draw(step.prng);
-  ticket.node.spec.role = *role;
+  const bool is_candidate = *role == NodeRole::kManager && joins_as_candidate(replica_.tables());
+  if (is_candidate) ticket.node.spec.labels[kManagerCandidateLabel] = "true";
+  ticket.node.spec.role = is_candidate ? NodeRole::kWorker : *role;
   ticket.node.spec.availability = ticket.request.availability;
-  ticket.node.certificate_role = *role;
+  ticket.node.certificate_role = ticket.node.spec.role;
   ticket.node.description = ticket.request.description;
   ticket.node.feature_level = ticket.request.feature_level;
   ticket.node.incarnation = ticket.request.incarnation;
@@ -59,7 +62,7 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
   }
   const Result<size_t> size = orchestrator::checked_size(ticket.node);
   if (!size.ok()) return reply_to_join(step, ticket, size.error().message);
-  const PeerIdentity subject{cluster->id, ticket.node.id, *role};
+  const PeerIdentity subject{cluster->id, ticket.node.id, ticket.node.spec.role};
   const std::string signing_request = ticket.request.signing_request;
   request_signature(step, signing_request, subject, std::move(ticket));
 }

@@ -6,6 +6,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "core/model/manager_policy.h"
 #include "core/model/restart_policy.h"
 #include "core/orchestrator/slot.h"
 
@@ -27,6 +28,7 @@ struct DraftDescriber {
   const state::Draft& draft;
   const NodeLiveness& liveness;
   const std::set<NodeId>& never_started;
+  const std::map<NodeId, const char*>& role_reasons;
   Completions lines = {};
 
   // `new_task`: a task that the line mentions, and for which the tables may have no room.
@@ -151,16 +153,22 @@ struct DraftDescriber {
       add(node_record(message, node, reason), {object_id(node.id)});
     };
     if (altered.created())
-      return line("node joined", "it has the " + std::string(to_string(node.spec.role)) + " token");
+      return line("node joined",
+                  node.spec.role == NodeRole::kManager || is_manager_candidate(node.spec.labels)
+                      ? "it has the manager token"
+                      : "it has the worker token");
     if (altered.removed())
       return line("node removed", never_started.contains(node.id)
                                       ? "it could not start after joining"
                                       : kRequestedByClient);
     const NodeSpec& before = altered.before->spec;
-    if (node.spec.role > before.role) line("node promoted", kRequestedByClient);
+    const auto own = role_reasons.find(node.id);
+    const std::string_view role_reason =
+        own != role_reasons.end() ? std::string_view(own->second) : kRequestedByClient;
+    if (node.spec.role > before.role) line("node promoted", role_reason);
     if (node.spec.role < before.role)
       line("node demoted",
-           liveness.info_of(node.id).has_left ? "it left the cluster" : kRequestedByClient);
+           liveness.info_of(node.id).has_left ? "it left the cluster" : role_reason);
     if (node.spec.availability == before.availability) return;
     if (node.spec.availability == NodeAvailability::kDrain)
       return line("node drained", kRequestedByClient);
@@ -232,8 +240,9 @@ struct DraftDescriber {
 
 Completions DecisionLog::describe(const state::Draft& draft,
                                   const std::vector<orchestrator::RestartDecision>& restarts,
-                                  const std::set<NodeId>& never_started) const {
-  DraftDescriber describer{draft, liveness_, never_started};
+                                  const std::set<NodeId>& never_started,
+                                  const std::map<NodeId, const char*>& role_reasons) const {
+  DraftDescriber describer{draft, liveness_, never_started, role_reasons};
   // Causes before their effects: nodes and updates, then old tasks, then new ones.
   draft.each_change([&]<class T>(const state::Altered<T>& altered) {
     if constexpr (!std::is_same_v<T, Task>) describer.describe(altered);

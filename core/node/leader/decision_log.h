@@ -34,10 +34,11 @@ class DecisionLog {
   // the first time in this term. Warns of `unconfirmed` (NodeLiveness::take_unconfirmed).
   void log_liveness(Step& step, const std::vector<NodeId>& unconfirmed);
   // Returns one completion for each line about the finished draft. `never_started`: the nodes that
-  // the leader removes by itself.
+  // the leader removes by itself. `role_reasons`: for the roles that it changes by itself.
   Completions describe(const state::Draft& draft,
                        const std::vector<orchestrator::RestartDecision>& restarts,
-                       const std::set<NodeId>& never_started) const;
+                       const std::set<NodeId>& never_started,
+                       const std::map<NodeId, const char*>& role_reasons) const;
   // The node was removed from the tables.
   void forget(NodeId node) { states_.erase(node); }
 

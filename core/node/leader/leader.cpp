@@ -15,7 +15,9 @@ Leader::Leader(Step& step, Replica& replica, NodeLiveness liveness, uint16_t gos
       liveness_(std::move(liveness)),
       gossip_keys_(step.now, step.wall, *replica.tables().cluster()),
       reconciler_(step.prng.next()),
-      decisions_(replica.tables(), liveness_, gossip_port) {
+      decisions_(replica.tables(), liveness_, gossip_port),
+      managers_(replica.raft().id(), liveness_) {
+  managers_.mark_dirty(*replica.tables().cluster());
   announcer_.send_hellos(step);
 }
 
@@ -52,6 +54,8 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
     reconciler_.on_event(event);
     sessions_.on_event(step, event);
     const auto* node = std::get_if<state::Altered<Node>>(&event);
+    if (node != nullptr || std::holds_alternative<state::Altered<Cluster>>(event))
+      managers_.mark_dirty(*replica_.tables().cluster());
     if (node == nullptr) continue;
     const NodeId id = node->object().id;
     if (node->removed()) {
@@ -84,6 +88,7 @@ void Leader::update_liveness(Step& step) {
   liveness_.set_heartbeat(cluster->spec.heartbeat);
   liveness_.set_startup_grace(failover_policy_of(cluster->spec.labels).startup_grace);
   if (liveness_.refresh(step.now)) {
+    managers_.mark_dirty(*cluster);
     reconciler_.mark_dirty();
     announcer_.reset_hello_backoff(step.now);
   }
@@ -97,7 +102,7 @@ void Leader::update_liveness(Step& step) {
 
 bool Leader::has_work(Instant now) const {
   return reconciler_.has_work(now) || commands_.has_work() || sessions_.has_work() ||
-         registrar_.has_work(now) || certificates_.has_work() ||
+         registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
          now >= gossip_keys_.next_deadline();
 }
 
@@ -115,11 +120,13 @@ void Leader::begin_batch(Step& step) {
   // After the commands: if one of them removes a node, that node still knows the keys.
   gossip_keys_.process(step, draft);
   advance_rotation(draft);
+  const auto role_reasons = managers_.process(step.now, draft, completions);
   roles_.appoint_managers(draft);
   raise_feature_level(draft, replica_.feature_level());
   const auto restarts = reconciler_.run(step, draft, liveness_.states());
 
-  Completions lines = decisions_.describe(draft, restarts, registrar_.never_started());
+  Completions lines =
+      decisions_.describe(draft, restarts, registrar_.never_started(), role_reasons);
   std::vector<state::Action> actions = draft.take_actions();
   reconciler_.hold_back_surplus_tasks(step, replica_.tables(), actions);
   if (!actions.empty()) std::ranges::move(lines, std::back_inserter(completions));
@@ -131,7 +138,7 @@ Instant Leader::next_deadline() const {
       std::min({liveness_.next_deadline(), announcer_.next_deadline(), proposer_.next_deadline()});
   if (!proposer_.can_begin()) return next;
   return std::min({next, reconciler_.next_deadline(), registrar_.next_deadline(),
-                   gossip_keys_.next_deadline()});
+                   gossip_keys_.next_deadline(), managers_.next_deadline()});
 }
 
 }  // namespace es::node

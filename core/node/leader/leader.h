@@ -21,6 +21,7 @@
 #include "core/node/leader/command_queue.h"
 #include "core/node/leader/decision_log.h"
 #include "core/node/leader/gossip_keys.h"
+#include "core/node/leader/manager_reconciler.h"
 #include "core/node/leader/node_liveness.h"
 #include "core/node/leader/node_registrar.h"
 #include "core/node/leader/proposer.h"
@@ -102,6 +103,7 @@ class Leader {
   GossipKeys gossip_keys_;
   Reconciler reconciler_;
   DecisionLog decisions_;
+  ManagerReconciler managers_;
   RoleManager roles_{replica_};
   CommandQueue commands_{replica_, liveness_.states(), roles_};
   SessionServer sessions_{replica_, liveness_};

@@ -6,6 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/model/label_registry.h"
 #include "core/model/limits.h"
+#include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/command.h"
@@ -299,6 +300,13 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
       before->spec.role == NodeRole::kManager && command.spec.role == NodeRole::kWorker;
   if (demotes && count_managers(draft) == 1)
     return precondition("attempting to demote the last manager of the swarm");
+  const bool promotes = command.spec.role > before->spec.role;
+  const size_t kept =
+      promotes && draft.cluster() ? manager_policy_of(draft.cluster()->spec.labels).count : 0;
+  if (kept > 0 && count_managers(draft) >= kept)
+    return precondition(
+        "the cluster keeps " + std::to_string(kept) +
+        " managers, and has them; demote one first, or run `edgeswarm swarm update --managers 0`");
   if (!command.spec.name.empty()) {
     for (const Ref<Node>& other : draft.nodes()) {
       if (other->id != command.id && equal_ignoring_case(other->spec.name, command.spec.name)) {
@@ -308,6 +316,9 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   }
   Node after = *before;
   after.spec = command.spec;
+  // Otherwise the leader would undo a demotion at once.
+  if ((promotes || demotes) && is_manager_candidate(before->spec.labels))
+    after.spec.labels.erase(kManagerCandidateLabel);
   ES_CHECK(checked_size(after));
   ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   CommandResult result{command.id.to_string(), {}};

@@ -71,12 +71,42 @@ void update_node(const CallPtr& call) {
                        }));
 }
 
-void remove_node(const CallPtr& call) {
-  ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
-  call->cluster.submit(orchestrator::RemoveNode{node->id, call->flag("force")},
+// Raft needs two commits to drop a member. On slow cards, all checks together leave time for that.
+constexpr Duration kDemotionCheckInterval = milliseconds(100);
+constexpr int kMaxDemotionChecks = 150;
+
+// After the last check, the leader's refusal says what is missing.
+void remove_when_demoted(const CallPtr& call, NodeId id, int checks_left) {
+  const state::Tables* const tables = call->cluster.tables();
+  const auto node = tables == nullptr ? nullptr : tables->node(id);
+  if (node && node->manager && checks_left > 0) {
+    const auto timer = std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until then
+    *timer = call->system.after(kDemotionCheckInterval, [=] {
+      const auto expired = std::move(*timer);
+      remove_when_demoted(call, id, checks_left - 1);
+    });
+    return call->responder.on_gone([timer] { timer->reset(); });
+  }
+  call->cluster.submit(orchestrator::RemoveNode{id, call->flag("force")},
                        Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
                          call->reply_warnings(result.warnings);
                        }));
+}
+
+// Unlike Swarm, demotes a manager that is down. The leader refuses that if it would cost the quorum.
+void remove_node(const CallPtr& call) {
+  ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
+  if (node->spec.role == NodeRole::kWorker)
+    return remove_when_demoted(call, node->id, kMaxDemotionChecks);
+  if (call->cluster.liveness(node->id) != NodeState::kDown)
+    return remove_when_demoted(call, node->id, 0);
+  NodeSpec demoted = node->spec;
+  demoted.role = NodeRole::kWorker;
+  call->cluster.submit(
+      orchestrator::UpdateNode{node->id, node->meta.version, std::move(demoted)},
+      Call::then<orchestrator::CommandResult>(call, [call, id = node->id](const auto&) {
+        remove_when_demoted(call, id, kMaxDemotionChecks);
+      }));
 }
 
 constexpr std::array kNodeRoutes{

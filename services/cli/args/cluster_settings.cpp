@@ -4,6 +4,7 @@
 
 #include "core/model/failover.h"
 #include "core/model/floating_address.h"
+#include "core/model/manager_policy.h"
 #include "core/model/unlock_key.h"
 #include "platform/linux/crypto/random.h"
 #include "services/cli/args/values.h"
@@ -45,6 +46,21 @@ void declare_failover_settings(Syntax& syntax, Json& changes) {
   }
 }
 
+void declare_manager_settings(Syntax& syntax, Json& changes) {
+  const auto label = [&changes](const char* name) {
+    return [&changes, name](const std::string& text) -> Status {
+      ES_CHECK(check_manager_label(name, text));
+      changes["Labels"][name] = text;
+      return {};
+    };
+  };
+  syntax.value("managers", "N", "Keep 3, 5 or 7 managers automatically (default 0: by hand)",
+               label(kManagersLabel));
+  syntax.value("manager-replace-delay", "DURATION",
+               "With --managers: time until a manager that is down is replaced (default 10m)",
+               label(kManagerReplaceDelayLabel));
+}
+
 std::string unlock_key_lines(const std::string& key, bool quiet) {
   if (quiet) return key + "\n";
   return "After each start of a manager, run `edgeswarm unlock` and enter this key:\n\n    " + key +
@@ -78,6 +94,7 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
                  ES_TRY(changes["Orchestration"]["TaskHistoryRetentionLimit"], parse_integer(text));
                  return {};
                });
+  declare_manager_settings(syntax, changes);
   declare_failover_settings(syntax, changes);
   syntax.value("floating-addr", "CIDR", "Address that one node holds, or none",
                [&changes](const std::string& text) -> Status {

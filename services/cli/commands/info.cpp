@@ -1,5 +1,6 @@
 #include "core/base/printable.h"
 #include "core/model/failover.h"
+#include "core/model/manager_policy.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
@@ -20,7 +21,13 @@ std::string failover_lines(const Json& cluster) {
   for (const auto& label : value_at(cluster, "/Spec/Labels").items())
     labels[label.key()] = text_of(label.value());
   const FailoverPolicy policy = failover_policy_of(labels);
-  return pretty_line(1, "Failover", "") +
+  const ManagerPolicy managers = manager_policy_of(labels);
+  return (managers.count == 0
+              ? ""
+              : pretty_line(1, "Managers kept",
+                            std::to_string(managers.count) + ", each replaced after " +
+                                go_duration(managers.replace_delay) + " down")) +
+         pretty_line(1, "Failover", "") +
          pretty_line(2, "Stateful delay", go_duration(policy.stateful_delay)) +
          pretty_line(2, "Keep original", go_duration(policy.keep_original)) +
          pretty_line(2, "Startup grace", go_duration(policy.startup_grace)) +
@@ -34,7 +41,8 @@ std::string swarm_lines(const Json& swarm) {
     out += pretty_line(1, "Error", error);
   if (text_at(swarm, "/LocalNodeState") == "inactive") return out;
   out += pretty_line(1, "Node ID", text_at(swarm, "/NodeID"));
-  out += pretty_line(1, "Role", is_manager ? "manager" : "worker");
+  const bool is_locked = text_at(swarm, "/LocalNodeState") == "locked";  // only managers are
+  out += pretty_line(1, "Role", is_manager || is_locked ? "manager" : "worker");
   out += pretty_line(1, "Address", text_at(swarm, "/NodeAddr"));
   if (const Json& floating = value_at(swarm, "/FloatingAddr"); !floating.is_null())
     out += pretty_line(1, "Floating address", floating_text(floating));

@@ -1,6 +1,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "core/identity/join_token.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
@@ -81,6 +82,9 @@ Result<int> join(Call& call) {
   ES_TRY(const Json response, engine.post("/edgeswarm/v1/join", body));
   call.console.out("This node joined the cluster as a " +
                    std::string(flag_at(response, "/manager") ? "manager" : "worker") + ".\n");
+  const auto token = identity::JoinToken::parse(text_at(body, "/token"));
+  if (token.ok() && token->role == NodeRole::kManager && !flag_at(response, "/manager"))
+    call.console.out("It is a candidate: the cluster promotes it when it needs a manager.\n");
   return kExitSuccess;
 }
 
