@@ -12,7 +12,8 @@ EngineClient reading_client(const Call& call) {
       true, [&console = call.console, has_warned = false](int64_t age_s) mutable {
         if (std::exchange(has_warned, true)) return;
         console.err("WARNING: no leader answers; this is a local copy, at least " +
-                    go_duration(seconds(age_s)) + " old\n");
+                    go_duration(seconds(age_s)) +
+                    " old.\nRun `edgeswarm status` for the cause and the remedy.\n");
       });
   return engine;
 }

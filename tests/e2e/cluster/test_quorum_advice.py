@@ -30,8 +30,11 @@ def test_way_out(lab):
     """Without a quorum, reads and writes name the way out, and it works."""
     manager = lab["m1"]
     lab["w1"].kill_daemon()
-    for command in (["network", "create", "net"], ["node", "ls"], ["node", "demote", "w1"], ["join-token", "worker"]):
+    for command in (["network", "create", "net"], ["node", "demote", "w1"], ["join-token", "worker"]):
         manager.expect_refusal("init --force-new-cluster", *command)
+    assert "edgeswarm status" in manager.call("node", "ls").stderr
+    assert "init --force-new-cluster" in " ".join(manager.call("status").stdout.split())
+    assert "init --force-new-cluster" in manager.request("GET", "/nodes")[1]["message"]
     assert "init --force-new-cluster" in manager.get("/info")["Swarm"]["Error"]
     manager.es("init", "--force-new-cluster")
     manager.es("network", "create", "other")
