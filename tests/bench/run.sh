@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# usage: ./dev bench create|failover|grow|idle|images|network|per_byte|pull|status|store [COUNT]
+# usage: ./dev bench create|exec|failover|grow|idle|images|network|per_byte|pull|status|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
-# runs (default: create 9, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
+# runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
 # idle 30) or of nodes (default: images and status 100).
 # The build is build/x86_64, or the binary in $EDGESWARM. Results are only reliable on an idle machine;
 # therefore, the output includes the load.
 #   create     time until 1 and 50 tasks of a new service run; the same number of `crun run` alone
+#   exec       time of `exec true` in a task of the same node and of another, compared with Docker
 #   failover   time until a write succeeds after the leader was killed, and until tasks run on
 #              other nodes after a power cut
 #   grow       cost of one update in a cluster with 1 to 10,000 tasks, and the memory used
@@ -26,9 +27,9 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
-  create | failover | grow | idle | images | network | per_byte | pull | status | store) ;;
+  create | exec | failover | grow | idle | images | network | per_byte | pull | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose create, failover, grow, idle, images, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose create, exec, failover, grow, idle, images, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup
