@@ -28,6 +28,7 @@ struct Exec {
   bool has_job = false;
   std::optional<int> exit_code = {};
   os::FileHandle terminal = {};  // to resize it
+  int64_t output_bytes = 0;      // see ExecRelay; set with the exit code
 
   bool is_running() const { return is_started && !exit_code; }
 };
@@ -127,6 +128,7 @@ struct ExecRun {
   bool is_framed;
   http::Hijacked client = {};
   std::unique_ptr<runtime::ExecProcess> process = std::make_unique<runtime::ExecProcess>();
+  int64_t output_bytes = 0;
 
   std::string head() const {
     return std::string(call->request.wants_upgrade
@@ -155,17 +157,20 @@ struct ExecRun {
                     {form.has_input, form.has_output, form.has_errors, form.has_terminal, is_framed,
                      form.is_detached},
                     head());
-    return relay.run(job.cancellation(), [&](int terminal) {
+    Status relayed = relay.run(job.cancellation(), [&](int terminal) {
       static_cast<void>(job.call<void>([&](const auto& done) {
         exec->terminal = os::FileHandle(fcntl(terminal, F_DUPFD_CLOEXEC, 0));
         resize_terminal(exec->terminal, exec->form.size);
         done({});
       }));
     });
+    output_bytes = relay.output_bytes();
+    return relayed;
   }
 
   void finish(const Result<int>& exit_code) const {
     exec->exit_code = exit_code.ok() ? *exit_code : 126;
+    exec->output_bytes = output_bytes;
     exec->terminal = {};
     publish_event(*call, exec->task, "exec_die",
                   {{"execID", exec->id}, {"exitCode", std::to_string(*exec->exit_code)}});
@@ -228,6 +233,8 @@ void inspect_exec(const CallPtr& call) {
   out["ContainerID"] = exec->task.id.to_string();
   out["Running"] = exec->is_running();
   out["ExitCode"] = exec->exit_code ? Json(*exec->exit_code) : Json();
+  // Docker has no such field. To a client, a stream that broke on its way looks like one that ended.
+  out["OutputBytes"] = exec->output_bytes;
   out["OpenStdin"] = form.has_input;
   out["OpenStdout"] = form.has_output;
   out["OpenStderr"] = form.has_errors;

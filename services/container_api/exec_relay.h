@@ -2,6 +2,7 @@
 // ExecRelay: passes bytes between a client and a command, in both directions at once. A slow reader
 // blocks the writer (backpressure).
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -30,6 +31,8 @@ class ExecRelay {
   // and all streams of the command are closed. `on_terminal` gets the descriptor of the terminal
   // when it arrives, and -1 when it must be closed. Errors: a cancellation.
   Status run(const os::Cancellation& cancellation, const std::function<void(int)>& on_terminal);
+  // Counts what was queued for the client after the head, with the headers of frames.
+  int64_t output_bytes() const { return output_bytes_; }
 
  private:
   void exchange(const std::function<void(int)>& on_terminal);
@@ -42,6 +45,7 @@ class ExecRelay {
   std::string to_client_;
   std::string to_command_;
   bool has_ended_ = false;
+  int64_t output_bytes_ = 0;
   size_t drained_bytes_ = 0;  // read after the command has ended
 };
 

@@ -29,6 +29,7 @@ struct ExecSession {
   bool has_input;
   bool has_terminal;
   bool raw_mode = true;  // so that Ctrl-C reaches the container, too
+  int64_t received_bytes = 0;
   std::string unsent = {};
   std::array<char, 32 << 10> buffer = {};
 
@@ -75,6 +76,7 @@ struct ExecSession {
       if (all[0].revents == 0) continue;
       const std::string_view output = receive(socket);
       if (output.empty()) return {};
+      received_bytes += static_cast<int64_t>(output.size());
       ES_CHECK(has_terminal ? print({false, output}) : decoder.feed(output, print));
     }
   }
@@ -155,10 +157,13 @@ Result<int> container_exec(Call& call) {
     return kExitSuccess;
   }
   ES_TRY(const os::FileHandle socket, upgrade(engine, path + "/start", json::print(body)));
-  ES_CHECK((ExecSession{call.console, engine, path, has_input, has_terminal}.run(socket.get())));
+  ExecSession session{call.console, engine, path, has_input, has_terminal};
+  ES_CHECK(session.run(socket.get()));
   ES_TRY(const Json ended, engine.get(path + "/json"));
   if (value_at(ended, "/ExitCode").is_null())
     return unavailable("lost the connection to " + task.name + "; the command may still run");
+  if (session.received_bytes < number_at(ended, "/OutputBytes"))
+    return unavailable("lost the connection to " + task.name + "; the output is incomplete");
   return static_cast<int>(number_at(ended, "/ExitCode"));
 }
 

@@ -11,7 +11,7 @@ import subprocess
 
 import pytest
 
-from lib.waiting import wait_for
+from lib.waiting import Failed, wait_for
 
 SERVER = ("busybox", "sh", "-c", "nc -ll -p 7 -e cat & exec httpd -f -p 127.0.0.1:80 -h /etc")
 DATA = random.Random(1).randbytes(6 << 20)  # many windows of a stream
@@ -59,6 +59,19 @@ def test_streams_and_status(lab):
     assert (done.returncode, done.stdout, done.stderr) == (7, "out\n", "err\n")
     echoed = subprocess.run(command(lab["m1"], "exec", "-i", "web", "cat"), input=DATA, capture_output=True, timeout=120, check=True)
     assert hashlib.sha256(echoed.stdout).digest() == hashlib.sha256(DATA).digest()
+
+
+def test_lost_output_is_an_error(lab):
+    """The command has succeeded, but the link breaks while the end of its output waits for a slow client."""
+    size, manager = 500_000, lab["m1"]  # more than the window and the client's buffers, less than all buffers
+    words = command(manager, "exec", "web.1", "sh", "-c", f"head -c {size} /dev/zero; touch /tmp/written")
+    with started(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as client:
+        with contextlib.suppress(Failed):  # with smaller buffers, the command is cut off instead
+            wait_for("its end", lambda: lab["w1"].call("exec", "web.1", "ls", "/tmp/written").returncode == 0, 5)
+        manager.machine.run("ss", "--kill", "--tcp", "dst", manager.get("/nodes/w1")["Status"]["Addr"], check=False)
+        output, errors = client.communicate(timeout=60)
+    wait_for("a new link", lambda: manager.es("exec", "web.1", "true") == "")
+    assert client.returncode != 0 or len(output) == size, (len(output), errors)
 
 
 def test_log(lab):
