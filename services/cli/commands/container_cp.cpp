@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "core/base/text.h"
+#include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/loop/jobs.h"
@@ -71,6 +72,15 @@ Status through_pipe(const std::function<Status(int)>& write,
   return written.ok() ? was_read : written;
 }
 
+// Replaces the first part of `path` with `top`. The result is inside `top`, or an invalid path.
+std::string moved_below(const std::string& top, const std::string& path) {
+  if (top == ".") return path;
+  const std::string rest(cut_at(path, '/').second);
+  const Result<std::string> clean = layers::RootedDir::clean(rest);
+  if (!clean.ok()) return rest;
+  return clean->empty() ? top : top + "/" + *clean;
+}
+
 // As with cp(1), a target that is not a directory is the new name.
 Status copy_from_container(EngineClient& engine, const CopyLocation& from, const CopyLocation& to) {
   const auto download = [&](int pipe) -> Status {
@@ -88,11 +98,15 @@ Status copy_from_container(EngineClient& engine, const CopyLocation& from, const
   const bool is_directory = to.path.ends_with('/') || os::exists(to.path + "/.");
   ES_TRY(const os::FileHandle directory,
          os::open_file(is_directory ? to.path : to.parent(), O_RDONLY | O_DIRECTORY));
+  // The archive may come from a hostile worker, which must reach no other file of the directory.
+  const std::string top = (is_directory ? from : to).name();
   return through_pipe(download, [&](int pipe) {
     layers::FilePart archive{os::FileHandle(dup(pipe))};
     return layers::extract_tree(
         archive, directory.get(), "", os::Links::kRefused, [&](layers::TarEntry& entry) {
-          if (!is_directory) entry.path.replace(0, entry.path.find('/'), to.name());
+          entry.path = moved_below(top, entry.path);
+          if (entry.kind == layers::TarEntry::Kind::kHardLink)
+            entry.target = moved_below(top, entry.target);
           // The files belong to this user, so a container must not choose set-ID bits.
           entry.uid = entry.gid = UINT32_MAX;
           entry.mode =

@@ -1,13 +1,18 @@
 """exec, cp, top, stats and port-forward reach the tasks of other boards through a manager."""
 import contextlib
 import hashlib
+import http.server
+import io
 import json
 import os
 import pty
 import random
 import select
 import socket
+import socketserver
 import subprocess
+import tarfile
+import threading
 
 import pytest
 
@@ -111,6 +116,32 @@ def test_cp(lab):
     with open(source + ".back", "rb") as file:
         assert file.read() == DATA
     lab["m1"].expect_refusal("web has 2 tasks; name one, such as web.1", "cp", source, "web:/tmp/")
+
+
+def ask_hostile_node(lab, answer, *args):
+    """Runs a command against a stand-in for the daemon of a task's node, which responds with `answer`."""
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = b'[{"ID": "1", "Name": "web.1", "Local": true}]' if "running-tasks" in self.path else answer
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+    path = os.path.join(lab.directory, "hostile.sock")
+    with socketserver.UnixStreamServer(path, Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        try:
+            return subprocess.run([lab.binary, "-H", f"unix://{path}", *args], capture_output=True, timeout=60, check=False)
+        finally:
+            server.shutdown()
+            os.unlink(path)
+
+
+@pytest.mark.parametrize("name", (".profile", "app/../.profile"))
+def test_cp_writes_only_what_was_asked_for(lab, name):
+    profile = lab.write("home/.profile", "mine")
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        tar.addfile(tarfile.TarInfo(name))
+    ask_hostile_node(lab, archive.getvalue(), "cp", "web:/app", os.path.dirname(profile))
+    assert os.path.getsize(profile) == len("mine")
 
 
 def test_stats(lab):
