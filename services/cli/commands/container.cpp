@@ -1,3 +1,4 @@
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
@@ -40,7 +41,7 @@ Result<int> container_top(Call& call) {
   if (tasks.size() > 1) call.console.err(task.name + " on " + task.node + ":\n");
   Listing listing;
   for (const Json& title : value_at(response, "/Titles"))
-    listing.columns.push_back({text_of(title), text_of(title), true, 20});
+    listing.columns.push_back({text_of(title), one_line(text_of(title)), true, 20});
   for (const Json& process : value_at(response, "/Processes")) {
     std::vector<std::string>& row = listing.rows.emplace_back();
     for (const Json& cell : process) row.push_back(text_of(cell));

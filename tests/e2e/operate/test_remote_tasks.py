@@ -144,6 +144,11 @@ def test_cp_writes_only_what_was_asked_for(lab, name):
     assert os.path.getsize(profile) == len("mine")
 
 
+def test_top_passes_on_no_escape_sequence(lab):
+    shown = ask_hostile_node(lab, json.dumps({"Titles": ["\033[2J"], "Processes": [["\033[2J"]]}).encode(), "top", "web")
+    assert shown.returncode == 0 and b"\033" not in shown.stdout, shown
+
+
 def test_stats(lab):
     rows = lab["m1"].json_lines("stats", "--no-stream", "agent")
     assert {row["Name"].split(".")[-1] for row in rows} == {task["ID"] for task in lab["m1"].running("agent")}
