@@ -34,13 +34,9 @@ bool RelayedSocket::receive(const wire::StreamSegment& segment) {
   owed_bytes_ += segment.data.size();
   const bool has_input = !segment.data.empty() || segment.is_end;
   if (owed_bytes_ > wire::kStreamWindowBytes || (has_input && has_received_end_)) return false;
-  // A write fails if the socket was closed. Reading then finds its end, after its last output.
-  if (!segment.data.empty() && loop::write<&RelayedSocket::on_written>(pipe_, segment.data) == 0)
-    writes_.push_back(segment.data.size());
-  if (segment.is_end) {
-    has_received_end_ = true;
-    loop::shutdown_write(pipe_);
-  }
+  unwritten_ += segment.data;
+  if (segment.is_end) has_received_end_ = must_shut_down_ = true;
+  write_next();
   update();
   return true;
 }
@@ -75,9 +71,21 @@ void RelayedSocket::on_read(ssize_t size, const char* bytes) {
   update();
 }
 
+// One write at a time: each costs about 250 bytes of memory, and a window may be filled bytewise.
+void RelayedSocket::write_next() {
+  if (writing_bytes_ > 0) return;
+  const size_t size = unwritten_.size();
+  // A write fails if the socket was closed. Reading then finds its end, after its last output.
+  if (size > 0 &&
+      loop::write<&RelayedSocket::on_written>(pipe_, std::exchange(unwritten_, {})) == 0)
+    writing_bytes_ = size;
+  if (std::exchange(must_shut_down_, false)) loop::shutdown_write(pipe_);
+}
+
 void RelayedSocket::on_written(int status) {
-  if (status == 0) written_bytes_ += writes_.front();
-  writes_.pop_front();
+  if (status == 0) written_bytes_ += writing_bytes_;
+  writing_bytes_ = 0;
+  write_next();
   if (written_bytes_ >= kMinAcknowledgedBytes && !has_received_end_) {
     owed_bytes_ -= written_bytes_;
     send_({.acknowledged_bytes = std::exchange(written_bytes_, 0)});

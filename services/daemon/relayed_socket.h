@@ -3,8 +3,8 @@
 // into segments, and writes the segments of the other end to it. Each side reads only as far ahead
 // of the other's writes as wire::kStreamWindowBytes allows, so a slow reader slows down the writer.
 
-#include <deque>
 #include <functional>
+#include <string>
 
 #include "core/wire/task_stream.h"
 #include "platform/linux/loop/handle.h"
@@ -29,10 +29,11 @@ class RelayedSocket {
 
   // Nothing more will be sent or received, but a write may be in progress.
   bool has_ended() const { return has_sent_end_ && has_received_end_; }
-  bool is_done() const { return has_ended() && writes_.empty(); }
+  bool is_done() const { return has_ended() && writing_bytes_ == 0; }
 
  private:
   void on_read(ssize_t size, const char* bytes);
+  void write_next();
   void on_written(int status);
   void reset();
   void update();
@@ -42,7 +43,9 @@ class RelayedSocket {
   size_t unacknowledged_bytes_ = 0;  // sent
   size_t owed_bytes_ = 0;            // received, and not acknowledged
   size_t written_bytes_ = 0;         // those of them that the socket has taken
-  std::deque<size_t> writes_;        // the sizes of those in progress
+  size_t writing_bytes_ = 0;         // those in the write that is in progress
+  std::string unwritten_;            // those that wait for its end
+  bool must_shut_down_ = false;      // after them
   bool is_reading_ = false;
   bool has_sent_end_ = false;
   bool has_received_end_ = false;
