@@ -194,6 +194,11 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   ES_TRY(const auto stacks, matching_parts(PartKind::kStack));
   if (archives.empty() && stacks.empty()) return Outcome::kNothingToDeploy;
   ES_TRY(const Json info, engine_.get("/info"));
+  // With autolock, the restart for the bundle's program has just locked this manager.
+  if (!stacks.empty() && text_at(info, "/Swarm/LocalNodeState") == "locked")
+    return unavailable(
+        "this manager is locked, so the bundle's stacks are not deployed; run `edgeswarm swarm "
+        "unlock`, and repeat this command");
   const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
   bool cluster_needs_apply = false;
   if (is_manager && !stacks.empty()) {
