@@ -129,8 +129,11 @@ Status NodeAddition::enter_cluster(Membership membership, const std::string& nod
     body["token"] =
         text_at(cluster, options_.is_manager ? "/JoinTokens/Manager" : "/JoinTokens/Worker");
     body["advertise_address"] = options_.advertise_address;
-    ES_CHECK(EngineClient(board_).post("/edgeswarm/v1/join", body));
-    say("joined the cluster as a " + role);
+    ES_TRY(const Json joined, EngineClient(board_).post("/edgeswarm/v1/join", body));
+    if (options_.is_manager && !flag_at(joined, "/manager"))
+      say("joined as a candidate: the cluster promotes it when it needs a manager");
+    else
+      say("joined the cluster as a " + role);
   }
   return {};
 }
