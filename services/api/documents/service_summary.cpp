@@ -37,7 +37,12 @@ std::pair<const char*, std::string> classify_slot(const SlotSummary& slot,
   const Task& task = *slot.newest;
   const TaskStatus& status = task.status;
   const std::string& reason = status.err.empty() ? status.message : status.err;
-  if (status.state == TaskState::kComplete) return {"Exited", ""};
+  if (status.state == TaskState::kComplete) {
+    const auto service = cluster.tables() ? cluster.tables()->service(task.service_id) : nullptr;
+    if (service && !service->job_status && task.spec->restart.condition == RestartCondition::kAny)
+      return {"Failed", "it has exited with status 0, and was not restarted"};
+    return {"Exited", ""};
+  }
   if (has_task_failed(task)) return {"Failed", reason};
   if (!is_wanted(task)) return {nullptr, ""};
   if (status.state == TaskState::kPending && !status.err.empty()) return {"Pending", reason};

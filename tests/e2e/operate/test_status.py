@@ -102,6 +102,8 @@ def test_broken_services(lab):
     manager.es("service", "create", "-d", "--name", "big", "--reserve-cpu", "999", *SLEEPER)
     manager.es("service", "create", "-d", "--name", "job", "--mode", "replicated-job", "--restart-condition", "none", *failing)
     manager.es("service", "create", "-d", "--name", "once", "--restart-condition", "none", "busybox", "true")
+    manager.es("service", "create", "-d", "--name", "quits", "--restart-max-attempts", "1", "--restart-delay", "100ms", "busybox", "true")
+    assert "not restarted" in wait_problem(manager, "task-failed", "quits")["Cause"]
     assert "exit (3)" in wait_problem(manager, "crash-loop", "crash")["Cause"]
     assert "no database" in manager.es(*wait_problem(manager, "crash-loop", "crash")["Command"].split()[1:])
     assert "insufficient" in wait_problem(manager, "task-pending", "big")["Cause"]
@@ -110,7 +112,7 @@ def test_broken_services(lab):
     paused = wait_problem(manager, "update-paused", "web")
     screen(manager)
     manager.es(*paused["Command"].split()[1:], "-d")
-    manager.es("service", "rm", "crash", "big", "job")
+    manager.es("service", "rm", "crash", "big", "job", "quits")
     wait_healthy(manager)
 
 
