@@ -81,6 +81,12 @@ def test_page(page):
     assert list(faults_in((ROOT / "docs/guide" / page).read_text(encoding="utf-8"))) == []
 
 
+def test_index():
+    """The index links to every page."""
+    index = (ROOT / "docs/guide/README.md").read_text(encoding="utf-8")
+    assert [path.name for path in (ROOT / "docs/guide").glob("*.md") if f"]({path.name})" not in index] == ["README.md"]
+
+
 @pytest.mark.parametrize("text, fault", [
     ("Run `edgeswarm service restart web`.", "no command `edgeswarm service restart`"),
     ("    sudo edgeswarm node ls --all\n", "has no flag --all"),
