@@ -1,8 +1,9 @@
 """Runs the commands of a page of docs/guide on the boards of a lab, as its reader would.
 
 A block marked `console` has commands after a prompt, such as `pi-1$ `. The lines below a command are a part of its output; a
-command must fail if they begin with "edgeswarm: ", and otherwise succeed. A block marked `yaml` whose first line is a comment
-with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command has printed.
+command must fail if they begin with "edgeswarm: " or a number of problems, and otherwise succeed. A block marked `yaml` whose
+first line is a comment with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command
+has printed.
 """
 import fcntl
 import os
@@ -20,8 +21,10 @@ from .waiting import TIMEOUT_SCALE, Failed
 
 COMMAND_TIMEOUT_S = 120
 MAX_BOARDS = 9
-# What differs from run to run, and its replacement: IDs, ages, and the board that the scheduler chooses for a task.
-VARIABLE = ((r"\b[0-9a-z]{25}\b|^[0-9a-z]{12}\b", "ID"), (r"\b\d+[sm]$", "AGE"), (r"pi-\d(?= Running)", "NODE"))
+# What differs from run to run, and its replacement: IDs, ages, the board that the scheduler chooses for a task, and so the
+# number of problems when a board is lost.
+VARIABLE = ((r"\b[0-9a-z]{25}\b|^[0-9a-z]{12}\b", "ID"), (r"\b\d+[sm]$", "AGE"), (r"pi-\d(?= Running)", "NODE"),
+            (r"^\d+ problems?", "PROBLEMS"))
 
 
 def normalized(line):
@@ -107,7 +110,7 @@ class Reader:
         status, output = run_in_terminal(machine.inside("unshare", "--mount", "bash", "-c", script), typed, environment)
         self.transcript += output
         print(f"{host}$ {command}\n{output}", end="")
-        if (status != 0) != shown.startswith("edgeswarm: "):
+        if (status != 0) != normalized(shown).startswith(("edgeswarm: ", "PROBLEMS")):
             raise Failed(f"`{command}` on {host} ended with {status}: {output[-600:]}")
         lines = [normalized(one) for one in output.splitlines()]
         for expected in shown.splitlines():

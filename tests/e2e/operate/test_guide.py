@@ -77,14 +77,15 @@ def deploy_with_volume_on_pi_3(lab, reader):
 
 
 def test_getting_started(lab, reader):
-    """Three boards become a cluster, whose stack answers on each, is scaled, and is updated."""
+    """Three boards become managers of a cluster, whose stack answers on each, is scaled, and is updated."""
     reader.follow(START, "Create the cluster")
     lab.wait_ready(THREE, 3)
+    reader.follow(START, "Check it")
     lab["pi-1"].es("image", "load", "-q", "-i", lab.image())  # in place of Docker Hub
     reader.follow(START, "Deploy a stack")
-    hostname, _, logs = reader.follow(START, "Use it")
+    hostname, served, logs, read = reader.follow(START, "Use it")
     first = wait_for_web(lab, 3, THREE)
-    assert hostname.strip() in first and "demo_web" in logs
+    assert hostname.strip() in first and "demo_web" in logs and read == served
     *_, difference = reader.follow(START, "Change it")
     assert "Env" in difference and "6 -> 3" in difference
     assert not first & wait_for_web(lab, 6, THREE)
@@ -95,8 +96,8 @@ def test_pulled_plug(lab, reader):
     diary = wait_for_diary(lab, 1)
     lab["pi-3"].power_off()
     wait_for_web(lab, 6, THREE[:2])
-    nodes, _, _ = reader.follow(START, "Pull a plug")
-    assert re.search(r"pi-3 +Down", nodes)
+    status, _, _ = reader.follow(START, "Pull a plug")
+    assert re.search(r"pi-3 +Down", status)
     lab["pi-3"].power_on()
     wait_for("tasks on pi-3", lambda: lab["pi-1"].placement("demo_web").get("pi-3") == 2, 120, interval=0.5)
     wait_for("the diary", lambda: fetch(lab, "pi-1", 8081, "starts").startswith(diary))
@@ -147,6 +148,7 @@ def test_lost_board(lab, reader):
     reader.follow(BOARD, "Add a new board")
     names = ("pi-1", "pi-2", "pi-4")
     lab.wait_ready(names, 3)
+    reader.follow(BOARD, "Give it tasks")
     tasks = wait_for_web(lab, 3, names)
     assert lab["pi-1"].placement("demo_web") == dict.fromkeys(names, 1)
     reader.follow(DATA, "Move or restore a volume")
@@ -197,9 +199,11 @@ def test_lost_quorum(lab, reader):
     wait_for("an answer without a quorum", lambda: fetch(lab, "pi-1", 8080, "hostname").strip() in survivors)
     reader.follow(QUORUM, "Make one manager the only one")
     wait_down(lab, *THREE[1:])
+    assert re.search(r"Managers kept: +3", first.es("info"))
     assert survivors <= wait_for_web(lab, 3, THREE[:1], STARTUP_GRACE_S + 30)
     reader.follow(QUORUM, "Get back to three managers")
     lab.wait_ready(("pi-1", "pi-4", "pi-5"), 3)
+    reader.follow(BOARD, "Give it tasks")
     wait_for_web(lab, 3, ("pi-1", "pi-4", "pi-5"))
     first.power_off()
     wait_for_web(lab, 3, ("pi-4", "pi-5"), 60)
