@@ -1,5 +1,6 @@
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
+#include "core/model/manager_policy.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
@@ -112,6 +113,10 @@ Result<int> init(Call& call) {
                    address_lines(text_at(swarm, "/JoinTokens/Worker")) +
                    join_lines("worker", text_at(swarm, "/JoinTokens/Worker")) + "\n" +
                    join_lines("manager", text_at(swarm, "/JoinTokens/Manager")));
+  const std::string kept = text_at(swarm, ("/Spec/Labels/" + std::string(kManagersLabel)).c_str());
+  if (!kept.empty() && kept != "0")
+    call.console.out("\nFor " + kept +
+                     " managers, use this last command: workers are never promoted.\n");
   if (force && flag_at(swarm, "/Spec/EncryptionConfig/AutoLockManagers")) {
     call.console.out("\n");
     ES_CHECK(print_unlock_key(call.console, engine, false));

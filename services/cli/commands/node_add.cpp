@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/model/manager_policy.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
@@ -33,7 +34,7 @@ class NodeAddition {
   Status run();
 
  private:
-  enum class Membership { kNone, kWorker, kManager };
+  enum class Membership { kNone, kWorker, kCandidate, kManager };
 
   Status find_cluster();
   Status find_local_cluster(const Contexts& contexts);
@@ -99,8 +100,11 @@ Result<NodeAddition::Membership> NodeAddition::check_membership(const Json& info
     if (flag_at(info, "/Swarm/ControlAvailable")) return Membership::kManager;
   } else {
     const auto node = EngineClient(manager_).get("/nodes/" + path_escape(id));
-    if (node.ok())
-      return text_at(*node, "/Spec/Role") == "manager" ? Membership::kManager : Membership::kWorker;
+    if (node.ok()) {
+      if (text_at(*node, "/Spec/Role") == "manager") return Membership::kManager;
+      const std::string mark = "/Spec/Labels/" + std::string(kManagerCandidateLabel);
+      return text_at(*node, mark.c_str()) == "true" ? Membership::kCandidate : Membership::kWorker;
+    }
     if (node.error().code != Errc::kNotFound) return node.error();
   }
   return Error{Errc::kConflict,
@@ -118,6 +122,8 @@ Status NodeAddition::enter_cluster(Membership membership, const std::string& nod
       return Status();
     }));
     say("was a worker, and is now a manager");
+  } else if (membership == Membership::kCandidate) {
+    say("is already a candidate");
   } else if (membership != Membership::kNone) {
     say(membership == Membership::kManager ? "is already a manager" : "is already a worker");
   } else if (manager_.empty()) {
