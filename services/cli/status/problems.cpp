@@ -123,11 +123,12 @@ bool check_liveness(const Json& node, const Findings& found) {
   } else {
     found.warn("node-network", message, kDoctor);
     if (value_at(node, "/Readings").is_null())
-      found.error("node-silent",
-                  "does not answer: it has just failed, is overloaded, or runs an older version",
+      found.error("node-silent", "no answer; just failed, overloaded, or running an older version",
                   kJournal);
     else if (value_at(node, "/Reachable") == false)
-      found.error("manager-unreachable", "does not take part in the managers' quorum", kJournal);
+      found.error("manager-unreachable",
+                  "not in the managers' quorum; after a promotion, that takes a few seconds",
+                  kJournal);
     return true;
   }
   return false;

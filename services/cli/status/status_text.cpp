@@ -24,13 +24,19 @@ std::string count_text(size_t count, const std::string& noun) {
   return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
+// Without a leader, nobody updates the state of a node that has failed.
+std::string shown_state(const Json& node) {
+  const std::string state = text_at(node, "/State");
+  return state == "ready" && value_at(node, "/Readings").is_null() ? "silent" : state;
+}
+
 std::string headline(const Json& overview, size_t problems, size_t columns) {
   std::string text = problems == 0 ? "No problems" : count_text(problems, "problem");
   if (text_at(overview, "/Scope") == "cluster") {
     size_t ready = 0;
     int64_t running = 0;
     for (const Json& node : value_at(overview, "/Nodes")) {
-      ready += text_at(node, "/State") == "ready" ? 1 : 0;
+      ready += shown_state(node) == "ready" ? 1 : 0;
       running += number_at(node, "/Running");
     }
     text += ". " + std::to_string(ready) + " of " +
@@ -100,7 +106,7 @@ std::vector<std::string> node_row(const Json& node) {
   const bool is_active = availability.empty() || availability == "active";
   const std::optional<int64_t> temperature = temperature_millicelsius(node);
   return {text_at(node, "/Name"),
-          capitalized(text_at(node, "/State")) + (is_active ? "" : ", " + availability),
+          capitalized(shown_state(node)) + (is_active ? "" : ", " + availability),
           text_at(node, "/Role"),
           std::to_string(number_at(node, "/Running")),
           percent(memory_use(node)),
