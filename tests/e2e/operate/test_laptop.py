@@ -151,6 +151,23 @@ def test_task_on_another_board(laptop):
     laptop.sh("edgeswarm service rm far")
 
 
+def test_port_forward_and_dashboard(laptop):
+    """Both listen on the laptop, and reach the cluster through ssh."""
+    laptop.sh("edgeswarm service create --name site --network host --constraint node.hostname==pi-3 --stop-grace-period 0s busybox "
+              "httpd -f -p 127.0.0.1:8099 -h /etc")
+    laptop.sh("edgeswarm cp noise site:/etc/noise")
+    programs = [laptop.start(f"exec edgeswarm {command}") for command in ("port-forward site 8080:8099", "dashboard")]
+    try:
+        _, url = (program.stdout.readline().strip() for program in programs)
+        laptop.sh("curl -sS --noproxy '*' http://127.0.0.1:8080/noise | cmp - noise")
+        wait_for("the cluster on the page", lambda: '"pi-3"' in laptop.sh(f"curl -sS --noproxy '*' {url}status"))
+    finally:
+        for program in programs:
+            os.killpg(program.pid, signal.SIGKILL)
+            program.communicate()
+    laptop.sh("edgeswarm service rm site")
+
+
 def test_terminal(lab, laptop):
     assert "/dev/pts/" in at_terminal(laptop, f"edgeswarm exec -it {lab.container} sh", "#", "tty; exit")
 
