@@ -5,9 +5,9 @@ import os
 import subprocess
 import time
 
-from docker_engine import DockerEngines
 from report import begin, median, row, runs
 
+from docker_engine import DockerEngines
 from lib.lab import Lab
 from lib.programs import SLEEPER
 
