@@ -55,11 +55,9 @@ void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_task
   if (collections_.size() >= kMaxCollections)
     return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
   const wire::ReadingsRequest request{++last_request_, with_tasks};
-  Collection collection{ports_.loop.now() + timeout, std::move(done)};
-  for (const NodeId node : nodes) {
-    if (ports_.send(node, driver::Envelope{request}).ok()) collection.awaited.insert(node);
-  }
-  collections_.emplace(request.request, std::move(collection));
+  collections_.emplace(request.request,
+                       Collection{ports_.loop.now() + timeout, std::move(done), request,
+                                  std::vector<NodeId>(nodes.rbegin(), nodes.rend())});
   finish_due();
 }
 
@@ -76,11 +74,32 @@ void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
   finish_due();
 }
 
+Instant ReadingsCollector::ask_more(Collection& collection) {
+  const Instant now = ports_.loop.now();
+  Instant next = now + kUnansweredRequestTtl;
+  size_t unanswered = 0;
+  for (const auto& [node, asked_at] : collection.awaited) {
+    if (asked_at + kUnansweredRequestTtl <= now) continue;
+    ++unanswered;
+    next = earlier(next, asked_at + kUnansweredRequestTtl);
+  }
+  while (!collection.unasked.empty() && unanswered < kMaxUnansweredRequests) {
+    const NodeId node = collection.unasked.back();
+    collection.unasked.pop_back();
+    if (!ports_.send(node, driver::Envelope{collection.request}).ok()) continue;
+    collection.awaited.emplace(node, now);
+    ++unanswered;
+  }
+  return collection.unasked.empty() ? kNever : next;
+}
+
 void ReadingsCollector::finish_due() {
   Instant next = kNever;
   std::vector<Collection> due;
   for (auto one = collections_.begin(); one != collections_.end();) {
-    if (one->second.awaited.empty() || one->second.deadline <= ports_.loop.now()) {
+    const bool is_overdue = one->second.deadline <= ports_.loop.now();
+    if (!is_overdue) next = earlier(next, ask_more(one->second));
+    if (is_overdue || one->second.awaited.empty()) {
       due.push_back(std::move(one->second));
       one = collections_.erase(one);
     } else {

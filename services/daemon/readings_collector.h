@@ -1,10 +1,9 @@
 #pragma once
-// ReadingsCollector: asks other nodes for their readings, all at once, and answers such requests.
+// ReadingsCollector: asks other nodes for their readings, many at a time, and answers such requests.
 
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <set>
 #include <vector>
 
 #include "core/base/done.h"
@@ -15,6 +14,11 @@ namespace es::daemon {
 
 // Collections that may be in progress at a time. Each holds the replies of all nodes.
 constexpr size_t kMaxCollections = 32;
+// Requests of a collection that may be unanswered at a time. A follower first connects to each node,
+// so this must stay below TlsTransport::Limits::max_outbound_handshakes, with room for Raft.
+constexpr size_t kMaxUnansweredRequests = 20;
+// After this time, an unanswered request no longer holds back others.
+constexpr Duration kUnansweredRequestTtl = milliseconds(500);
 
 class ReadingsCollector {
  public:
@@ -40,10 +44,14 @@ class ReadingsCollector {
   struct Collection {
     Instant deadline;
     Done<wire::ReadingsByNode> done;
-    std::set<NodeId> awaited = {};
+    wire::ReadingsRequest request;
+    std::vector<NodeId> unasked;             // the next one is last
+    std::map<NodeId, Instant> awaited = {};  // when each was asked
     wire::ReadingsByNode replies = {};
   };
 
+  // Returns when to call it again, unless a reply comes first.
+  Instant ask_more(Collection& collection);
   // Ends the collections that are complete or overdue, and arms the timer for the others.
   void finish_due();
 

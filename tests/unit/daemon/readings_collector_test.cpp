@@ -24,11 +24,13 @@ struct CollectorFixture {
   }
   Status send(NodeId to, const driver::Envelope& envelope) {
     request = std::get<wire::ReadingsRequest>(envelope.content).request;
+    asked.push_back(to);
     return to == kUnreachable ? Status(unavailable("no address")) : Status();
   }
 
   loop::Loop loop;
   uint64_t request = 0;
+  std::vector<NodeId> asked;
   std::optional<Result<wire::ReadingsByNode>> result;
   std::optional<ReadingsCollector> collector{
       std::in_place, ReadingsCollector::Ports{loop, [](bool) { return wire::NodeReadings(); },
@@ -58,6 +60,18 @@ TEST_CASE_FIXTURE(CollectorFixture, "a silent node is left out after the timeout
   REQUIRE(loop.run_until(loop.now() + seconds(10), [this] { return result.has_value(); }));
   reply(kFirst);
   CHECK(result->value() == wire::ReadingsByNode{{kSecond, {}}});
+}
+
+TEST_CASE_FIXTURE(CollectorFixture,
+                  "no more nodes are asked at a time than can be dialed, and silent ones do not "
+                  "keep the others from being asked") {
+  std::vector<NodeId> nodes;
+  for (uint64_t i = 0; i < kMaxUnansweredRequests + 5; ++i) nodes.push_back(NodeId{{1, i}});
+  collect(nodes, hours(1));
+  CHECK(asked.size() == kMaxUnansweredRequests);
+  reply(nodes[0]);
+  CHECK(asked.size() > kMaxUnansweredRequests);
+  CHECK(loop.run_until(loop.now() + seconds(10), [&] { return asked == nodes; }));
 }
 
 TEST_CASE_FIXTURE(CollectorFixture, "impossible readings become absent") {
