@@ -7,10 +7,13 @@ namespace es::api {
 
 namespace {
 
-// A new manager has nothing to show before it has caught up.
+// A new manager has nothing to show before it has caught up. One that is fenced or out of service
+// must say so, and not blame the leader.
 bool has_local_copy(const Call& call) {
   const state::Tables* const tables = call.cluster.tables();
-  return tables != nullptr && tables->cluster() != nullptr;
+  const std::string error = call.membership.status().error;
+  return tables != nullptr && tables->cluster() != nullptr &&
+         (error.empty() || error.starts_with("The swarm does not have a leader"));
 }
 
 void use_local_copy(const Call& call, const Done<void>& done) {
