@@ -19,16 +19,21 @@ namespace es {
 
 using VolumeCopyId = Id<struct VolumeCopyTag>;
 
+using VolumeMoveId = Id<struct VolumeMoveTag>;
+
 // What a node reports about one of its named volumes.
 struct VolumeSummary {
   std::string name;
   WallTime created_at = {};  // identifies the copy after its board has joined again
   bool is_bindable = true;   // see is_bindable() in volume.h
+  // The move for which the node has given the volume up; nil: none. No container can open it then.
+  VolumeMoveId handed_over = {};
 
   static constexpr auto fields() {
     using V = VolumeSummary;
     return field_list(field(1, "Name", &V::name), field(2, "CreatedAt", &V::created_at),
-                      field(3, "Bindable", &V::is_bindable));
+                      field(3, "Bindable", &V::is_bindable),
+                      field(4, "HandedOver", &V::handed_over));
   }
   bool operator==(const VolumeSummary&) const = default;
 };
