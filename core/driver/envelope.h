@@ -24,7 +24,7 @@ struct Envelope {
   std::variant<node::Message, wire::LogSubscribe, wire::LogCredit, wire::LogStop, wire::LogChunk,
                wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
                wire::BlobChunk, wire::RelayRequest, wire::Relayed, wire::StreamInput,
-               wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply>
+               wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply, wire::PassStream>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

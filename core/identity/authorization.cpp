@@ -88,6 +88,8 @@ constexpr Rule kRules[] = {
     {K::kStreamOutput, "StreamOutput", kFromMembers, kToManagers, 33 * kKiB, kSmall, 4},
     {K::kReadingsRequest, "ReadingsRequest", kFromManagers, kToAll, kShort, kSmall, 4},
     {K::kReadingsReply, "ReadingsReply", kFromMembers, kToManagers, 64 * kKiB, kSmall, 4},
+    // A node takes a pass only from the node that the leader has named for that mirror.
+    {K::kPassStream, "PassStream", kFromMembers, kToAll, 33 * kKiB, kSmall, 4},
 };
 
 }  // namespace

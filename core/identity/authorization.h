@@ -60,6 +60,7 @@ enum class MessageKind : uint8_t {
   kStreamOutput = 78,
   kReadingsRequest = 79,
   kReadingsReply = 80,
+  kPassStream = 81,
 };
 
 // How the receiver classifies a sender.

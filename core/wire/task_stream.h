@@ -7,9 +7,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <variant>
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
+#include "core/model/volume_mirror.h"
 
 namespace es::wire {
 
@@ -18,23 +20,26 @@ namespace es::wire {
 constexpr size_t kStreamWindowBytes = 256 * 1024;
 constexpr size_t kMaxStreamSegmentBytes = 32 * 1024;
 
-// What a stream may be used for. All but the last carry requests of the API.
-enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward };
+// What a stream may be used for. All but kPortForward carry requests of the API.
+enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward, kVolume };
 constexpr auto enum_names(StreamPurpose) {
   using enum StreamPurpose;
   return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"}, EnumName{kCopy, "cp"},
-                    EnumName{kPortForward, "port-forward"}};
+                    EnumName{kPortForward, "port-forward"}, EnumName{kVolume, "volume"}};
 }
 
 struct StreamTarget {
   TaskId task;
   StreamPurpose purpose = StreamPurpose::kInspect;
-  uint16_t port = 0;  // for kPortForward: a TCP port of the task
+  uint16_t port = 0;           // for kPortForward: a TCP port of the task
+  std::string volume = {};     // for kVolume, which exports or imports it, and has no task
+  VolumeMirrorId mirror = {};  // the only field that a PassStream uses
 
   static constexpr auto fields() {
     using S = StreamTarget;
     return field_list(field(1, "Task", &S::task), field(2, "Purpose", &S::purpose),
-                      field(3, "Port", &S::port));
+                      field(3, "Port", &S::port), field(4, "Volume", &S::volume),
+                      field(5, "Mirror", &S::mirror));
   }
   bool operator==(const StreamTarget&) const = default;
 };
@@ -82,6 +87,15 @@ struct StreamOutput {
                       field(2, "Segment", &StreamOutput::segment));
   }
   bool operator==(const StreamOutput&) const = default;
+};
+
+// A message of a stream that carries a pass to a mirror (docs/formats/volume-pass.md). Any node may
+// open one. Being another kind of message, it can never reach a task.
+struct PassStream {
+  std::variant<StreamInput, StreamOutput> message;
+
+  static constexpr auto fields() { return field_list(field(1, "Message", &PassStream::message)); }
+  bool operator==(const PassStream&) const = default;
 };
 
 }  // namespace es::wire

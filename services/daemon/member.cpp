@@ -178,6 +178,8 @@ void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
           logs_.receive(from, content);
         else if constexpr (requires { streams_.receive(from, content); })
           streams_.receive(from, content);
+        else if constexpr (requires { mirrors_.receive(from, content); })
+          mirrors_.receive(from, content);
         else if constexpr (requires { readings_.receive(from, content); })
           readings_.receive(from, content);
         else

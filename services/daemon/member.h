@@ -19,6 +19,7 @@
 #include "services/daemon/log_saver.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/member_statistics.h"
+#include "services/daemon/peer_mirrors.h"
 #include "services/daemon/peer_transport.h"
 #include "services/daemon/readings_collector.h"
 #include "services/daemon/rootfs_cache.h"
@@ -47,6 +48,8 @@ struct MemberPorts {
   std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
   StreamRelay::Connect connect_stream;
   std::function<wire::NodeReadings(bool with_tasks)> read_node;
+  volumes::LocalVolumes& volumes;
+  volumes::Freezer& freezer;
 };
 
 struct MemberOptions {
@@ -118,6 +121,7 @@ class Member final : private driver::Host {
   void bulk_lost(NodeId peer) override {
     logs_.peer_lost(peer);
     streams_.peer_lost(peer);
+    mirrors_.peer_lost(peer);
     ports_.image_distribution.exchange().peer_lost(peer);
   }
   void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
@@ -133,6 +137,13 @@ class Member final : private driver::Host {
   LogRelay logs_;
   LogSaver log_saver_;
   StreamRelay streams_;
+  PeerMirrors mirrors_{
+      {ports_.loop, ports_.volumes, ports_.freezer, signer_.identity().self().node,
+       [this]() -> const node::LocalNode& { return node(); },
+       [this](NodeId to, const driver::Envelope& envelope, const SocketAddress& at) {
+         return driver_->send_out_of_band(to, envelope, at);
+       },
+       ports_.log.with_component("volumes")}};
   ReadingsCollector readings_{
       {ports_.loop, ports_.read_node, [this](NodeId to, const driver::Envelope& envelope) {
          return driver_->send_out_of_band(to, envelope);

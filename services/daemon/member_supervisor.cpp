@@ -61,7 +61,9 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       on_end_,
       [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
       std::cref(node_.member.connect_stream),
-      [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); }};
+      [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
+      runtime->volumes(),
+      runtime->freezer()};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};

@@ -4,6 +4,7 @@
 
 #include "services/shim/bind_sources.h"
 #include "services/shim/exec.h"
+#include "services/shim/freeze.h"
 #include "services/shim/init.h"
 #include "services/shim/line_stream.h"
 #include "services/shim/options.h"
@@ -71,6 +72,7 @@ int run(char** argv, char** envp) {
   Options options;
   if (!parse_options(argv, options)) return 2;
   if (options.probe_timeout_ms != 0) return run_probe(options, envp);
+  if (options.freeze_timeout_ms != 0) return run_freeze(options);
   if (options.is_exec) return run_exec(options, envp);
   // At a shutdown, init sends SIGTERM and SIGHUP to all processes. Without the shim, the program
   // would get SIGPIPE for its next line of output.

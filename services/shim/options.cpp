@@ -19,6 +19,9 @@ bool parse_option(Bytes text, Options& out) {
   if (const Bytes value = after_prefix(text, bytes_of("--probe-ms=")); value.data) {
     return parse_bounded(value, 1, kMaxProbeTimeoutMs, out.probe_timeout_ms);
   }
+  if (const Bytes value = after_prefix(text, bytes_of("--freeze-ms=")); value.data) {
+    return parse_bounded(value, 1, kMaxProbeTimeoutMs, out.freeze_timeout_ms);
+  }
   if (const Bytes value = after_prefix(text, bytes_of("--probe-pid-file=")); value.data) {
     out.probe_pid_file = value.data;
     return true;

@@ -32,6 +32,8 @@ struct Options {
   bool is_exec = false;  // run a command for a client
   // 1..kMaxProbeTimeoutMs: run a probe with this timeout; 0: monitor a container.
   size_t probe_timeout_ms = 0;
+  // 1..kMaxProbeTimeoutMs: freeze the cgroups whose files are in `runtime` for at most so long.
+  size_t freeze_timeout_ms = 0;
   const char* probe_pid_file = "";   // in the task's directory; the OCI runtime writes it
   size_t segment_bytes = 1 << 20;    // kMinSegmentBytes..kMaxSegmentBytes
   size_t segments = 2;               // 0..kMaxSegments; 0: no output is kept

@@ -185,6 +185,22 @@ void Tree::update_memory_min(const std::string& name) const {
   static_cast<void>(os::write_small_file(parent + "memory.min", std::to_string(sum)).ok());
 }
 
+std::string Tree::freezer_file(const std::string& name) const {
+  return unified() ? directory(host_.unified, name) + "/cgroup.freeze"
+                   : control_file("freezer", name, "freezer.state");
+}
+
+bool Tree::is_frozen(const std::string& name) const {
+  const Result<std::string> state = os::read_small_file(
+      unified() ? directory(host_.unified, name) + "/cgroup.events" : freezer_file(name));
+  if (!state.ok()) return state.error().code == Errc::kNotFound;
+  return state->find(unified() ? "frozen 1" : "FROZEN") != std::string::npos;
+}
+
+void Tree::thaw(const std::string& name) const {
+  static_cast<void>(os::write_small_file(freezer_file(name), unified() ? "0" : "THAWED").ok());
+}
+
 void Tree::kill(const std::string& name) const {
   for (const std::string& hierarchy : host_.hierarchies) {
     const std::string path = directory(hierarchy, name);

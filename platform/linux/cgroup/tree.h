@@ -64,6 +64,12 @@ class Tree {
   Usage usage(const std::string& name) const;
   std::vector<int> processes(const std::string& name) const;
 
+  // The file that freezes the cgroup: cgroup.freeze or freezer.state. Empty if there is no freezer.
+  std::string freezer_file(const std::string& name) const;
+  // Whether all its processes have stopped. Also true if the cgroup is gone.
+  bool is_frozen(const std::string& name) const;
+  void thaw(const std::string& name) const;
+
   // Sends SIGKILL to every process in the cgroup.
   void kill(const std::string& name) const;
 

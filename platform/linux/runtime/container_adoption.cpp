@@ -55,6 +55,8 @@ Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
 Result<ports::ContainerEvent> ContainerRuntime::adopt_one(TaskId task) {
   const TaskDirectory directory(options_, task);
   volumes_.adopt(task, read_volumes(directory.path()));
+  // The shim that froze it may have been killed together with the daemon.
+  if (volumes_.uses().contains(task)) cgroups_.thaw(directory.name());
   ES_TRY(os::FileHandle lock, directory.lock());
   // The shim is about to end, or it hangs in the kernel and its start has timed out.
   if (!lock && read_exit(directory.path())) return finalize_unwatched(task);

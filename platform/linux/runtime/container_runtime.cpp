@@ -135,10 +135,10 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
       resolv_confs_(loop, options_.log),
       volumes_(loop, options_.volumes_directory, options_.log),
       queue_timer_(loop, [this] { process_queue(); }),
-      busy_cgroups_{{}, loop::Timer(loop, [this] {
-                      for (const auto& [name, tries] : std::exchange(busy_cgroups_.tries, {}))
-                        remove_cgroup(name, tries);
-                    })} {}
+      removals_{{}, {}, loop::Timer(loop, [this] {
+                  for (const auto& [name, tries] : std::exchange(removals_.cgroup_tries, {}))
+                    remove_cgroup(name, tries);
+                })} {}
 
 ContainerRuntime::~ContainerRuntime() = default;
 
@@ -181,6 +181,9 @@ void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
     if (user.uid != 0) contents.owner = layers::FileOwner{user.uid, user.gid};
   }
   attaching_[task] = false;
+  for (const Mount& mount : held->mounts) {
+    if (mount.is_volume()) freezer_.volume_opened(mount.source);
+  }
   volumes_.attach(
       task, held->mounts, held->rootfs,
       [this, task, held](Result<std::vector<Mount>> mounts) {
@@ -193,6 +196,22 @@ void ContainerRuntime::attach_volumes(ports::ContainerConfig config) {
         start(std::move(*held));
       },
       std::move(contents));
+}
+
+Freezer::Ports ContainerRuntime::freezer_ports() {
+  const auto state_of = [this](TaskId task) {
+    using enum Freezer::ContainerState;
+    if (attaching_.contains(task) ||
+        std::ranges::count(waiting_, task, &ports::ContainerConfig::task) > 0)
+      return kStarting;
+    const auto container = containers_.find(task);
+    if (container == containers_.end()) return kEnded;
+    return container->second->started() ? kRunning : kStarting;
+  };
+  const auto on_freeze = [this](TaskId task) {
+    for (RunningProbe& one : probes_.health) one.was_frozen |= one.task == task;
+  };
+  return {loop_, cgroups_, shim_.path(), volumes_, state_of, on_freeze};
 }
 
 // Delivers the events of earlier calls, then starts waiting containers.
@@ -247,7 +266,7 @@ Status ContainerRuntime::try_launch_in_network(const ports::ContainerConfig& con
   const TaskDirectory directory(options_, config.task);
   ES_CHECK(kill_stale_container(directory));
   // A retry for the cgroup of an earlier container would kill this one.
-  if (!os::exists(directory.path())) busy_cgroups_.tries.erase(directory.name());
+  if (!os::exists(directory.path())) removals_.cgroup_tries.erase(directory.name());
   prune_logs(logs_directory(options_),
              [&](TaskId task) { return task == config.task || containers_.contains(task); });
   std::string network;
@@ -333,7 +352,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
     resolv_confs_.remove(TaskDirectory(options_, task));
     draining_.erase(task);
   }
-  const bool removal = last && removed_early_.erase(task) > 0;
+  const bool removal = last && removals_.containers.erase(task) > 0;
   if (last && !removal) clean_up_exited(task);
   listener_(task, std::move(event));
   if (removal) remove(task);
@@ -376,7 +395,8 @@ void ContainerRuntime::stop_now(TaskId task) {
   if (found != containers_.end()) found->second->stop();
 }
 
-void ContainerRuntime::probe(TaskId task, std::function<void(Probe)> done) {
+void ContainerRuntime::probe(TaskId task, int retries, std::function<void(Probe)> done) {
+  if (freezer_.defer(task, [this, task, retries, done] { probe(task, retries, done); })) return;
   const auto fail = [&](std::string why) {
     done({os::wall_now(), os::wall_now(), -1, std::move(why)});
   };
@@ -384,10 +404,13 @@ void ContainerRuntime::probe(TaskId task, std::function<void(Probe)> done) {
   const std::optional<HealthCheck> check = read_health(directory.path());
   if (!check) return fail("cannot read the health check in " + directory.path());
   const auto running = probes_.health.emplace(probes_.health.end());
+  running->task = task;
   const Status started =
       running->start(loop_, shim_.path(), probe_command(context_, directory, check->timeout),
-                     directory, [this, running, done](Probe result) {
+                     directory, [this, task, retries, running, done](Probe result) {
+                       const bool is_void = running->was_frozen && result.exit_code != 0;
                        probes_.health.erase(running);
+                       if (is_void && retries > 0) return probe(task, retries - 1, done);
                        done(std::move(result));
                      });
   if (started.ok()) return;
@@ -400,7 +423,7 @@ void ContainerRuntime::remove(TaskId task) {
   attaching_.erase(task);
   const TaskDirectory directory(options_, task);
   if (containers_.contains(task)) {
-    removed_early_.insert(task);
+    removals_.containers.insert(task);
     cgroups_.kill(directory.name());
     return;
   }
@@ -423,8 +446,8 @@ void ContainerRuntime::remove_cgroup(const std::string& name, int tries) {
   if (cgroups_.remove(name).ok()) return cgroups_.update_parents();
   cgroups_.kill(name);
   if (tries == 0) return options_.log.error("cannot kill a process in a cgroup", {{"task", name}});
-  busy_cgroups_.tries[name] = tries - 1;
-  busy_cgroups_.timer.after(kCgroupRetryInterval);
+  removals_.cgroup_tries[name] = tries - 1;
+  removals_.cgroup_timer.after(kCgroupRetryInterval);
 }
 
 void ContainerRuntime::remove_unknown_logs(const std::function<bool(TaskId)>& is_known) {

@@ -20,6 +20,7 @@
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/runtime/bundle.h"
 #include "platform/linux/runtime/exec_process.h"
+#include "platform/linux/runtime/freezer.h"
 #include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/running_probe.h"
@@ -43,7 +44,9 @@ class ContainerRuntime final : public ports::Runtime {
   void start(ports::ContainerConfig config) override;
   void stop(TaskId task) override;
   void kill(TaskId task) override;
-  void probe(TaskId task, std::function<void(Probe)> done) override;
+  void probe(TaskId task, std::function<void(Probe)> done) override {
+    probe(task, kMaxProbeRetries, std::move(done));
+  }
   void remove(TaskId task) override;
   void set_volume_aside(const std::string& name, const std::string& new_name) override {
     volumes_.set_aside(name, new_name);
@@ -61,6 +64,7 @@ class ContainerRuntime final : public ports::Runtime {
   const dataplane::TaskNetwork& network() const { return network_; }
   dataplane::TaskNetwork& network() { return network_; }
   volumes::LocalVolumes& volumes() { return volumes_; }
+  volumes::Freezer& freezer() { return freezer_; }
 
   // The program that creates the containers: "crun" or "runc".
   std::string_view oci_runtime_name() const { return name_of(oci_runtime_.kind); }
@@ -88,6 +92,10 @@ class ContainerRuntime final : public ports::Runtime {
   const cgroup::Tree& cgroups() const { return cgroups_; }
 
  private:
+  // A probe that fails after its task was frozen is repeated. There is a limit, so that a check that
+  // hangs until the next freeze still fails.
+  static constexpr int kMaxProbeRetries = 2;
+
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
                    OciRuntime oci_runtime, ShimProgram shim);
 
@@ -95,6 +103,8 @@ class ContainerRuntime final : public ports::Runtime {
   // Calls the listener in the next iteration of the loop, never from inside a call of the port.
   void emit_later(TaskId task, ports::ContainerEvent event);
   void attach_volumes(ports::ContainerConfig config);
+  void probe(TaskId task, int retries, std::function<void(Probe)> done);
+  Freezer::Ports freezer_ports();
   void process_queue();
   size_t count_active_starts() const;
   bool cancel_waiting(TaskId task);
@@ -124,6 +134,7 @@ class ContainerRuntime final : public ports::Runtime {
   dataplane::TaskNetwork network_;
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
+  Freezer freezer_{freezer_ports()};
   // Containers that wait for their volumes; true: stop() was called meanwhile.
   std::map<TaskId, bool> attaching_;
   Listener listener_;
@@ -143,13 +154,13 @@ class ContainerRuntime final : public ports::Runtime {
     dataplane::PathProbe paths;
   };
   Probes probes_{{}, dataplane::PathProbe(loop_)};
-  std::set<TaskId> removed_early_;  // to be removed when they have ended
   loop::Timer queue_timer_;
-  struct BusyCgroups {
-    std::map<std::string, int> tries;  // that remain, by name
-    loop::Timer timer;
+  struct DelayedRemovals {
+    std::set<TaskId> containers;              // to be removed when they have ended
+    std::map<std::string, int> cgroup_tries;  // that remain, by the name of a busy cgroup
+    loop::Timer cgroup_timer;
   };
-  BusyCgroups busy_cgroups_;
+  DelayedRemovals removals_;
 };
 
 }  // namespace es::runtime

@@ -21,6 +21,10 @@ class RunningProbe {
   Status start(loop::Loop& loop, const std::string& shim, const std::vector<std::string>& command,
                const TaskDirectory& directory, std::function<void(Probe)> done);
 
+  // For its owner.
+  TaskId task;
+  bool was_frozen = false;
+
  private:
   void finish();
 

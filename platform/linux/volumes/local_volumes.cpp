@@ -21,7 +21,7 @@ LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
       log_(std::move(log)),
       scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),
-      disk_([this](std::function<void()> work) { results_.post(std::move(work)); }, 1) {
+      disk_(post(), 1) {
   disk_.start<std::string>([this](const loop::Job&) { return store_.empty_trash(); },
                            [](const auto&) {});
 }
@@ -40,18 +40,18 @@ void LocalVolumes::find(std::string name, Done<Volume> done) {
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
-  const auto work = [this, volume = std::move(volume)](const loop::Job& job) {
+  const auto work = [this, volume = std::move(volume)](const loop::Job&) {
     Result<Volume> created = store_.create(volume);
-    scan(job);
+    rescan();
     return created;
   };
   disk_.start<Volume>(work, std::move(done));
 }
 
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
-  const auto work = [this, names = std::move(names)](const loop::Job& job) {
+  const auto work = [this, names = std::move(names)](const loop::Job&) {
     Result<uint64_t> freed = remove_each(names);
-    scan(job);
+    rescan();
     return freed;
   };
   disk_.start<uint64_t>(work, std::move(done));
@@ -84,9 +84,9 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
     }
     return attached;
   };
-  const auto work = [this, has_named, attach_each = std::move(attach_each)](const loop::Job& job) {
+  const auto work = [this, has_named, attach_each = std::move(attach_each)](const loop::Job&) {
     Result<std::vector<Mount>> result = attach_each();
-    if (has_named) scan(job);
+    if (has_named) rescan();
     return result;
   };
   disk_.start<std::vector<Mount>>(work, std::move(done));
@@ -120,9 +120,9 @@ void LocalVolumes::release(TaskId task) {
 }
 
 void LocalVolumes::set_aside(std::string name, std::string new_name) {
-  const auto work = [this, name, new_name = std::move(new_name)](const loop::Job& job) {
+  const auto work = [this, name, new_name = std::move(new_name)](const loop::Job&) {
     Status renamed = store_.set_aside(name, new_name);
-    scan(job);
+    rescan();
     return renamed;
   };
   disk_.start(work, [this, name = std::move(name)](const Status& renamed) {
@@ -138,8 +138,8 @@ void LocalVolumes::watch(Listener listener) {
 }
 
 void LocalVolumes::start_scan() {
-  const auto work = [this](const loop::Job& job) {
-    scan(job);
+  const auto work = [this](const loop::Job&) {
+    rescan();
     return Status();
   };
   disk_.start(work, [this](const Status& started) {
@@ -147,9 +147,21 @@ void LocalVolumes::start_scan() {
   });
 }
 
+Status LocalVolumes::inspect(const StoreWork& work) {
+  return disk_.run_and_wait([&] { return work(store_); });
+}
+
+Status LocalVolumes::change(const StoreWork& work) {
+  return disk_.run_and_wait([&] {
+    Status status = work(store_);
+    rescan();
+    return status;
+  });
+}
+
 // Also after work that has failed, because a part of it may be done.
-void LocalVolumes::scan(const loop::Job& job) {
-  job.post([this, volumes = store_.summarize()] { report(volumes); });
+void LocalVolumes::rescan() {
+  results_.post([this, volumes = store_.summarize()] { report(volumes); });
 }
 
 void LocalVolumes::report(const Result<std::vector<VolumeSummary>>& volumes) {

@@ -47,10 +47,22 @@ class LocalVolumes final : public ports::Volumes {
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
 
+  // For the jobs of other owners, which end before this object. Both block until `work` has run in
+  // the queue. Errors: those of `work`; kLimit; kIo.
+  using StoreWork = std::function<Status(const VolumeStore&)>;
+  Status inspect(const StoreWork& work);
+  Status change(const StoreWork& work);  // then calls rescan()
+  // Only within StoreWork. Reports the volumes as they are now to the listener.
+  void rescan();
+  // What it posts keeps its order with the calls of the listener.
+  loop::Post post() {
+    return [this](std::function<void()> work) { results_.post(std::move(work)); };
+  }
+  std::string mirrors_path() const { return store_.directory_of(".mirrors"); }
+
  private:
-  // These two run in jobs.
+  // Runs in jobs.
   Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
-  void scan(const loop::Job& job);
 
   void start_scan();
   void report(const Result<std::vector<VolumeSummary>>& volumes);

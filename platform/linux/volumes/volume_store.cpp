@@ -28,6 +28,8 @@ namespace es::volumes {
 
 namespace {
 
+constexpr const char* kHandedOverFile = "/handed-over";
+
 Result<os::FileHandle> open_directory(const std::string& path) {
   return os::open_file(path, O_RDONLY | O_DIRECTORY);
 }
@@ -177,8 +179,9 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
     Result<Volume> record = read_record(name);
     if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
     const Volume volume = std::move(record).value_or({name, {}, {}});  // its data is still there
-    if (!volume.labels.contains(kAnonymousLabel))
-      summaries.push_back({name, volume.created_at, is_bindable(volume)});
+    if (volume.labels.contains(kAnonymousLabel)) continue;
+    ES_TRY(const VolumeMoveId move, handed_over(name));
+    summaries.push_back({name, volume.created_at, is_bindable(volume), move});
   }
   return summaries;
 }
@@ -215,12 +218,7 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
     ES_CHECK(make_data_directory(directory_of(volume.name)));  // users remove it to start again
     return find(volume.name);
   }
-  ES_TRY(const std::vector<std::string> all, names());
-  if (all.size() >= kMaxVolumesPerNode) {
-    return Error{Errc::kLimit, "this node has reached its limit of " +
-                                   std::to_string(kMaxVolumesPerNode) +
-                                   " volumes; remove unused ones with `volume prune`"};
-  }
+  ES_CHECK(check_count());
   if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));
   if (volume.is_tmpfs()) {
     ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
@@ -238,6 +236,48 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
   ES_CHECK(save_volume(scratch, volume));
   ES_CHECK(os::rename_durably(scratch, directory_of(volume.name)));
   return volume;
+}
+
+Status VolumeStore::check_count() const {
+  ES_TRY(const std::vector<std::string> all, names());
+  if (all.size() >= kMaxVolumesPerNode) {
+    return Error{Errc::kLimit, "this node has reached its limit of " +
+                                   std::to_string(kMaxVolumesPerNode) +
+                                   " volumes; remove unused ones with `volume prune`"};
+  }
+  return {};
+}
+
+Status VolumeStore::move_in(const std::string& directory, const Volume& volume) const {
+  ES_CHECK(check_volume(volume));
+  if (holds_volume(directory_of(volume.name)))
+    return Error{Errc::kConflict, "this node already has a volume " + volume.name};
+  ES_CHECK(check_count());
+  ES_CHECK(os::remove_file(directory + kHandedOverFile));
+  ES_CHECK(save_volume(directory, volume));
+  return os::rename_durably(directory, directory_of(volume.name));
+}
+
+Status VolumeStore::move_out(const std::string& name, const std::string& directory) const {
+  ES_CHECK(os::make_directories(directory.substr(0, directory.rfind('/')), 0700));
+  // The tasks of the volume may not have synced what they wrote.
+  ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
+  if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
+  return os::rename_durably(directory_of(name), directory);
+}
+
+// A damaged file still means that the volume was given up.
+Result<VolumeMoveId> VolumeStore::handed_over(const std::string& name) const {
+  const Result<std::string> text = os::read_small_file(directory_of(name) + kHandedOverFile);
+  if (text.ok()) return VolumeMoveId::parse(*text).value_or(VolumeMoveId{{0, 1}});
+  if (text.error().code != Errc::kNotFound) return text.error();
+  return VolumeMoveId();
+}
+
+Status VolumeStore::set_handed_over(const std::string& name, VolumeMoveId move) const {
+  const std::string path = directory_of(name) + kHandedOverFile;
+  return move.empty() ? os::remove_file(path)
+                      : os::write_file_atomically(path, move.to_string(), 0600);
 }
 
 // The files of a volume with o=bind are the user's, and stay where they are when it is set aside.
@@ -266,6 +306,7 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   volume.labels.erase(kAnonymousLabel);
   volume.labels[kReleasedLabel] = name;
   ES_CHECK(save_volume(directory_of(name), volume));
+  ES_CHECK(set_handed_over(name, {}));
   return os::rename_durably(directory_of(name), directory_of(new_name));
 }
 
@@ -304,6 +345,10 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
     return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
                                       directory_of(volume.name) + "/volume"};
   }
+  ES_TRY(const VolumeMoveId move, handed_over(volume.name));
+  if (!move.empty())
+    return Error{Errc::kConflict,
+                 "this node has handed it over to another; see `edgeswarm volume ls`"};
   ES_CHECK(apply_definition(directory_of(volume.name), mount.volume, volume));
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)

@@ -5,6 +5,8 @@
 //   <name>/volume    the encoded Volume
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
+//   <name>/handed-over  the ID of a move, see VolumeSummary
+//   .mirrors/<id>/   see mirrors::MirrorDirectory
 //   .nfs/<name>/     a mount point; not below <name>, so that no removal can reach the server
 //   .scratch/        whatever is being created
 //   .trash-N/        what is being removed
@@ -55,14 +57,24 @@ class VolumeStore {
   Result<Mount> attach(Mount mount, const std::string& rootfs,
                        const InitialContents& contents = {}) const;
 
-  // Any thread may call this.
+  // Renames `directory`, which has a synced "_data" and is on the same disk, to a new volume. Errors:
+  // also kConflict if the name is taken.
+  Status move_in(const std::string& directory, const Volume& volume) const;
+  // Renames the directory of the volume to `directory`, which must not exist.
+  Status move_out(const std::string& name, const std::string& directory) const;
+  // See VolumeSummary::handed_over.
+  Result<VolumeMoveId> handed_over(const std::string& name) const;
+  Status set_handed_over(const std::string& name, VolumeMoveId move) const;
+
+  // Any thread may call these.
+  std::string directory_of(const std::string& name) const { return directory_ + "/" + name; }
   std::string data_path(const std::string& name) const { return directory_of(name) + "/_data"; }
 
  private:
-  std::string directory_of(const std::string& name) const { return directory_ + "/" + name; }
   std::string nfs_path(const std::string& name) const { return directory_ + "/.nfs/" + name; }
   Result<std::vector<std::string>> names() const;
   Result<Volume> read_record(const std::string& name) const;
+  Status check_count() const;
   Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status fill(const std::string& name, int source) const;

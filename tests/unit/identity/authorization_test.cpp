@@ -66,6 +66,7 @@ constexpr Row kTable[] = {
     {"StreamOutput", "-", "wuml", "wuml"},
     {"ReadingsRequest", "ml", "ml", "ml"},
     {"ReadingsReply", "-", "wuml", "wuml"},
+    {"PassStream", "wuml", "wuml", "wuml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {

@@ -1,0 +1,30 @@
+#include "platform/linux/mirrors/copy_time.h"
+
+#include <sys/timex.h>
+
+#include <ctime>
+
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/wall_clock.h"
+
+namespace es::mirrors {
+
+CopyTime CopyTime::ago(Duration age) {
+  timespec uptime{};
+  clock_gettime(CLOCK_BOOTTIME, &uptime);
+  timex clock{};
+  const int state = adjtimex(&clock);
+  return {os::read_small_file("/proc/sys/kernel/random/boot_id").value_or(""),
+          seconds(uptime.tv_sec) + nanoseconds(uptime.tv_nsec) - age,
+          state < 0 || state == TIME_ERROR ? WallTime() : os::wall_now() + Duration{-age.ns}};
+}
+
+std::optional<Duration> CopyTime::age() const {
+  const CopyTime now = ago({});
+  if (!boot_id.empty() && boot_id == now.boot_id && now.since_boot >= since_boot)
+    return now.since_boot - since_boot;
+  if (wall.ns > 0 && now.wall >= wall) return now.wall - wall;
+  return std::nullopt;
+}
+
+}  // namespace es::mirrors

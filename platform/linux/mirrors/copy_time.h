@@ -1,0 +1,29 @@
+#pragma once
+// CopyTime: when a copy was made, for telling its age on a board whose clock may be wrong.
+
+#include <optional>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/time.h"
+
+namespace es::mirrors {
+
+struct CopyTime {
+  std::string boot_id;  // empty: the time is unknown
+  Duration since_boot;
+  WallTime wall;  // 0 unless the clock was synchronized
+
+  static CopyTime ago(Duration age);
+  // Not set after a reboot, unless the clock was and is synchronized.
+  std::optional<Duration> age() const;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "BootID", &CopyTime::boot_id),
+                      field(2, "SinceBoot", &CopyTime::since_boot),
+                      field(3, "Wall", &CopyTime::wall));
+  }
+  bool operator==(const CopyTime&) const = default;
+};
+
+}  // namespace es::mirrors

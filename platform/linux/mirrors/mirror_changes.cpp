@@ -1,0 +1,80 @@
+#include "platform/linux/mirrors/mirror_changes.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "platform/linux/mirrors/tree_reader.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::mirrors {
+
+namespace {
+
+using Kind = ports::MirrorChange::Kind;
+
+Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
+               const ports::MirrorChange& change) {
+  ES_TRY(const std::optional<MirrorState> state, mirror.state());
+  if (!state && store.find(change.name).ok()) return {};
+  if (!state || !state->is_complete()) return not_found("this node has no complete mirror of it");
+  Volume volume = state->origin.volume;
+  if (change.kind == Kind::kPromote)
+    volume.created_at = change.created_at;
+  else
+    volume.labels[kReleasedLabel] = volume.name;
+  volume.name = change.name;
+  return store.move_in(mirror.path(), volume);
+}
+
+Status demote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
+              const std::string& name) {
+  ES_TRY(const std::optional<MirrorState> state, mirror.state());
+  Result<Origin> origin = find_origin(store, name);
+  if (state && !store.find(name).ok()) return {};
+  if (!origin.ok()) return origin.error();
+  ES_TRY(const VolumeMoveId move, store.handed_over(name));
+  if (state && move.empty()) return Error{Errc::kConflict, "this node has that mirror already"};
+  ES_CHECK(mirror.remove());
+  if (move.empty()) {
+    ES_CHECK(
+        MirrorDirectory(store.directory_of(name)).save({*origin, MirrorState::new_generation()}));
+  }
+  return store.move_out(name, mirror.path());
+}
+
+}  // namespace
+
+Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string& name) {
+  ES_TRY(Volume volume, store.find(name));
+  if (!volume.options.empty()) {
+    return Error{Errc::kUnsupported,
+                 "it has driver options, and only plain directories on the data disk are copied"};
+  }
+  struct statx info{};
+  if (statx(AT_FDCWD, store.data_path(name).c_str(), 0, STATX_BTIME, &info) != 0)
+    return os::os_error("cannot find " + store.data_path(name));
+  timespec born{};
+  born.tv_sec = info.stx_btime.tv_sec;
+  born.tv_nsec = static_cast<long>(info.stx_btime.tv_nsec);
+  return Origin{
+      std::move(volume), {}, (info.stx_mask & STATX_BTIME) ? to_wall_time(born) : WallTime()};
+}
+
+// The state is for the mirror that the volume may become.
+Status hand_over(const volumes::VolumeStore& store, const std::string& name, VolumeMoveId move,
+                 const CopyTime& copied_at) {
+  ES_TRY(const Origin origin, find_origin(store, name));
+  ES_CHECK(MirrorDirectory(store.directory_of(name))
+               .save({origin, MirrorState::new_generation(), copied_at}));
+  return store.set_handed_over(name, move);
+}
+
+Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
+                    const ports::MirrorChange& change) {
+  ES_CHECK(check_volume_name(change.name));
+  if (change.kind == Kind::kTakeBack) return store.set_handed_over(change.name, {});
+  return change.kind == Kind::kDemote ? demote(store, mirror, change.name)
+                                      : promote(store, mirror, change);
+}
+
+}  // namespace es::mirrors

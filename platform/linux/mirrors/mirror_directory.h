@@ -1,0 +1,82 @@
+#pragma once
+// MirrorDirectory: one mirror on the disk. Its functions block, and only one thread may use a
+// mirror at a time. It becomes a volume by a rename, so it has the same "_data".
+//
+//   mirror           the encoded MirrorState; without it, the directory is rubbish
+//   _data/           the files
+//   pending/         the journal that a pass is writing
+//   journal/1, 2...  a committed journal, as far as it has not been applied: one file per barrier
+//   journal/mirror   the state after it
+
+#include <optional>
+#include <string>
+
+#include "core/model/volume.h"
+#include "platform/linux/mirrors/copy_time.h"
+#include "platform/linux/os/cancellation.h"
+
+namespace es::mirrors {
+
+// Two files for each round.
+constexpr size_t kMaxJournalFiles = 1024;
+
+// The volume that a pass copies.
+struct Origin {
+  Volume volume;
+  NodeId node;
+  WallTime data_born_at;  // of its "_data"; 0: the file system does not tell
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Volume", &Origin::volume), field(2, "Node", &Origin::node),
+                      field(3, "DataBornAt", &Origin::data_born_at));
+  }
+  bool operator==(const Origin&) const = default;
+};
+
+struct MirrorState {
+  Origin origin;
+  std::string generation = {};  // random, and new after each change; empty: it is not complete
+  CopyTime copied_at = {};
+
+  bool is_complete() const { return !generation.empty(); }
+  static std::string new_generation();
+
+  static constexpr auto fields() {
+    using M = MirrorState;
+    return field_list(field(1, "Origin", &M::origin), field(2, "Generation", &M::generation),
+                      field(3, "CopiedAt", &M::copied_at));
+  }
+  bool operator==(const MirrorState&) const = default;
+};
+
+// Errors of all functions: kIo.
+class MirrorDirectory {
+ public:
+  explicit MirrorDirectory(std::string path) : path_(std::move(path)) {}
+
+  const std::string& path() const { return path_; }
+  std::string data_path() const { return path_ + "/_data"; }
+  std::string pending_path() const { return path_ + "/pending"; }
+
+  // Returns nothing if there is no mirror. One with a damaged state is not complete.
+  Result<std::optional<MirrorState>> state() const;
+  Status save(const MirrorState& state) const;
+  // Replaces whatever is there with an empty mirror.
+  Status create(const Origin& origin) const;
+  Status remove() const;
+
+  // Makes the journal in pending_path() valid. Pre: its files are synced.
+  Status commit(const MirrorState& state) const;
+  // Applies a committed journal, and deletes any other. Call it before using the files. Errors:
+  // also kPrecondition if cancelled; kInvalid if the journal does not fit the files, which makes the
+  // mirror incomplete; kUnsupported if it is applied, except for an extended attribute.
+  Status recover(const os::Cancellation& cancellation) const;
+
+ private:
+  std::string journal_path() const { return path_ + "/journal"; }
+  Status replay(const os::Cancellation& cancellation) const;
+
+  std::string path_;
+};
+
+}  // namespace es::mirrors

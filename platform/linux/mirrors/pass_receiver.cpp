@@ -1,0 +1,195 @@
+#include "platform/linux/mirrors/pass_receiver.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <bit>
+
+#include "core/wire/codec.h"
+#include "platform/linux/mirrors/hello.h"
+#include "platform/linux/mirrors/record_stream.h"
+#include "platform/linux/mirrors/tree_differ.h"
+#include "platform/linux/mirrors/tree_writer.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+
+namespace es::mirrors {
+
+namespace {
+
+constexpr uint64_t kMaxCopyAgeNs = hours(24 * 365).ns;
+
+Result<Hello> receive_hello(RecordStream& stream) {
+  ES_TRY(const Record record, stream.receive());
+  if (record.kind != Record::kHello || record.data.size() > kMaxHelloBytes)
+    return invalid("the pass does not begin with a greeting");
+  ES_TRY(Hello hello, wire::decode<Hello>(record.data));
+  Volume& volume = hello.origin.volume;
+  ES_CHECK(check_volume_name(volume.name));
+  if (hello.key.size() != crypto::kHashKeyBytes || !volume.options.empty())
+    return invalid("the greeting is malformed");
+  volume.labels.erase(kAnonymousLabel);
+  volume.labels.erase(kReleasedLabel);
+  return hello;
+}
+
+// A node gives a volume an empty "_data" if that is missing.
+Status check_same_data(const Origin& old, const Origin& now) {
+  if (old.node != now.node || old.volume.created_at != now.volume.created_at ||
+      old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
+    return {};
+  return Error{Errc::kConflict,
+               "the directory of the volume was replaced, so the mirror keeps the earlier data; "
+               "promote the mirror, or remove the label edgeswarm.volume.mirror and set it again"};
+}
+
+class PassReceiver {
+ public:
+  PassReceiver(RecordStream& stream, const MirrorDirectory& mirror, const layers::RootedDir& root,
+               MirrorState state, const os::Cancellation& cancellation)
+      : stream_(stream),
+        mirror_(mirror),
+        root_(root),
+        state_(std::move(state)),
+        cancellation_(cancellation) {}
+
+  Result<ReceivedPass> run(const Hello& hello) {
+    ES_CHECK(stream_.send({.kind = Record::kHello, .data = state_.generation}));
+    if (!state_.is_complete() || hello.generation != state_.generation)
+      ES_CHECK(send_index(hello.key));
+    for (;;) {
+      ES_TRY(Record record, stream_.receive());
+      if (record.kind == 0) return unavailable("the sender has given up");
+      if (record.kind == Record::kCommit) return commit(hello.origin, record.length);
+      if (record.kind == Record::kBarrier || record.kind == Record::kSync)
+        ES_CHECK(sync());
+      else
+        ES_CHECK(take(record));
+      if (record.kind == Record::kSync) ES_CHECK(stream_.send({.kind = Record::kDone}));
+    }
+  }
+
+ private:
+  Status send_index(const std::string& key) {
+    static_assert(std::endian::native == std::endian::little && sizeof(Block) == 20);
+    ES_CHECK(stream_.flush());
+    TreeIndex index;
+    index.key = key;
+    ES_CHECK(TreeDiffer(root_, index, nullptr, cancellation_).run(true));
+    for (const auto& [path, entry] : index.entries) {
+      ES_CHECK(stream_.send({.kind = Record::kIndexEntry,
+                             .path = path,
+                             .target = entry.target,
+                             .type = entry.type,
+                             .length = entry.size,
+                             .data = {entry.attributes.begin(), entry.attributes.end()}}));
+      const std::string_view blocks(reinterpret_cast<const char*>(entry.blocks.data()),
+                                    entry.blocks.size() * sizeof(Block));
+      constexpr size_t kPartBytes = 4096 * sizeof(Block);
+      for (size_t at = 0; at < blocks.size(); at += kPartBytes) {
+        ES_CHECK(stream_.send(
+            {.kind = Record::kIndexBlocks, .data = std::string(blocks.substr(at, kPartBytes))}));
+      }
+    }
+    return stream_.send({.kind = Record::kDone});
+  }
+
+  Status take(Record& change) {
+    const std::string framed = state_.is_complete() ? frame(change) : std::string();
+    ES_CHECK(unpack_change(change));
+    const DiskSpace::Need need = DiskSpace::need_of(change);
+    result_.written_bytes += framed.size() + change.data.size();
+    has_changes_ = is_dirty_ = true;
+    if (!state_.is_complete()) {
+      ES_CHECK(space_.take(need));
+      ES_CHECK(writer_.apply(change));
+      return writer_.refused_attribute();
+    }
+    ES_CHECK(space_.take({framed.size(), journal_ ? 0u : 2u}));
+    replay_need_.bytes += need.bytes;
+    replay_need_.files += need.files;
+    if (!journal_) {
+      if (++journal_files_ > kMaxJournalFiles) return invalid("the pass has too many rounds");
+      ES_CHECK(os::make_directories(mirror_.pending_path(), 0700));
+      ES_TRY(
+          journal_,
+          os::create_file(mirror_.pending_path() + "/" + std::to_string(journal_files_), {}, 0600));
+    }
+    return os::write_all(journal_.get(), framed) ? Status()
+                                                 : os::os_error("cannot write a journal");
+  }
+
+  Status sync() {
+    if (!std::exchange(is_dirty_, false)) return {};
+    const os::FileHandle journal = std::exchange(journal_, {});
+    if ((journal ? fsync(journal.get()) : syncfs(root_.descriptor())) == 0) return {};
+    return os::os_error("cannot sync " + mirror_.path());
+  }
+
+  Result<ReceivedPass> commit(const Origin& origin, uint64_t age_ns) {
+    result_.copied_at = CopyTime::ago({static_cast<int64_t>(std::min(age_ns, kMaxCopyAgeNs))});
+    ES_CHECK(sync());
+    const bool is_new = has_changes_ || !state_.is_complete();
+    const MirrorState next{origin, is_new ? MirrorState::new_generation() : state_.generation,
+                           result_.copied_at};
+    if (journal_files_ > 0) {
+      ES_CHECK(space_.take(replay_need_));
+      ES_CHECK(mirror_.commit(next));
+      ES_CHECK(mirror_.recover(cancellation_));
+    } else if (is_new || origin != state_.origin) {
+      // What an earlier pass has written may not be on the disk yet.
+      if (is_new && !has_changes_ && syncfs(root_.descriptor()) != 0)
+        return os::os_error("cannot sync " + mirror_.path());
+      ES_CHECK(mirror_.save(next));
+    }
+    ES_CHECK(stream_.send({.kind = Record::kDone, .data = next.generation}));
+    ES_CHECK(stream_.flush());
+    return result_;
+  }
+
+  RecordStream& stream_;
+  const MirrorDirectory& mirror_;
+  const layers::RootedDir& root_;
+  const MirrorState state_;  // before the pass; changes go to the journal if it is complete
+  const os::Cancellation& cancellation_;
+  TreeWriter writer_{root_};
+  DiskSpace space_{root_.descriptor()};
+  os::FileHandle journal_;
+  size_t journal_files_ = 0;
+  DiskSpace::Need replay_need_;
+  bool has_changes_ = false;
+  bool is_dirty_ = false;
+  ReceivedPass result_;
+};
+
+Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& mirror,
+                                  const os::Cancellation& cancellation) {
+  ES_TRY(const Hello hello, receive_hello(stream));
+  ES_TRY(std::optional<MirrorState> state, mirror.state());
+  if (state && os::exists(mirror.data_path())) {
+    ES_CHECK(mirror.recover(cancellation));
+  } else {
+    ES_CHECK(mirror.create(hello.origin));
+    state = MirrorState{hello.origin};
+  }
+  if (state->is_complete()) ES_CHECK(check_same_data(state->origin, hello.origin));
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(mirror.data_path()));
+  return PassReceiver(stream, mirror, root, *state, cancellation).run(hello);
+}
+
+}  // namespace
+
+Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
+                                  const os::Cancellation& cancellation) {
+  RecordStream stream(socket, cancellation);
+  Result<ReceivedPass> result = receive_from(stream, mirror, cancellation);
+  if (result.ok()) return result;
+  static_cast<void>(os::remove_tree(mirror.pending_path()).ok());
+  static_cast<void>(stream.send({.kind = Record::kError, .data = result.error().message}).ok() &&
+                    stream.flush().ok());
+  return result;
+}
+
+}  // namespace es::mirrors

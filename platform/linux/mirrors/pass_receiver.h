@@ -1,0 +1,19 @@
+#pragma once
+// The receiving side of a pass (docs/formats/volume-pass.md). It does not trust the sender.
+
+#include "platform/linux/mirrors/mirror_directory.h"
+
+namespace es::mirrors {
+
+struct ReceivedPass {
+  CopyTime copied_at;  // newer than that on the disk, if nothing has changed
+  uint64_t written_bytes = 0;
+};
+
+// Blocks until the pass has ended, and tells the sender of an error. A complete mirror is afterwards
+// what it was, or the new copy. Errors: those of RecordStream and MirrorDirectory; kInvalid; kLimit
+// if the disk is too full; kConflict if the volume must not overwrite the mirror.
+Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
+                                  const os::Cancellation& cancellation);
+
+}  // namespace es::mirrors

@@ -1,0 +1,54 @@
+#include "platform/linux/mirrors/record.h"
+
+#include <zstd.h>
+
+#include "core/wire/codec.h"
+#include "platform/linux/layers/rooted_dir.h"
+
+namespace es::mirrors {
+
+namespace {
+
+bool is_clean_path(const std::string& path) {
+  const Result<std::string> cleaned = layers::RootedDir::clean(path);
+  return cleaned.ok() && *cleaned == path;
+}
+
+}  // namespace
+
+std::string frame(const Record& record) {
+  const std::string bytes = wire::encode(record);
+  std::string framed;
+  for (int shift = 24; shift >= 0; shift -= 8) framed += static_cast<char>(bytes.size() >> shift);
+  return framed += bytes;
+}
+
+void compress(Record& record) {
+  if (record.kind != Record::kWrite) return;
+  std::string packed(record.data.size() - 1, '\0');
+  const size_t size =
+      ZSTD_compress(packed.data(), packed.size(), record.data.data(), record.data.size(), 1);
+  if (ZSTD_isError(size)) return;
+  packed.resize(size);
+  record.data = std::move(packed);
+}
+
+Status unpack_change(Record& record) {
+  const bool names_path = record.kind == Record::kRename ||
+                          (record.kind == Record::kCreate && record.type == kHardLink);
+  const bool is_valid = record.is_change() && is_clean_path(record.path) &&
+                        (!record.path.empty() || record.kind == Record::kSetAttributes) &&
+                        (!names_path || (!record.target.empty() && is_clean_path(record.target))) &&
+                        record.offset <= kMaxFileBytes && record.length <= kMaxFileBytes &&
+                        (record.kind != Record::kWrite || record.length <= kMaxWriteBytes);
+  if (!is_valid) return invalid("a change of a file is malformed");
+  if (record.kind != Record::kWrite || record.data.size() == record.length) return {};
+  std::string bytes(static_cast<size_t>(record.length), '\0');
+  if (ZSTD_decompress(bytes.data(), bytes.size(), record.data.data(), record.data.size()) !=
+      bytes.size())
+    return invalid("compressed data is damaged");
+  record.data = std::move(bytes);
+  return {};
+}
+
+}  // namespace es::mirrors

@@ -1,0 +1,93 @@
+#pragma once
+// Record: one message of a pass, and one entry of a mirror's journal (docs/formats/volume-pass.md).
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/result.h"
+#include "core/base/time.h"
+#include "core/model/meta.h"
+
+namespace es::mirrors {
+
+constexpr size_t kMaxWriteBytes = 128 << 10;
+constexpr size_t kMaxXattrBytes = 256 << 10;  // of one file, names and values
+constexpr size_t kMaxRecordBytes = 512 << 10;
+constexpr uint64_t kMaxFileBytes = uint64_t{1} << 47;
+
+struct Attributes {
+  uint32_t mode = 0;  // without the type
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+  WallTime modified_at = {};
+  WallTime accessed_at = {};
+  Labels xattrs = {};
+
+  static constexpr auto fields() {
+    using A = Attributes;
+    return field_list(field(1, "Mode", &A::mode), field(2, "UID", &A::uid),
+                      field(3, "GID", &A::gid), field(4, "ModifiedAt", &A::modified_at),
+                      field(5, "AccessedAt", &A::accessed_at), field(6, "Xattrs", &A::xattrs));
+  }
+  bool operator==(const Attributes&) const = default;
+};
+
+// The type of a further name of a file. All other types are those of stat(2), such as S_IFREG.
+constexpr uint32_t kHardLink = 1;
+
+struct Record {
+  // The numbers are part of the format.
+  enum Kind : uint32_t {
+    // Changes of a tree.
+    kRename = 1,         // the file `target` becomes `path`, unless that exists
+    kRemove = 2,         // with all that is in it
+    kCreate = 3,         // replaces `path`; `target`: of a link, or a device's number in decimal
+    kResize = 4,         // to `length`
+    kWrite = 5,          // `length` bytes at `offset`; if `data` is shorter, it is a zstd frame
+    kPunchHole = 6,      // `length` bytes at `offset`
+    kSetAttributes = 7,  // removes the extended attributes that are not listed
+    // The changes between two barriers can be applied again after a crash.
+    kBarrier = 8,
+    kSync = 9,  // a barrier that is answered with kDone
+    kHello = 10,
+    kIndexEntry = 11,
+    kIndexBlocks = 12,
+    kCommit = 13,
+    kDone = 14,
+    kError = 15,
+  };
+
+  uint32_t kind = 0;
+  std::string path = {};  // below the root, as RootedDir::clean() returns it; empty: the root
+  std::string target = {};
+  uint32_t type = 0;
+  uint64_t offset = 0;
+  uint64_t length = 0;
+  std::string data = {};
+  Attributes attributes = {};
+
+  bool is_change() const { return kind >= kRename && kind <= kSetAttributes; }
+
+  static constexpr auto fields() {
+    using R = Record;
+    return field_list(field(1, "Kind", &R::kind), field(2, "Path", &R::path),
+                      field(3, "Target", &R::target), field(4, "Type", &R::type),
+                      field(5, "Offset", &R::offset), field(6, "Length", &R::length),
+                      field(7, "Data", &R::data), field(8, "Attributes", &R::attributes));
+  }
+  bool operator==(const Record&) const = default;
+};
+
+using RecordSink = std::function<Status(Record)>;
+
+// Returns the record with its length in front.
+std::string frame(const Record& record);
+
+// Compresses the data of a kWrite, if that makes it shorter.
+void compress(Record& record);
+// Checks an untrusted change without looking at any tree, and undoes compress(). Errors: kInvalid.
+Status unpack_change(Record& record);
+
+}  // namespace es::mirrors

@@ -1,0 +1,81 @@
+#include "platform/linux/mirrors/record_stream.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+
+#include "core/wire/codec.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::mirrors {
+
+namespace {
+
+constexpr size_t kStreamBufferBytes = 64 << 10;
+constexpr size_t kLengthBytes = 4;
+// The links between nodes detect a dead peer much earlier. A live one is silent while it reads the
+// largest volume from the slowest card.
+constexpr Duration kSilenceTimeout = hours(2);
+
+Error connection_lost() { return unavailable("the connection was lost"); }
+
+}  // namespace
+
+Status RecordStream::wait(short events) const {
+  ES_TRY(const bool is_ready, cancellation_.wait(descriptor_, events, kSilenceTimeout));
+  return is_ready ? Status() : unavailable("the other node does not answer");
+}
+
+Status RecordStream::send(const Record& record) {
+  output_ += frame(record);
+  return output_.size() < kStreamBufferBytes ? Status() : flush();
+}
+
+Status RecordStream::flush() {
+  const std::string bytes = std::exchange(output_, {});
+  for (size_t at = 0; at < bytes.size();) {
+    ES_CHECK(wait(POLLOUT));
+    const ssize_t size =
+        ::send(descriptor_, &bytes[at], bytes.size() - at, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (size < 0 && errno != EAGAIN && errno != EINTR) return connection_lost();
+    if (size > 0) at += static_cast<size_t>(size);
+  }
+  sent_bytes_ += bytes.size();
+  return {};
+}
+
+// Returns false if the stream ends before so many bytes are there.
+Result<bool> RecordStream::fill(size_t size) {
+  while (input_.size() - consumed_bytes_ < size) {
+    input_.erase(0, std::exchange(consumed_bytes_, 0));
+    ES_CHECK(wait(POLLIN));
+    const size_t before = input_.size();
+    input_.resize(before + kStreamBufferBytes);
+    const ssize_t added = read(descriptor_, &input_[before], kStreamBufferBytes);
+    const int error = errno;
+    input_.resize(before + static_cast<size_t>(std::max<ssize_t>(added, 0)));
+    if (added == 0 || (added < 0 && error == ECONNRESET)) return false;
+    if (added < 0 && error != EAGAIN && error != EINTR) return os::os_error("cannot read", error);
+  }
+  return true;
+}
+
+Result<Record> RecordStream::receive() {
+  ES_CHECK(flush());
+  ES_TRY(const bool has_length, fill(kLengthBytes));
+  if (!has_length) return input_.empty() ? Result<Record>(Record()) : connection_lost();
+  size_t size = 0;
+  for (size_t i = 0; i < kLengthBytes; ++i)
+    size = size << 8 | static_cast<uint8_t>(input_[consumed_bytes_++]);
+  if (size == 0 || size > kMaxRecordBytes) return corrupt("a record has an invalid length");
+  ES_TRY(const bool is_whole, fill(size));
+  if (!is_whole) return connection_lost();
+  const std::string_view bytes(&input_[consumed_bytes_], size);
+  consumed_bytes_ += size;
+  wire::Budget budget(4 * kMaxRecordBytes);
+  return wire::decode<Record>(bytes, budget);
+}
+
+}  // namespace es::mirrors

@@ -1,0 +1,39 @@
+#pragma once
+// RecordStream: records on a stream socket, or from a file. Its functions block.
+
+#include <cstdint>
+#include <string>
+
+#include "platform/linux/mirrors/record.h"
+#include "platform/linux/os/cancellation.h"
+
+namespace es::mirrors {
+
+// Errors of all functions: kUnavailable if the other side is gone; kPrecondition if cancelled.
+class RecordStream {
+ public:
+  // Both arguments outlive this object.
+  RecordStream(int descriptor, const os::Cancellation& cancellation)
+      : descriptor_(descriptor), cancellation_(cancellation) {}
+
+  // May keep the record in a buffer until flush() or receive().
+  Status send(const Record& record);
+  Status flush();
+  // Returns a record without a kind at the end. Errors: also kCorrupt and kLimit.
+  Result<Record> receive();
+
+  uint64_t sent_bytes() const { return sent_bytes_; }
+
+ private:
+  Status wait(short events) const;
+  Result<bool> fill(size_t size);
+
+  const int descriptor_;
+  const os::Cancellation& cancellation_;
+  std::string output_;
+  std::string input_;
+  size_t consumed_bytes_ = 0;  // of input_
+  uint64_t sent_bytes_ = 0;
+};
+
+}  // namespace es::mirrors

@@ -1,0 +1,166 @@
+#include "platform/linux/mirrors/tree_writer.h"
+
+#include <fcntl.h>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <cstdlib>
+
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
+
+namespace es::mirrors {
+
+namespace {
+
+// Write-back begins after so much, so that little is left for the final sync.
+constexpr uint64_t kMaxDirtyBytes = 4 << 20;
+constexpr uint64_t kDiskBlockBytes = 4096;
+
+// A failure of the disk may pass; all others would repeat.
+Status check_call(bool is_done, const char* what) {
+  if (is_done) return {};
+  const bool is_misfit = errno == ENOENT || errno == EINVAL || errno == ENAMETOOLONG ||
+                         errno == ENOTDIR || errno == EISDIR;
+  return Error{is_misfit ? Errc::kInvalid : Errc::kIo, os::os_error(what).message};
+}
+
+}  // namespace
+
+Status TreeWriter::apply(const Record& change) {
+  const bool is_content = change.kind >= Record::kResize && change.kind <= Record::kPunchHole;
+  if (!is_content || change.path != file_path_) file_ = {};
+  Status status;
+  if (is_content)
+    status = change_content(change);
+  else if (change.kind == Record::kRename)
+    status = rename(change);
+  else if (change.kind == Record::kSetAttributes)
+    status = set_attributes(change);
+  else
+    status = create(change);
+  return status.ok() ? status : about_file(change.path, status.error());
+}
+
+Status TreeWriter::rename(const Record& change) const {
+  if (Node::open(root_, change.path).ok()) return {};  // before a crash
+  ES_TRY(const Node file, Node::open(root_, change.target));
+  if (file.type() != S_IFREG) return invalid("it is not a regular file");
+  ES_TRY(const auto from, root_.locate(change.target));
+  ES_TRY(const auto to, root_.create_parents(change.path));
+  return check_call(
+      renameat(from.parent.get(), from.name.c_str(), to.parent.get(), to.name.c_str()) == 0,
+      "cannot rename it");
+}
+
+// Also for kRemove.
+Status TreeWriter::create(const Record& change) const {
+  ES_TRY(const auto place, root_.locate(change.path));
+  const int parent = place.parent.get();
+  const char* const name = place.name.c_str();
+  ES_CHECK(os::remove_tree(parent, place.name));
+  if (change.kind == Record::kRemove) return {};
+  int result = 0;
+  if (change.type == kHardLink) {
+    ES_TRY(const auto first, root_.locate(change.target));
+    result = linkat(first.parent.get(), first.name.c_str(), parent, name, 0);
+  } else if (change.type == S_IFDIR) {
+    result = mkdirat(parent, name, 0700);
+  } else if (change.type == S_IFLNK) {
+    result = symlinkat(change.target.c_str(), parent, name);
+  } else {
+    result = mknodat(parent, name, (change.type & S_IFMT) | 0600,
+                     std::strtoull(change.target.c_str(), nullptr, 10));
+  }
+  return check_call(result == 0, "cannot create it");
+}
+
+Status TreeWriter::change_content(const Record& change) {
+  if (!file_) {
+    ES_TRY(const Node node, Node::open(root_, change.path));
+    ES_TRY(file_, node.reopen(O_WRONLY));
+    file_path_ = change.path;
+    dirty_bytes_ = 0;
+  }
+  const auto offset = static_cast<off_t>(change.offset);
+  const auto length = static_cast<off_t>(change.length);
+  if (change.kind == Record::kResize)
+    return check_call(ftruncate(file_.get(), length) == 0, "cannot resize it");
+  if (change.kind == Record::kPunchHole) {
+    return check_call(
+        fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length) == 0,
+        "cannot make a hole in it");
+  }
+  for (size_t at = 0; at < change.data.size();) {
+    const ssize_t size = pwrite(file_.get(), &change.data[at], change.data.size() - at,
+                                offset + static_cast<off_t>(at));
+    ES_CHECK(check_call(size > 0, "cannot write it"));
+    at += static_cast<size_t>(size);
+  }
+  if ((dirty_bytes_ += change.length) < kMaxDirtyBytes) return {};
+  dirty_bytes_ = 0;
+  return check_call(
+      sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0,
+      "cannot write it");
+}
+
+// The owner comes first: a change of it clears set-user-ID bits and file capabilities.
+Status TreeWriter::set_attributes(const Record& change) {
+  const Attributes& wanted = change.attributes;
+  ES_TRY(const Node node, Node::open(root_, change.path));
+  const std::string path = node.proc_path();
+  ES_CHECK(check_call(fchownat(node.handle.get(), "", wanted.uid, wanted.gid, AT_EMPTY_PATH) == 0,
+                      "cannot set its owner"));
+  ES_TRY(const Attributes old, node.attributes());
+  for (const auto& [name, value] : old.xattrs) {
+    if (!wanted.xattrs.contains(name)) removexattr(path.c_str(), name.c_str());
+  }
+  for (const auto& [name, value] : wanted.xattrs) {
+    if (setxattr(path.c_str(), name.c_str(), value.data(), value.size(), 0) != 0 &&
+        refused_attribute_.ok())
+      refused_attribute_ =
+          about_file(change.path, os::os_error("cannot set an extended attribute"));
+  }
+  const timespec times[] = {to_timespec(wanted.accessed_at), to_timespec(wanted.modified_at)};
+  return check_call((node.type() == S_IFLNK || chmod(path.c_str(), wanted.mode & 07777) == 0) &&
+                        utimensat(AT_FDCWD, path.c_str(), times, 0) == 0,
+                    "cannot set its mode and times");
+}
+
+DiskSpace::Need DiskSpace::need_of(const Record& change) {
+  Need need;
+  if (change.kind == Record::kCreate) need.files = 1;
+  if (change.kind == Record::kRename)
+    need.files = static_cast<uint64_t>(std::ranges::count(change.path, '/')) + 1;
+  need.bytes = need.files * kDiskBlockBytes;
+  if (change.kind == Record::kWrite) need.bytes += change.length + 2 * kDiskBlockBytes;
+  for (const auto& [name, value] : change.attributes.xattrs)
+    need.bytes += kDiskBlockBytes + value.size();
+  return need;
+}
+
+Status DiskSpace::take(Need need) {
+  // Small, because others write to the disk, too.
+  constexpr Need kGrant{256 << 10, 16};
+  if (need.bytes > granted_.bytes || need.files > granted_.files) {
+    struct statvfs disk{};
+    if (fstatvfs(directory_, &disk) != 0) return os::os_error("cannot find the free space");
+    granted_ = {need.bytes + kGrant.bytes, need.files + kGrant.files};
+    const uint64_t reserve_bytes =
+        std::min<uint64_t>(uint64_t{disk.f_blocks} * disk.f_frsize / 20, 256 << 20);
+    if ((disk.f_blocks != 0 &&
+         uint64_t{disk.f_bavail} * disk.f_frsize < reserve_bytes + granted_.bytes) ||
+        (disk.f_files != 0 && disk.f_favail < disk.f_files / 100 + granted_.files)) {
+      granted_ = {};
+      return Error{Errc::kLimit, "the data disk is too full for the copy; free some space on it"};
+    }
+  }
+  granted_.bytes -= need.bytes;
+  granted_.files -= need.files;
+  return {};
+}
+
+}  // namespace es::mirrors

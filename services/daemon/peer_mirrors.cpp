@@ -1,0 +1,72 @@
+#include "services/daemon/peer_mirrors.h"
+
+#include <sys/socket.h>
+
+#include <algorithm>
+
+#include "platform/linux/os/os_error.h"
+
+namespace es::daemon {
+
+namespace {
+
+// A worker has no table of nodes. Gossip tells it the IP address of another worker, but not the
+// control port, which is taken to be its own. Returns nothing if the driver knows better.
+SocketAddress address_of_worker(const node::LocalNode& self, NodeId other) {
+  const auto member = self.gossip().members().find(other);
+  if (self.tables() != nullptr || member == self.gossip().members().end() ||
+      std::ranges::count(self.membership().managers, other, &wire::ManagerAddress::node) > 0)
+    return {};
+  return {member->second.record.address.ip, self.membership().address.port};
+}
+
+}  // namespace
+
+PeerMirrors::PeerMirrors(Ports ports)
+    : ports_(std::move(ports)),
+      streams_(
+          {.loop = ports_.loop,
+           .self = ports_.self,
+           .send = [this](NodeId to, const driver::Envelope& one) { return send(to, one); },
+           .is_down =
+               [this](NodeId one) { return ports_.node().liveness(one) == NodeState::kDown; },
+           .connect = [this](
+                          NodeId from, const wire::StreamTarget& target,
+                          Done<os::FileHandle> done) { done(local_.accept(from, target.mirror)); },
+           // The answer may wait behind other passes on a slow link, and no person waits for it.
+           .answer_timeout = seconds(16)}),
+      local_({ports_.loop, ports_.volumes, ports_.freezer, ports_.self,
+              [this](NodeId to, VolumeMirrorId mirror, Done<os::FileHandle> done) {
+                connect(to, mirror, std::move(done));
+              },
+              ports_.log}) {}
+
+Status PeerMirrors::send(NodeId to, const driver::Envelope& envelope) const {
+  if (const auto* input = std::get_if<wire::StreamInput>(&envelope.content)) {
+    return ports_.send(to, {wire::PassStream{*input}},
+                       input->open ? address_of_worker(ports_.node(), to) : SocketAddress());
+  }
+  return ports_.send(to, {wire::PassStream{std::get<wire::StreamOutput>(envelope.content)}}, {});
+}
+
+void PeerMirrors::receive(NodeId from, const wire::PassStream& stream) {
+  std::visit([&](const auto& message) { streams_.receive(from, message); }, stream.message);
+}
+
+void PeerMirrors::connect(NodeId to, VolumeMirrorId mirror, Done<os::FileHandle> done) {
+  wire::StreamTarget target;
+  target.mirror = mirror;
+  streams_.open(to, target, [done = std::move(done)](const Status& answer) {
+    int ends[2] = {-1, -1};
+    if (!answer.ok())
+      done(
+          Error{answer.error().code, "cannot reach the receiving node: " + answer.error().message});
+    else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
+      done(os::os_error("cannot create a socket"));
+    else
+      done(os::FileHandle(ends[0]));
+    return os::FileHandle(ends[1]);
+  });
+}
+
+}  // namespace es::daemon

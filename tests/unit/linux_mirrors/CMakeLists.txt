@@ -1,0 +1,1 @@
+es_unit_test(linux_mirrors LIBS es_linux_mirrors)
