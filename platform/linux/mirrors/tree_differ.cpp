@@ -201,18 +201,20 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
   }
   entry->inode = {node->info.st_dev, node->info.st_ino};
   entry->changed_at = to_wall_time(node->info.st_ctim);
+  entry->is_trusted = false;  // until all of it is read
   // A time in the future is as good as one in the past: the clock may be at 1970.
-  entry->is_trusted =
+  bool is_trusted =
       entry->inode == found.inode && entry->changed_at == found.changed_at &&
       std::abs(os::wall_now().ns / 2 - entry->changed_at.ns / 2) >= settling_delay_.ns / 2;
   if (found.type == S_IFREG) {
     const Result<os::FileHandle> file = node->reopen(O_RDONLY);
     if (!file.ok()) return about_file(path, file.error());
-    entry->is_trusted = entry->is_trusted && !is_last_ && arm_change_time(file->get());
+    is_trusted = is_trusted && !is_last_ && arm_change_time(file->get());
     ES_CHECK(update_content(path, file->get(), static_cast<uint64_t>(node->info.st_size), *entry));
   }
   Result<Attributes> attributes = node->attributes();
   if (!attributes.ok()) return about_file(path, attributes.error());
+  entry->is_trusted = is_trusted;
   // Reading a file is not a change.
   const WallTime accessed_at = std::exchange(attributes->accessed_at, {});
   const crypto::KeyedHash hash = crypto::keyed_hash(index_.key, wire::encode(*attributes));

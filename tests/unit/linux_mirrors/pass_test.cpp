@@ -186,6 +186,22 @@ TEST_CASE("a pass that fails leaves the previous copy, and says why") {
   CHECK(tree.copy() == tree.original());
 }
 
+TEST_CASE("a round that ends in the middle of a file does not take it for read") {
+  Prng random(1);
+  MirroredTree tree;
+  tree.settling_delay = {};
+  write_at(tree.source + "/file", 0, noise(random, 16 << 20));
+  REQUIRE(tree.pass() == "ok");
+  write_at(tree.source + "/file", (16 << 20) - 4, "last");
+  const layers::RootedDir root = layers::RootedDir::open(tree.source).value();
+  TreeDiffer differ(root, tree.index, [](const Record&) -> Status { return unavailable("lost"); },
+                    tree.cancellation, {});
+  for (Duration limit = microseconds(100); limit < milliseconds(2); limit = limit * 2)
+    CHECK(!differ.run(false, os::steady_now() + limit).ok());
+  REQUIRE(tree.pass() == "ok");
+  CHECK(tree.copy() == tree.original());
+}
+
 TEST_CASE("a mirror never fills its disk") {
   if (!layers::is_root()) return;
   Prng random(1);
