@@ -1,15 +1,53 @@
 #include "services/container_api/container_api.h"
 
+#include "platform/linux/layers/chunk_pipe.h"
+
 namespace es::container_api {
 
-Context::Context(loop::Loop& on, loop::Post post, const layers::LayerStore& layers,
+namespace {
+
+class ArchiveUpload final : public http::BodySink {
+ public:
+  ArchiveUpload(const CallPtr& call, ReadArchive work, Done<void> done) : client_(call->responder) {
+    // The pipe calls back on the job's thread, while the job holds the call.
+    const auto reader = std::make_shared<const loop::Job*>();
+    pipe_ = std::make_shared<layers::ChunkPipe>([reader, &client = call->responder] {
+      (*reader)->post([&client] { client.pause_body(false); });
+    });
+    context_of(call).jobs.start(
+        [call, reader, pipe = pipe_, work = std::move(work)](const loop::Job& job) {
+          *reader = &job;
+          Status read = work(job, *pipe);
+          pipe->close_reader();
+          return read;
+        },
+        std::move(done));
+  }
+  ~ArchiveUpload() override {
+    if (pipe_) pipe_->abort(unavailable("the archive is incomplete"));
+  }
+
+  void on_chunk(std::string_view chunk) override {
+    if (!pipe_->push(std::string(chunk))) client_.pause_body(true);
+  }
+  void on_end() override { std::exchange(pipe_, nullptr)->finish(); }
+
+ private:
+  http::Responder client_;
+  std::shared_ptr<layers::ChunkPipe> pipe_;
+};
+
+}  // namespace
+
+Context::Context(loop::Loop& on, loop::Post to_loop, const layers::LayerStore& layers,
                  std::function<runtime::ContainerRuntime*()> containers)
     : event_loop(on),
       store(layers),
       runtime(std::move(containers)),
-      jobs(std::move(post), kMaxJobs) {
+      post(std::move(to_loop)),
+      jobs(post, kMaxJobs) {
   for (const auto part : {exec_routes(), copy_routes(), process_routes(), stats_routes(),
-                          disk_routes(), layer_routes()})
+                          disk_routes(), layer_routes(), volume_archive_routes()})
     routes.insert(routes.end(), part.begin(), part.end());
 }
 
@@ -53,6 +91,15 @@ void finish_archive(const api::Call& call, const Status& sent) {
   if (sent.ok()) return call.responder.finish();
   if (call.responder.started()) return call.responder.abort();
   call.fail(sent.error());
+}
+
+std::unique_ptr<http::BodySink> receive_archive(const CallPtr& call, ReadArchive work,
+                                                Done<void> done) {
+  return std::make_unique<ArchiveUpload>(call, std::move(work), std::move(done));
+}
+
+void refuse_empty_archive(const CallPtr& call) {
+  call->fail(invalid("the request has no body; send a tar archive"));
 }
 
 void publish_event(const api::Call& call, const Task& task, std::string action, Labels more) {

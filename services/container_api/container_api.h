@@ -25,7 +25,7 @@ struct Context : api::Extension {
   // Further requests are refused, with a message that repeats the number.
   static constexpr size_t kMaxJobs = 64;
 
-  Context(loop::Loop& on, loop::Post post, const layers::LayerStore& layers,
+  Context(loop::Loop& on, loop::Post to_loop, const layers::LayerStore& layers,
           std::function<runtime::ContainerRuntime*()> containers);
 
   loop::Loop& event_loop;
@@ -36,6 +36,7 @@ struct Context : api::Extension {
   // By the ID of the exec: waits for the end of a command that no longer needs a job.
   std::map<std::string, loop::Readable> exec_ends;
   std::map<TaskId, std::unique_ptr<api::Subscription>> stop_deadlines;
+  const loop::Post post;
   loop::Jobs jobs;
 };
 
@@ -51,6 +52,12 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive);
 void finish_archive(const api::Call& call, const Status& sent);
+// Passes the body of the request to `work`, which runs as a job.
+using ReadArchive = std::function<Status(const loop::Job&, layers::ByteSource&)>;
+std::unique_ptr<http::BodySink> receive_archive(const CallPtr& call, ReadArchive work,
+                                                Done<void> done);
+// The handler of such a route for a request without a body.
+void refuse_empty_archive(const CallPtr& call);
 
 // Adds a container event to the event log. `more`: additional attributes.
 void publish_event(const api::Call& call, const Task& task, std::string action, Labels more = {});
@@ -62,5 +69,6 @@ std::span<const api::Route> process_routes();
 std::span<const api::Route> stats_routes();
 std::span<const api::Route> disk_routes();
 std::span<const api::Route> layer_routes();
+std::span<const api::Route> volume_archive_routes();
 
 }  // namespace es::container_api

@@ -5,7 +5,6 @@
 
 #include "core/base/base64.h"
 #include "core/base/utf8.h"
-#include "platform/linux/layers/chunk_pipe.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/os/open_inside.h"
@@ -102,55 +101,25 @@ void copy_out(const CallPtr& call) {
       [call](const Status& sent) { finish_archive(*call, sent); });
 }
 
-class CopyIn final : public http::BodySink {
- public:
-  CopyIn(const CallPtr& call, const ContainerPath& location) : client_(call->responder) {
-    // The pipe calls back on the job's thread, while the job holds the call.
-    const auto reader = std::make_shared<const loop::Job*>();
-    pipe_ = std::make_shared<layers::ChunkPipe>([reader, &client = call->responder] {
-      (*reader)->post([&client] { client.pause_body(false); });
-    });
-    context_of(call).jobs.start(
-        [location, reader, pipe = pipe_](const loop::Job& job) {
-          *reader = &job;
-          const auto directory = location.open_directory(location.path);
-          Status extracted = directory.ok()
-                                 ? layers::extract_tree(*pipe, location.root->get(), location.path,
-                                                        os::Links::kFollowed)
-                                 : directory.error();
-          pipe->close_reader();
-          return extracted;
-        },
-        api::Call::then<void>(call, [call] { call->reply_empty(); }));
-  }
-  ~CopyIn() override {
-    if (pipe_) pipe_->abort(unavailable("the archive is incomplete"));
-  }
-
-  void on_chunk(std::string_view chunk) override {
-    if (!pipe_->push(std::string(chunk))) client_.pause_body(true);
-  }
-  void on_end() override { std::exchange(pipe_, nullptr)->finish(); }
-
- private:
-  http::Responder client_;
-  std::shared_ptr<layers::ChunkPipe> pipe_;
-};
-
 std::unique_ptr<http::BodySink> copy_in(const CallPtr& call) {
-  const auto location = ContainerPath::of(call);
-  if (location.ok()) return std::make_unique<CopyIn>(call, *location);
-  call->fail(location.error());
-  return nullptr;
-}
-
-void refuse_empty_copy(const CallPtr& call) {
-  call->fail(invalid("the request has no body; send a tar archive"));
+  const auto found = ContainerPath::of(call);
+  if (!found.ok()) {
+    call->fail(found.error());
+    return nullptr;
+  }
+  const auto extract = [location = *found](const loop::Job&,
+                                           layers::ByteSource& archive) -> Status {
+    ES_CHECK(location.open_directory(location.path));
+    return layers::extract_tree(archive, location.root->get(), location.path, os::Links::kFollowed);
+  };
+  return receive_archive(call, extract,
+                         api::Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
 constexpr std::array kCopyRoutes{
     api::Route{"GET", "/containers/{}/archive", api::Access::kAnyNode, copy_out},
-    api::Route{"PUT", "/containers/{}/archive", api::Access::kAnyNode, refuse_empty_copy, copy_in},
+    api::Route{"PUT", "/containers/{}/archive", api::Access::kAnyNode, refuse_empty_archive,
+               copy_in},
 };
 
 }  // namespace

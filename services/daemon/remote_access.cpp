@@ -35,6 +35,8 @@ constexpr std::array kStreamRoutes{
     StreamRoute{StreamPurpose::kCopy, "HEAD", "/containers/{}/archive"},
     StreamRoute{StreamPurpose::kCopy, "GET", "/containers/{}/archive"},
     StreamRoute{StreamPurpose::kCopy, "PUT", "/containers/{}/archive"},
+    StreamRoute{StreamPurpose::kVolume, "GET", "/edgeswarm/v1/volumes/{}/export"},
+    StreamRoute{StreamPurpose::kVolume, "PUT", "/edgeswarm/v1/volumes/{}/import"},
 };
 
 // A connection inside one machine succeeds or fails at once, unless the task's backlog is full.
@@ -55,14 +57,21 @@ Result<os::FileHandle> connect_inside(const dataplane::NetworkNamespace& inside,
   return unavailable("nothing in the task accepts connections at port " + std::to_string(port));
 }
 
+Error remote_exec_forbidden() {
+  return {Errc::kUnauthorized,
+          "it has the setting remote-exec = no; run this command on that board"};
+}
+
 bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view method,
                           std::string_view path) {
   const std::string_view bare = api::without_version(path).value_or({});
   return std::ranges::any_of(kStreamRoutes, [&](const StreamRoute& route) {
     if (route.purpose != target.purpose || route.method != method) return false;
     const auto arguments = api::match(route.pattern, bare);
+    const bool is_volume = target.purpose == StreamPurpose::kVolume;
     return arguments &&
-           (bare.starts_with("/exec/") || arguments->front() == target.task.to_string());
+           (bare.starts_with("/exec/") ||
+            arguments->front() == (is_volume ? target.volume : target.task.to_string()));
   });
 }
 
@@ -109,6 +118,7 @@ RemoteAccess::~RemoteAccess() = default;
 
 void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
                            Done<os::FileHandle> done) {
+  if (target.purpose == StreamPurpose::kVolume) return done(serve_volume(from, target));
   const std::vector<Task> tasks = tasks_.local_tasks();
   const auto task = std::ranges::find(tasks, target.task, &Task::id);
   if (is_closing_ || task == tasks.end() || !container_runs(task->status))
@@ -118,8 +128,7 @@ void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
     const std::string name = api::container_name(*task);
     if (!node_.settings.allows_remote_exec) {
       log_.warn("remote access refused", {{"purpose", purpose}, {"task", name}, {"manager", from}});
-      return done(Error{Errc::kUnauthorized,
-                        "it has the setting remote-exec = no; run this command on that board"});
+      return done(remote_exec_forbidden());
     }
     // With a message of its own, no flood of forwarded connections suppresses an exec's line.
     if (target.purpose == StreamPurpose::kExec)
@@ -131,6 +140,17 @@ void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
   if (target.purpose == StreamPurpose::kPortForward)
     return connect_port(*task, target.port, std::move(done));
   done(serve_api(target));
+}
+
+Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::StreamTarget& target) {
+  if (is_closing_) return unavailable("its daemon is stopping");
+  ES_CHECK(check_volume_name(target.volume));
+  if (!node_.settings.allows_remote_exec) {
+    log_.warn("remote access refused", {{"volume", target.volume}, {"manager", from}});
+    return remote_exec_forbidden();
+  }
+  log_.info("remote access accepted", {{"volume", target.volume}, {"manager", from}});
+  return serve_api(target);
 }
 
 Result<os::FileHandle> RemoteAccess::serve_api(const wire::StreamTarget& target) {

@@ -1,6 +1,6 @@
 #pragma once
 // RemoteAccess: what the streams of managers reach on this node: a port of a task, or the few routes
-// of the API that the stream's purpose needs, for its task only. Logs each access.
+// of the API that the stream's purpose needs, for its task or volume only. Logs each access.
 
 #include <list>
 #include <memory>
@@ -28,6 +28,7 @@ class RemoteAccess {
  private:
   class Session;
 
+  Result<os::FileHandle> serve_volume(NodeId from, const wire::StreamTarget& target);
   Result<os::FileHandle> serve_api(const wire::StreamTarget& target);
   void connect_port(const Task& task, uint16_t port, Done<os::FileHandle> done);
 

@@ -40,6 +40,7 @@ set(image_sources services/images/archive_plan.cpp services/images/image_config.
                   services/images/variants.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(layer_delta LIBS es_linux_layers)
+es_fuzz(volume_pass LIBS es_linux_mirrors)
 es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
 es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
 es_fuzz(registry_response

@@ -116,6 +116,11 @@ Result<bool> TarReader::next(TarEntry& out) {
   return true;
 }
 
+bool TarReader::has_end_marker() const {
+  return delivered_bytes_ > 0 &&
+         archive_filter_bytes(reader_, 0) > archive_read_header_position(reader_);
+}
+
 Result<TarReader::Chunk> TarReader::content() {
   for (;;) {
     const void* bytes = nullptr;

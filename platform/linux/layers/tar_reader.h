@@ -60,6 +60,9 @@ class TarReader {
   Result<bool> next(TarEntry& entry);
   // The content of the entry that next() returned last.
   Result<Chunk> content();
+  // Whether the archive has ended with a block of zeros, and not merely between two entries. Pre:
+  // next() has returned false.
+  bool has_end_marker() const;
 
  private:
   Error last_error() const;

@@ -27,7 +27,7 @@ std::string tar_number(uint64_t number, size_t size) {
   return text;
 }
 
-std::string header_block(const TarEntry& entry, char type) {
+std::string header_block(const TarEntry& entry, char type, bool is_posix = false) {
   std::string block = entry.path;
   block.resize(kHeaderNameBytes);
   for (const uint32_t number : {entry.mode, entry.uid, entry.gid}) block += tar_number(number, 8);
@@ -35,7 +35,10 @@ std::string header_block(const TarEntry& entry, char type) {
   block += tar_number(static_cast<uint64_t>(std::max<int64_t>(entry.modified.tv_sec, 0)), 12);
   const size_t checksum_at = block.size();
   block.append(8, ' ').append(1, type).append(entry.target).resize(257);
-  block.append("ustar  ").resize(kHeaderBytes);
+  block.append(is_posix ? std::string_view("ustar\00000", 8) : "ustar  ").resize(329);
+  if (type == '3' || type == '4')
+    block += tar_number(entry.device_major, 8) + tar_number(entry.device_minor, 8);
+  block.resize(kHeaderBytes);
   const uint64_t sum = std::accumulate(block.begin(), block.end(), uint64_t{0},
                                        [](uint64_t all, unsigned char byte) { return all + byte; });
   return block.replace(checksum_at, 7, tar_number(sum, 7));
@@ -50,11 +53,26 @@ std::string long_name(const std::string& name, char type) {
   return header_block(entry, type) + name + '\0' + padding_after(entry.size);
 }
 
-std::string header_of(const TarEntry& entry) {
-  constexpr std::string_view kTypes = "05216";  // in the order of TarEntry::Kind
-  ES_ASSERT(entry.kind <= TarEntry::Kind::kFifo);
-  return long_name(entry.path, 'L') + long_name(entry.target, 'K') +
-         header_block(entry, kTypes[static_cast<size_t>(entry.kind)]);
+// Each record begins with its own length, in decimal.
+std::string extended_header(const std::map<std::string, std::string>& pax) {
+  std::string records;
+  for (const auto& [key, value] : pax) {
+    const std::string rest = " " + key + "=" + value + "\n";
+    const size_t digits = std::to_string(rest.size() + std::to_string(rest.size()).size()).size();
+    records += std::to_string(rest.size() + digits) + rest;
+  }
+  if (records.empty()) return {};
+  TarEntry entry;
+  entry.path = "././@PaxHeader";
+  entry.size = records.size();
+  return header_block(entry, 'x', true) + records + padding_after(entry.size);
+}
+
+std::string header_of(const TarEntry& entry, const std::map<std::string, std::string>& pax) {
+  constexpr std::string_view kTypes = "0521634";  // in the order of TarEntry::Kind
+  ES_ASSERT(entry.kind < TarEntry::Kind::kOther);
+  return long_name(entry.path, 'L') + long_name(entry.target, 'K') + extended_header(pax) +
+         header_block(entry, kTypes[static_cast<size_t>(entry.kind)], !pax.empty());
 }
 
 }  // namespace
@@ -71,7 +89,8 @@ Result<std::string_view> TarWriter::next() {
   between_ = padding_after(std::exchange(content_bytes_, 0));
   ES_TRY(member_, next_member());
   has_ended_ = !member_;
-  between_ += member_ ? header_of(member_->entry) : std::string(2 * kHeaderBytes, '\0');
+  between_ +=
+      member_ ? header_of(member_->entry, member_->pax) : std::string(2 * kHeaderBytes, '\0');
   return std::string_view(between_);
 }
 

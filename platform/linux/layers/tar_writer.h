@@ -16,8 +16,10 @@ class TarWriter : public ByteSource {
 
  protected:
   struct Member {
-    TarEntry entry;                       // without devices and extended attributes
+    TarEntry entry;                       // without extended attributes
     std::unique_ptr<ByteSource> content;  // only for files
+    // The records of an extended header. With any, the member has the format of POSIX instead.
+    std::map<std::string, std::string> pax = {};
   };
   // Returns nothing at the end.
   virtual Result<std::optional<Member>> next_member() = 0;

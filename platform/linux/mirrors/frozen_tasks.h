@@ -12,47 +12,34 @@ namespace es::mirrors {
 
 class FrozenTasks final : public Writers {
  public:
-  // `freezer` and the loop behind `post` outlive the job. `timeout`: see Freezer::freeze().
-  FrozenTasks(const loop::Job& job, loop::Post post, volumes::Freezer& freezer, std::string volume,
-              Duration timeout)
+  // `job` outlives this object. `timeout`: see Freezer::freeze().
+  FrozenTasks(const loop::Job& job, loop::Post post, std::weak_ptr<volumes::Freezer> freezer,
+              std::string volume, Duration timeout)
       : job_(job),
         post_(std::move(post)),
-        freezer_(freezer),
-        volume_(std::move(volume)),
-        timeout_(timeout) {}
+        state_(new State{std::move(freezer), std::move(volume), timeout}) {}
   // Thaws them, even if the job was cancelled.
-  ~FrozenTasks() override {
-    post_([&freezer = freezer_, ticket = ticket_] {
-      if (*ticket != 0) static_cast<void>(freezer.thaw(*ticket).ok());
-    });
-  }
+  ~FrozenTasks() override;
 
-  Duration pause_limit() const override { return timeout_; }
-  Result<std::optional<Instant>> pause() override {
-    const Result<Instant> deadline = job_.call<Instant>(
-        [&freezer = freezer_, ticket = ticket_, volume = volume_, timeout = timeout_](
-            Done<Instant> done) { *ticket = freezer.freeze(volume, timeout, std::move(done)); });
-    if (!deadline.ok()) return explained(deadline.error());
-    return std::optional(*deadline);
-  }
-  Status resume() override {
-    const Status thawed = job_.call<void>([&freezer = freezer_, ticket = ticket_](Done<void> done) {
-      done(freezer.thaw(std::exchange(*ticket, 0)));
-    });
-    return thawed.ok() ? thawed : explained(thawed.error());
-  }
+  Duration pause_limit() const override { return state_->timeout; }
+  Result<std::optional<Instant>> pause() override;
+  Status resume() override;
 
  private:
-  Error explained(const Error& error) const {
-    return error.code == Errc::kTimeout ? freeze_too_short(timeout_) : error;
-  }
+  struct State {
+    const std::weak_ptr<volumes::Freezer> freezer;
+    const std::string volume;
+    const Duration timeout;
+    uint64_t ticket = 0;  // for the loop's thread, like thaw()
+
+    Status thaw();
+  };
+
+  Error explained(const Error& error) const;
 
   const loop::Job& job_;
   const loop::Post post_;
-  volumes::Freezer& freezer_;
-  const std::string volume_;
-  const Duration timeout_;
-  const std::shared_ptr<uint64_t> ticket_ = std::make_shared<uint64_t>();  // for the loop's thread
+  const std::shared_ptr<State> state_;
 };
 
 }  // namespace es::mirrors

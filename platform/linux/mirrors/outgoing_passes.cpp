@@ -102,7 +102,7 @@ Status OutgoingPasses::run(const loop::Job& job, Pass& pass) {
          job.call<os::FileHandle>([this, request](Done<os::FileHandle> done) {
            ports_.connect(request.to, request.mirror, std::move(done));
          }));
-  FrozenTasks frozen(job, ports_.volumes.post(), ports_.freezer, request.volume,
+  FrozenTasks frozen(job, ports_.volumes.post(), ports_.freezer.weak(), request.volume,
                      std::max(request.freeze_timeout, milliseconds(1)));
   StoppingTasks stopping(pass, [&] {
     job.post([this, mirror = request.mirror] {

@@ -2,6 +2,7 @@
 // Freezer: keeps the containers of a volume from writing. For the loop's thread.
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "core/base/done.h"
@@ -21,6 +22,12 @@ class Freezer {
   // `done` is not called afterwards. Errors: kTimeout if they were thawed earlier; kConflict if
   // another container has got the volume meanwhile.
   virtual Status thaw(uint64_t ticket) = 0;
+
+  // For a job that may outlive this object.
+  std::weak_ptr<Freezer> weak() const { return self_; }
+
+ private:
+  const std::shared_ptr<Freezer> self_{this, [](Freezer*) {}};
 };
 
 }  // namespace es::volumes

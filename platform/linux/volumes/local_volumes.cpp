@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "platform/linux/os/remove_tree.h"
+
 namespace es::volumes {
 
 namespace {
 
 // Tasks may wait for the report, but a disk that fails to read rarely recovers at once.
 constexpr Duration kScanRetryInterval = seconds(10);
+constexpr const char* kTransfersDirectory = ".transfers";
 
 bool is_named_volume(const Mount& mount) {
   return mount.is_volume() && !mount.volume.labels.contains(kAnonymousLabel);
@@ -22,8 +25,11 @@ LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
       scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),
       disk_(post(), 1) {
-  disk_.start<std::string>([this](const loop::Job&) { return store_.empty_trash(); },
-                           [](const auto&) {});
+  const auto clean_up = [this](const loop::Job&) {
+    static_cast<void>(store_.empty_trash().ok());
+    return os::remove_tree(store_.directory_of(kTransfersDirectory));
+  };
+  disk_.start(clean_up, [](const Status&) {});
 }
 
 LocalVolumes::~LocalVolumes() { disk_.wait_until_idle(); }
@@ -129,6 +135,21 @@ void LocalVolumes::set_aside(std::string name, std::string new_name) {
     if (!renamed.ok())
       log_.error("cannot set a volume aside", {{"volume", name}, {"error", renamed.error()}});
   });
+}
+
+std::string LocalVolumes::new_transfer_path() {
+  return store_.directory_of(kTransfersDirectory) + "/" + std::to_string(os::steady_now().ns) +
+         "-" + std::to_string(++transfers_);
+}
+
+void LocalVolumes::move_in(std::string directory, Volume volume, Done<void> done) {
+  const auto work = [this, directory = std::move(directory),
+                     volume = std::move(volume)](const loop::Job&) {
+    Status moved = store_.move_in(directory, volume);
+    rescan();
+    return moved;
+  };
+  disk_.start(work, std::move(done));
 }
 
 void LocalVolumes::watch(Listener listener) {

@@ -43,6 +43,11 @@ class LocalVolumes final : public ports::Volumes {
   void release(TaskId task);
   // See ports::Runtime::set_volume_aside(). Logs a failure.
   void set_aside(std::string name, std::string new_name);
+  // Returns a path on the disk of the volumes for an import or export. It does not exist. What is
+  // left there is removed by the next LocalVolumes.
+  std::string new_transfer_path();
+  // See VolumeStore::move_in().
+  void move_in(std::string directory, Volume volume, Done<void> done);
   // Calls `listener` with all named volumes: soon, and whenever they have changed, before the
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
@@ -73,6 +78,7 @@ class LocalVolumes final : public ports::Volumes {
   std::optional<std::vector<VolumeSummary>> reported_;  // to this listener
   loop::Timer scan_timer_;                              // only after a failure
   std::map<TaskId, std::vector<std::string>> uses_;     // no list is empty
+  uint64_t transfers_ = 0;
   loop::Mailbox results_;
   loop::Jobs disk_;  // last: its thread ends first
 };

@@ -9,6 +9,7 @@
 //   .mirrors/<id>/   see mirrors::MirrorDirectory
 //   .nfs/<name>/     a mount point; not below <name>, so that no removal can reach the server
 //   .scratch/        whatever is being created
+//   .transfers/      imports, and the copies for exports
 //   .trash-N/        what is being removed
 
 #include <cstdint>

@@ -96,7 +96,7 @@ void list_running_tasks(const CallPtr& call) {
 
 Result<wire::StreamTarget> read_stream_target(const Call& call, TaskId task) {
   for (const auto& [purpose, name] : enum_names(wire::StreamPurpose())) {
-    if (name != call.query("purpose")) continue;
+    if (name != call.query("purpose") || purpose == wire::StreamPurpose::kVolume) continue;
     if (purpose != wire::StreamPurpose::kPortForward) return wire::StreamTarget{task, purpose};
     const uint64_t port = parse_count(call.query("port")).value_or(0);
     if (port == 0 || port > UINT16_MAX) return invalid("port: must be a number from 1 to 65535");

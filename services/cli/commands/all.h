@@ -45,6 +45,8 @@ Result<int> network_inspect(Call& call);
 Result<int> network_prune(Call& call);
 
 Result<int> volume_create(Call& call);
+Result<int> volume_export(Call& call);
+Result<int> volume_import(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
 Result<int> volume_release(Call& call);

@@ -151,6 +151,12 @@ def test_task_on_another_board(laptop):
     laptop.sh("edgeswarm service rm far")
 
 
+def test_volume_archive(laptop):
+    """An archive goes from the laptop through a manager to another board, and back."""
+    laptop.sh("tar -c noise | edgeswarm volume import --node pi-3 noise")
+    laptop.sh("edgeswarm volume export --node pi-3 noise | tar -xO ./noise | cmp - noise")
+
+
 def test_port_forward_and_dashboard(laptop):
     """Both listen on the laptop, and reach the cluster through ssh."""
     laptop.sh("edgeswarm service create --name site --network host --constraint node.hostname==pi-3 --stop-grace-period 0s busybox "

@@ -1,0 +1,254 @@
+// `volume export` and `volume import`. A manager passes a request for another node on to that one.
+
+#include <algorithm>
+
+#include "core/base/amount.h"
+#include "core/model/label_registry.h"
+#include "platform/linux/mirrors/frozen_tasks.h"
+#include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/wall_clock.h"
+#include "services/api/access.h"
+#include "services/api/lookup.h"
+#include "services/container_api/container_api.h"
+#include "services/container_api/forwarded_request.h"
+#include "services/json/read.h"
+
+namespace es::container_api {
+
+namespace {
+
+// What a job may know of a request.
+struct Transfer {
+  std::string volume;
+  NodeId node = {};  // empty: this one
+  std::string hostname = {};
+  std::string directory = {};  // on this node, for what is being copied; it does not exist yet
+  std::string data_path = {};
+  std::weak_ptr<volumes::Freezer> freezer = {};
+
+  // `more`: further parameters.
+  Status forward(ForwardedRequest& request, const api::Call& call, const std::string& more,
+                 layers::ByteSource* body) const {
+    wire::StreamTarget target{{}, wire::StreamPurpose::kVolume};
+    target.volume = volume;
+    return request.send(call, node, target,
+                        (body != nullptr ? "PUT" : "GET") + (" /edgeswarm/v1/volumes/" + volume) +
+                            (body != nullptr ? "/import" : "/export") +
+                            "?node=" + node.to_string() + more,
+                        body);
+  }
+};
+
+// Removes a directory with its contents at the end of a scope.
+struct ScratchDirectory {
+  std::string path;
+  ~ScratchDirectory() { static_cast<void>(os::remove_tree(path).ok()); }
+
+  Result<layers::RootedDir> create_data() const {
+    ES_CHECK(os::make_directories(path + "/_data", 0700));
+    return layers::RootedDir::open(path + "/_data");
+  }
+};
+
+Error no_runtime() {
+  return unavailable("this node has no volumes, because it cannot run containers");
+}
+
+// The copies with the data: those that are bound, or else any that are not released.
+std::vector<state::Ref<VolumeCopy>> current_copies(const api::Call& call, bool only_bound) {
+  std::vector<state::Ref<VolumeCopy>> copies;
+  if (const state::Tables* const tables = call.cluster.tables()) {
+    for (const auto& copy : tables->copies_named(call.argument(0))) {
+      if (copy->state == CopyState::kBound || (!only_bound && copy->state != CopyState::kReleased))
+        copies.push_back(copy);
+    }
+  }
+  return copies;
+}
+
+// Returns the ID or name of the node that a request without ?node= is for.
+Result<std::string> default_node(const api::Call& call, NodeId self, bool is_import) {
+  auto copies = current_copies(call, true);
+  if (copies.empty() && !is_import) copies = current_copies(call, false);
+  std::string names;
+  for (const auto& copy : copies) {
+    if (copy->node_id == self) return self.to_string();
+    names += (names.empty() ? "" : ", ") + copy->hostname;
+  }
+  if (copies.empty()) return self.to_string();
+  if (is_import) {
+    return Error{Errc::kConflict, "volume " + call.argument(0) + " is bound to " + names +
+                                      "; choose another name, or a node with --node"};
+  }
+  if (copies.size() == 1) return copies.front()->node_id.to_string();
+  return invalid("volume " + call.argument(0) + " is on " + names + "; choose one with --node");
+}
+
+Result<Transfer> plan_transfer(const CallPtr& call, bool is_import) {
+  ES_CHECK(check_job_limit(context_of(call)));
+  Transfer transfer{call->argument(0)};
+  ES_CHECK(check_volume_name(transfer.volume));
+  const api::LocalStatus self = call->membership.status();
+  std::string node(call->query("node"));
+  if (node.empty()) {
+    ES_TRY(node, default_node(*call, self.node, is_import));
+  }
+  if (node != self.node.to_string()) {
+    ES_CHECK(api::check_manager(self));
+    ES_TRY(const auto found, api::find_node(*call->cluster.tables(), node));
+    if (found->id != self.node)
+      return Transfer{transfer.volume, found->id, found->description.hostname};
+  }
+  runtime::ContainerRuntime* const runtime = context_of(call).runtime();
+  if (runtime == nullptr) return no_runtime();
+  transfer.directory = runtime->volumes().new_transfer_path();
+  transfer.data_path = runtime->volumes().data_path(transfer.volume);
+  transfer.freezer = runtime->freezer().weak();
+  return transfer;
+}
+
+// The runtime may be replaced while a job runs, so it is looked up for each use.
+Result<Volume> find_volume(const loop::Job& job, const CallPtr& call) {
+  return job.call<Volume>([&call](Done<Volume> done) {
+    ports::Volumes* const volumes = call->storage.volumes();
+    if (volumes == nullptr) return done(no_runtime());
+    volumes->find(call->argument(0), std::move(done));
+  });
+}
+
+Status send_tree(const loop::Job& job, const api::Call& call, const layers::RootedDir& root,
+                 std::function<Status()> at_end) {
+  ES_TRY(mirrors::Entries entries, mirrors::scan_tree(root, {}, job.cancellation()));
+  mirrors::VolumeArchive archive(root, std::move(entries), std::move(at_end));
+  return send_archive(job, call, {}, archive);
+}
+
+Duration freeze_timeout_of(const Labels& labels) {
+  const auto label = labels.find("edgeswarm.volume.freeze-timeout");
+  return label == labels.end() ? seconds(5) : parse_duration(label->second).value_or(seconds(5));
+}
+
+// Tasks cannot stay frozen until a client has read everything, so their volume is copied first.
+Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                    std::optional<Duration> freeze_timeout) {
+  ES_TRY(const Volume volume, find_volume(job, call));
+  if (!volume.options.empty()) {
+    return Error{Errc::kUnsupported,
+                 "it has driver options, and only plain directories on the data disk are exported"};
+  }
+  const auto check_same_volume = [&]() -> Status {
+    ES_TRY(const Volume now, find_volume(job, call));
+    if (now.created_at == volume.created_at) return {};
+    return Error{Errc::kConflict, "it was replaced meanwhile"};
+  };
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(transfer.data_path));
+  const loop::Post& post = context_of(call).post;
+  if (mirrors::FrozenTasks none(job, post, transfer.freezer, volume.name, {}); none.pause().ok()) {
+    return send_tree(job, *call, root, [&] {
+      const Status unused = none.resume();
+      return unused.ok() ? check_same_volume() : unused;
+    });
+  }
+  const ScratchDirectory scratch{transfer.directory};
+  ES_TRY(const layers::RootedDir copy, scratch.create_data());
+  mirrors::FrozenTasks tasks(job, post, transfer.freezer, volume.name,
+                             freeze_timeout.value_or(freeze_timeout_of(volume.labels)));
+  ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
+  ES_CHECK(check_same_volume());
+  return send_tree(job, *call, copy, [] { return Status(); });
+}
+
+// `volume update` changes the setting in the cluster, not the labels on the node.
+std::optional<Duration> known_freeze_timeout(const api::Call& call) {
+  if (const auto ms = parse_count(call.query("freeze-ms")); ms && *ms > 0)
+    return milliseconds(static_cast<int64_t>(std::min<uint64_t>(*ms, hours(1).ms())));
+  return std::nullopt;
+}
+
+void export_volume(const CallPtr& call) {
+  ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
+  const auto work = [call, transfer,
+                     timeout = known_freeze_timeout(*call)](const loop::Job& job) -> Status {
+    if (!transfer.node.empty()) {
+      ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+      ES_CHECK(transfer.forward(
+          request, *call, timeout ? "&freeze-ms=" + std::to_string(timeout->ms()) : "", nullptr));
+      return send_archive(job, *call, {}, request);
+    }
+    Status sent = export_local(job, call, transfer, timeout);
+    if (sent.ok() || sent.error().code == Errc::kNotFound) return sent;
+    return Error{sent.error().code,
+                 "cannot export volume " + transfer.volume + ": " + sent.error().message};
+  };
+  loop::Jobs& jobs = context_of(call).jobs;
+  const uint64_t id = jobs.start(work, [call](const Status& sent) {
+    if (!sent.ok() && call->responder.started())
+      call->log.warn("export abandoned", {{"volume", call->argument(0)}, {"error", sent.error()}});
+    finish_archive(*call, sent);
+  });
+  call->responder.on_gone([&jobs, id] { jobs.cancel(id); });
+}
+
+Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                    const Labels& labels, layers::ByteSource& archive) {
+  const Result<Volume> existing = find_volume(job, call);
+  if (existing.ok()) {
+    return Error{Errc::kConflict, "volume " + transfer.volume +
+                                      " already exists; choose another name, or remove it first"};
+  }
+  if (existing.error().code != Errc::kNotFound) return existing.error();
+  const ScratchDirectory scratch{transfer.directory};
+  ES_TRY(const layers::RootedDir root, scratch.create_data());
+  ES_CHECK(mirrors::unpack_volume(archive, root));
+  return job.call<void>([&](Done<void> done) {
+    runtime::ContainerRuntime* const runtime = context_of(call).runtime();
+    if (runtime == nullptr) return done(no_runtime());
+    runtime->volumes().move_in(transfer.directory, {transfer.volume, labels, {}, os::wall_now()},
+                               std::move(done));
+  });
+}
+
+Result<Labels> read_import_labels(const api::Call& call) {
+  Labels labels;
+  if (call.query("labels").empty()) return labels;
+  ES_TRY(const Json document, json::parse(call.query("labels")));
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(document, labels, json::Path(unknown)));
+  ES_CHECK(check_labels(LabelPlace::kVolume, labels));
+  return labels;
+}
+
+Result<std::unique_ptr<http::BodySink>> start_import(const CallPtr& call) {
+  ES_TRY(const Labels labels, read_import_labels(*call));
+  ES_TRY(const Transfer transfer, plan_transfer(call, true));
+  const std::string more = "&labels=" + http::percent_encode(call->query("labels"));
+  const auto work = [=](const loop::Job& job, layers::ByteSource& archive) -> Status {
+    if (transfer.node.empty()) return import_local(job, call, transfer, labels, archive);
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(transfer.forward(request, *call, more, &archive));
+    return layers::skip_all(request);
+  };
+  return receive_archive(call, work,
+                         api::Call::then<void>(call, [call] { call->reply_empty(201); }));
+}
+
+std::unique_ptr<http::BodySink> import_volume(const CallPtr& call) {
+  auto sink = start_import(call);
+  if (sink.ok()) return *std::move(sink);
+  call->fail(sink.error());
+  return nullptr;
+}
+
+constexpr std::array kVolumeArchiveRoutes{
+    api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},
+    api::Route{"PUT", "/edgeswarm/v1/volumes/{}/import", api::Access::kAnyNode,
+               refuse_empty_archive, import_volume},
+};
+
+}  // namespace
+
+std::span<const api::Route> volume_archive_routes() { return kVolumeArchiveRoutes; }
+
+}  // namespace es::container_api
