@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench create|exec|failover|grow|idle|images|network|per_byte|pull|status|store [COUNT]
+# usage: ./dev bench create|exec|failover|grow|idle|images|move|network|per_byte|pull|status|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -15,6 +15,8 @@
 #              etcd and serf; size of the binary; time from start until the API responds
 #   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
 #              Swarm; time until a small image runs on COUNT nodes
+#   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
+#              compared with stopping it and `rsync -a`
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for
@@ -27,9 +29,9 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
-  create | exec | failover | grow | idle | images | network | per_byte | pull | status | store) ;;
+  create | exec | failover | grow | idle | images | move | network | per_byte | pull | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose create, exec, failover, grow, idle, images, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose create, exec, failover, grow, idle, images, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup

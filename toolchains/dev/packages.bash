@@ -50,6 +50,12 @@ fetch_etcd() {
   [[ -x $ES_ETCD ]] || fetch_from_package etcd-server usr/bin/etcd "$EDGESWARM_CACHE/etcd"
 }
 
+# rsync, to compare a move with.
+fetch_rsync() {
+  export ES_RSYNC=$EDGESWARM_CACHE/rsync
+  fetch_packages "$ES_RSYNC" rsync libpopt0
+}
+
 # The programs of config/examples, and the libraries for them that this machine lacks.
 fetch_example_programs() {
   local libraries postgresql programs directory
