@@ -84,6 +84,8 @@ class Agent {
 
   // Takes all named volumes of this node.
   void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
+  NodeVolumes& volumes() { return volumes_; }
+  const NodeVolumes& volumes() const { return volumes_; }
   // The result of WatchDevices, and each later change.
   void set_devices(DeviceScan scan) { devices_.set_scan(std::move(scan)); }
   // See NodeImages.

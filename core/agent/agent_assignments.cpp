@@ -19,7 +19,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
     if (partial_set_.ids.erase(id) > 0)
       std::erase_if(partial_set_.tasks, [&](const Task& task) { return task.id == id; });
   }
-  if (assignments.released) volumes_.set_released(*assignments.released);
+  if (assignments.released) volumes_.set_assignments(*assignments.released);
   if (assignments.images) images_.set_retention(*assignments.images, effects_);
   if (assignments.devices) devices_.set_requested(assignments.devices->names);
   update_network(network_.apply(assignments));

@@ -41,7 +41,7 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
     // The leader keeps the record of a missing volume while a task may still create it.
     if (is_terminal(local.status.state) && !local.volumes.empty()) volumes_.mark_unreported();
   }
-  report.inventory = volumes_.take_inventory();
+  report.inventory = volumes_.take_inventory(now);
   report.images = images_.take_inventory(report.sequence);
   report.devices = devices_.take_inventory();
   return report;

@@ -179,6 +179,7 @@ std::optional<std::string> Agent::dependency_to_wait_for(const LocalTask& local)
 std::optional<std::string> Agent::volume_to_wait_for(const LocalTask& local) const {
   for (const std::string& volume : local.volumes) {
     if (volumes_.is_released(volume)) return "waiting until volume " + volume + " is set aside";
+    if (volumes_.is_in_transit(volume)) return "waiting for the move of volume " + volume;
     if (has_open(volume, true))
       return "waiting until the previous task has closed volume " + volume;
   }

@@ -11,6 +11,7 @@
 #include "core/base/log.h"
 #include "core/model/registry_login.h"
 #include "core/ports/images.h"
+#include "core/ports/mirrors.h"
 #include "core/ports/runtime.h"
 #include "core/wire/network.h"
 
@@ -86,6 +87,18 @@ struct SetVolumeAside {
   std::string new_name;
 };
 
+// The functions of ports::Mirrors. Results: see NodeVolumes.
+struct MirrorRequest {
+  struct Finish {
+    VolumeMirrorId mirror;
+  };
+  struct Cancel {
+    VolumeMirrorId mirror;
+  };
+  using Accept = std::map<VolumeMirrorId, NodeId>;
+  std::variant<ports::MirrorPass, Finish, Cancel, Accept, ports::MirrorChange> call;
+};
+
 // Write the task's record, or delete it if `record` is empty.
 struct SaveTask {
   TaskId task;
@@ -120,6 +133,6 @@ struct MarkNode {
 using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
                             RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
                             AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside,
-                            RetainImages, CopyImage, WatchDevices, KillContainer>;
+                            RetainImages, CopyImage, WatchDevices, KillContainer, MirrorRequest>;
 
 }  // namespace es::agent

@@ -5,38 +5,133 @@
 
 namespace es::agent {
 
+using Change = ports::MirrorChange;
+
 void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
-  if (inventory_ && inventory_->volumes == volumes) return;
-  inventory_ = {std::move(volumes)};
+  if (volumes_ == volumes) return;
+  volumes_ = std::move(volumes);
   mark_unreported();
 }
 
-std::optional<wire::VolumeInventory> NodeVolumes::take_inventory() {
-  return std::exchange(is_reported_, true) ? std::nullopt : inventory_;
+void NodeVolumes::set_mirrors(Instant now, std::vector<MirrorSummary> mirrors) {
+  mirrors_ = std::move(mirrors);
+  mirrors_seen_at_ = now;
+  mark_unreported();
 }
 
-void NodeVolumes::set_released(const wire::ReleasedVolumes& released) {
-  const std::map<std::string, Release> before = std::exchange(released_, {});
-  for (const wire::ReleasedVolume& volume : released.volumes) {
-    const auto known = before.find(volume.name);
-    const bool is_known = known != before.end() && known->second.new_name == volume.new_name;
-    released_[volume.name] = is_known ? known->second : Release{volume.new_name};
-    if (!is_known) mark_unreported();  // this node may not have it, and nothing else would say so
+void NodeVolumes::pass_changed(Instant now, VolumeMirrorId mirror,
+                               const std::optional<Status>& result) {
+  const std::vector<wire::MoveReport> before = passes_.move_reports();
+  passes_.changed(now, mirror, result);
+  if (passes_.move_reports() != before) mark_unreported();
+}
+
+std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
+  std::vector<MirrorSummary> all = mirrors_.value_or(std::vector<MirrorSummary>());
+  for (MirrorSummary& one : all) {
+    if (one.age) one.age = *one.age + (now - mirrors_seen_at_);
+  }
+  return all;
+}
+
+std::optional<wire::VolumeInventory> NodeVolumes::take_inventory(Instant now) {
+  if (std::exchange(is_reported_, true) || !volumes_) return std::nullopt;
+  return wire::VolumeInventory{*volumes_, mirrors_at(now), passes_.move_reports(),
+                               mirrors_.has_value()};
+}
+
+std::vector<wire::MirrorReadings> NodeVolumes::readings(Instant now) const {
+  std::vector<wire::MirrorReadings> all = passes_.failures();
+  for (const MirrorSummary& one : mirrors_at(now)) {
+    if (one.is_complete && one.age) all.push_back({one.id, one.name, one.age->ns});
+  }
+  if (all.size() > wire::kMaxMirrorReadings) all.resize(wire::kMaxMirrorReadings);
+  return all;
+}
+
+void NodeVolumes::set_assignments(const wire::VolumeAssignments& assignments) {
+  const wire::VolumeAssignments before = assignments_.value_or(wire::VolumeAssignments());
+  // This node may not have what it must get rid of, and nothing else would say so.
+  if (before.volumes != assignments.volumes || before.incoming != assignments.incoming)
+    mark_unreported();
+  assignments_ = assignments;
+  passes_.assign(assignments.outgoing);
+}
+
+const VolumeSummary* NodeVolumes::find_volume(const std::string& name) const {
+  if (!volumes_) return nullptr;
+  const auto found = std::ranges::find(*volumes_, name, &VolumeSummary::name);
+  return found == volumes_->end() ? nullptr : &*found;
+}
+
+bool NodeVolumes::is_released(const std::string& name) const {
+  return assignments_ &&
+         std::ranges::count(assignments_->volumes, name, &wire::ReleasedVolume::name) > 0;
+}
+
+bool NodeVolumes::is_in_transit(const std::string& name) const {
+  const VolumeSummary* const volume = find_volume(name);
+  if (volume != nullptr) return !volume->handed_over.empty() || passes_.is_handing_over(name);
+  return assignments_ && std::ranges::any_of(assignments_->incoming, [&](const auto& one) {
+           return one.promoted_at && one.name == name;
+         });
+}
+
+void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const {
+  for (const auto& [name, new_name, demoted_to] : assignments_->volumes) {
+    if (find_volume(name) == nullptr || find_volume(new_name) != nullptr || is_open(name)) continue;
+    // One that was not handed over may have changes that the new owner lacks.
+    if (demoted_to.empty() || find_volume(name)->handed_over.empty())
+      requests[new_name] = SetVolumeAside{name, new_name};
+    else
+      requests[new_name] = MirrorRequest{Change{Change::Kind::kDemote, demoted_to, name}};
+  }
+  for (const VolumeSummary& volume : *volumes_) {
+    if (!volume.handed_over.empty() && !is_released(volume.name) &&
+        !passes_.has_move(volume.handed_over))
+      requests[volume.name] = MirrorRequest{Change{Change::Kind::kTakeBack, {}, volume.name}};
   }
 }
 
-Instant NodeVolumes::tick(Instant now, const IsOpen& is_open, std::vector<Effect>& effects) {
-  Instant next = kNever;
-  for (auto& [name, release] : released_) {
-    const auto has = [&](const std::string& one) {
-      return inventory_ && std::ranges::count(inventory_->volumes, one, &VolumeSummary::name) > 0;
-    };
-    if (!has(name) || has(release.new_name) || is_open(name)) continue;
-    if (!release.requested_at || now >= *release.requested_at + kSetAsideInterval) {
-      release.requested_at = now;
-      effects.emplace_back(SetVolumeAside{name, release.new_name});
+void NodeVolumes::add_mirror_changes(Requests& requests) const {
+  const std::vector<wire::IncomingMirror>& incoming = assignments_->incoming;
+  for (const MirrorSummary& mirror : *mirrors_) {
+    const auto assigned = std::ranges::find(incoming, mirror.id, &wire::IncomingMirror::id);
+    Change change{Change::Kind::kRemove, mirror.id};
+    if (assigned == incoming.end()) {  // it may be the last copy of the data
+      if (mirror.is_complete)
+        change = {Change::Kind::kSetAside, mirror.id, set_aside_name(mirror.name, mirror.id)};
+    } else if (assigned->promoted_at) {
+      if (!mirror.is_complete || find_volume(assigned->name) != nullptr) continue;
+      change = {Change::Kind::kPromote, mirror.id, assigned->name, *assigned->promoted_at};
+    } else if (!assigned->is_discarded) {
+      continue;
     }
-    next = earlier(next, *release.requested_at + kSetAsideInterval);
+    requests[mirror.id.to_string() + "/" + change.name] = MirrorRequest{change};
+  }
+}
+
+Instant NodeVolumes::tick(Instant now, const IsVolumeOpen& is_open, std::vector<Effect>& effects) {
+  if (!assignments_ || !volumes_) return kNever;
+  MirrorRequest::Accept accepted;
+  for (const wire::IncomingMirror& one : assignments_->incoming) {
+    const VolumeSummary* const volume = find_volume(one.name);
+    const bool awaits_demotion = volume != nullptr && !volume->handed_over.empty();
+    if (!one.is_discarded && !one.promoted_at && !awaits_demotion) accepted[one.id] = one.from;
+  }
+  if (std::exchange(accepted_, accepted) != accepted) effects.emplace_back(MirrorRequest{accepted});
+
+  Requests requests;
+  add_volume_changes(is_open, requests);
+  if (mirrors_) add_mirror_changes(requests);
+  std::erase_if(requested_at_, [&](const auto& one) {
+    return !requests.contains(one.first) || now >= one.second + kSetAsideInterval;
+  });
+  Instant next = passes_.tick(now, *volumes_, is_open, effects);
+  for (auto& [key, effect] : requests) {
+    const auto [requested, is_new] = requested_at_.emplace(key, now);
+    if (is_new) effects.push_back(std::move(effect));
+    next = earlier(next, requested->second + kSetAsideInterval);
   }
   return next;
 }

@@ -1,49 +1,65 @@
 #pragma once
-// NodeVolumes: the named volumes of this node, and those that the cluster has released
-// (docs/decisions/0026).
+// NodeVolumes: the named volumes and the mirrors on this node's disk. It reports them, and changes
+// them as the leader's assignments say (docs/decisions/0026 and 0054).
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "core/agent/effects.h"
+#include "core/agent/mirror_passes.h"
+#include "core/wire/readings.h"
 #include "core/wire/session.h"
 
 namespace es::agent {
 
-// How often a released volume is set aside again if that has failed, for example on a full disk.
+// How often a change is requested again if it has failed, for example on a full disk.
 constexpr Duration kSetAsideInterval = seconds(30);
 
 class NodeVolumes {
  public:
-  // Takes all named volumes, as the host has found them.
+  // Both take all of their kind, as the host has found them.
   void set_inventory(std::vector<VolumeSummary> volumes);
+  void set_mirrors(Instant now, std::vector<MirrorSummary> mirrors);
+  // See MirrorPasses::changed().
+  void pass_changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result);
+
   // Makes take_inventory() return the inventory again.
   void mark_unreported() { is_reported_ = false; }
-  bool has_unreported() const { return inventory_ && !is_reported_; }
+  bool has_unreported() const { return volumes_ && !is_reported_; }
   // Returns the inventory if it is known, and has_unreported().
-  std::optional<wire::VolumeInventory> take_inventory();
+  std::optional<wire::VolumeInventory> take_inventory(Instant now);
+  // At most wire::kMaxMirrorReadings.
+  std::vector<wire::MirrorReadings> readings(Instant now) const;
 
-  // Takes all released volumes, as the leader has sent them.
-  void set_released(const wire::ReleasedVolumes& released);
+  // They stay in force without a leader.
+  void set_assignments(const wire::VolumeAssignments& assignments);
   // No container may open such a volume until the leader knows that it was set aside.
-  bool is_released(const std::string& name) const { return released_.contains(name); }
+  bool is_released(const std::string& name) const;
+  // Nor one that is being handed over, or that a mirror is about to become.
+  bool is_in_transit(const std::string& name) const;
 
-  // Sets aside the released volumes that no container has open. Returns when to call it again.
-  using IsOpen = std::function<bool(const std::string& name)>;
-  Instant tick(Instant now, const IsOpen& is_open, std::vector<Effect>& effects);
+  // Returns when to call it again.
+  Instant tick(Instant now, const IsVolumeOpen& is_open, std::vector<Effect>& effects);
 
  private:
-  struct Release {
-    std::string new_name;
-    std::optional<Instant> requested_at = {};
-  };
+  // Identifies a change by the name of its volume or the ID of its mirror, and by its outcome.
+  using Requests = std::map<std::string, Effect>;
 
-  std::optional<wire::VolumeInventory> inventory_;
+  const VolumeSummary* find_volume(const std::string& name) const;
+  void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;
+  void add_mirror_changes(Requests& requests) const;
+  std::vector<MirrorSummary> mirrors_at(Instant now) const;
+
+  std::optional<std::vector<VolumeSummary>> volumes_;
+  std::optional<std::vector<MirrorSummary>> mirrors_;
+  Instant mirrors_seen_at_;  // their ages count from this time
   bool is_reported_ = false;
-  std::map<std::string, Release> released_;
+  std::optional<wire::VolumeAssignments> assignments_;
+  MirrorRequest::Accept accepted_;
+  std::map<std::string, Instant> requested_at_;  // by the keys of Requests
+  MirrorPasses passes_;
 };
 
 }  // namespace es::agent

@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "core/dispatcher/network_state.h"
+#include "core/dispatcher/volume_assignments.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_devices.h"
 #include "core/state/bare_task.h"
@@ -47,15 +48,6 @@ std::vector<TaskId> removed_tasks(const state::Tables& tables, NodeId node,
     if (!task || task->node_id != node) gone.push_back(id);
   }
   return gone;
-}
-
-wire::ReleasedVolumes released_volumes(const state::Tables& tables, NodeId node) {
-  wire::ReleasedVolumes released;
-  for (const auto& copy : tables.copies_on(node)) {
-    if (copy->state == CopyState::kReleased)
-      released.volumes.push_back({copy->name, set_aside_name(*copy)});
-  }
-  return released;
 }
 
 // A node has a secret or config only while one of its tasks needs it. Returns false if the window
@@ -192,7 +184,12 @@ void Dispatcher::track(const state::Altered<Service>& service) {
 }
 
 void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
-  if (copy.object().state == CopyState::kReleased) dirty_.insert(copy.object().node_id);
+  for (const state::Ref<VolumeCopy>& one : {copy.before, copy.after}) {
+    if (!one) continue;
+    if (one->state == CopyState::kReleased || !one->mirrors.empty() || !one->promoted_from.empty())
+      dirty_.insert(one->node_id);
+    for (const VolumeMirror& mirror : one->mirrors) dirty_.insert(mirror.node_id);
+  }
 }
 
 void Dispatcher::track(const state::Altered<Node>& node) {
@@ -408,7 +405,7 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const TaskId task : removed_tasks(tables, node, session)) {
     if (!flush.remove(task)) return;
   }
-  const wire::ReleasedVolumes released = released_volumes(tables, node);
+  const wire::VolumeAssignments released = volume_assignments(tables, node);
   if (session.released != released && !flush.put(released)) return;
   if (const auto known = tables.node(node); known && known->feature_level >= kDeployLevel) {
     const ImageRetention images = keepers_.retention_of(node);

@@ -12,7 +12,8 @@ struct ImageKeepers::Candidate {
   NodeId node;
   std::optional<ImageState> state;  // empty: it has reported nothing about the image
   bool is_down = false;
-  bool has_task = false;  // of a service that uses the image; then it probably has the image
+  bool has_task = false;    // of a service that uses the image; then it probably has the image
+  bool has_mirror = false;  // of a volume of such a service
   int score = 0;
 
   bool has_image() const { return state && *state != ImageState::kFailed; }
@@ -35,10 +36,24 @@ bool has_task_of(const state::Tables& tables, NodeId node, const state::ImageCat
   });
 }
 
+// After a move or a promotion, the task must not have to wait for its image.
+bool has_mirror_for(const state::Tables& tables, NodeId node, const state::ImageCatalog::Use& use) {
+  for (const auto& copy : tables.copies_mirrored_on(node)) {
+    for (const Service* service : use.services) {
+      if (copy->mirror_on(node) != nullptr &&
+          std::ranges::count(copy->claims, service->spec.name, &VolumeClaim::service) > 0)
+        return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 void ImageKeepers::on_event(const state::Event& event) {
   const auto* service = std::get_if<state::Altered<Service>>(&event);
+  if (const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event))
+    is_dirty_ = is_dirty_ || !copy->object().mirrors.empty();
   is_dirty_ =
       is_dirty_ || std::holds_alternative<state::Altered<Node>>(event) ||
       (service != nullptr && (!service->before || !service->after ||
@@ -64,9 +79,10 @@ std::vector<ImageKeepers::Candidate> ImageKeepers::rank(const state::Tables& tab
     const bool was_chosen =
         one.state || (planned != plan_.end() && planned->second.keeps(use.digest));
     one.has_task = !one.has_image() && has_task_of(tables, id, use);
-    for (const bool criterion :
-         {!one.is_down, could_run(*node, use), one.has_image(), one.state == ImageState::kLoaded,
-          was_chosen, liveness.of(id) == NodeState::kReady, one.has_task})
+    one.has_mirror = could_run(*node, use) && has_mirror_for(tables, id, use);
+    for (const bool criterion : {!one.is_down, could_run(*node, use), one.has_mirror,
+                                 one.has_image(), one.state == ImageState::kLoaded, was_chosen,
+                                 liveness.of(id) == NodeState::kReady, one.has_task})
       one.score = 2 * one.score + criterion;
     ranked.insert(
         std::ranges::upper_bound(ranked, one.score, std::ranges::greater(), &Candidate::score),
@@ -86,8 +102,9 @@ void ImageKeepers::choose(const std::vector<Candidate>& ranked, const state::Ima
   size_t expected = 0;  // of the chosen nodes, those that have not failed
   size_t complete = 0;  // and those that have the image
   for (const Candidate& one : ranked) {
-    const bool is_chosen = expected < state::kImageCopies && chosen < kMaxKeepers && !one.is_down &&
-                           has_source && !use.reference.empty();
+    const bool is_chosen =
+        (one.has_mirror || (expected < state::kImageCopies && chosen < kMaxKeepers)) &&
+        !one.is_down && has_source && !use.reference.empty();
     if (is_chosen) {
       ++chosen;
       expected += one.state != ImageState::kFailed;

@@ -85,7 +85,7 @@ bool SessionFlush::put(const StoredFile& file) {
   return true;
 }
 
-bool SessionFlush::put(const wire::ReleasedVolumes& released) {
+bool SessionFlush::put(const wire::VolumeAssignments& released) {
   const size_t bytes = wire::encoded_size(released);
   if (!reserve(bytes)) return false;
   session_.released = next_.released = released;

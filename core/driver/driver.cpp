@@ -21,6 +21,7 @@ Result<std::unique_ptr<Driver>> Driver::start(
 
 Driver::~Driver() {
   *alive_ = false;
+  if (ports_.mirrors != nullptr) ports_.mirrors->watch(nullptr);
   // A fetch would wait for a leader for ever.
   if (node_ && ports_.distribution != nullptr) {
     for (const auto& [id, local] : node_->agent().tasks()) {
@@ -40,6 +41,7 @@ void Driver::begin() {
     });
   }
   arm_renewal(ports_.clock.wall());
+  if (ports_.mirrors != nullptr) ports_.mirrors->watch(this);
   handle(node::Tick{});
 }
 

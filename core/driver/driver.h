@@ -18,6 +18,7 @@
 #include "core/ports/image_distribution.h"
 #include "core/ports/images.h"
 #include "core/ports/lan.h"
+#include "core/ports/mirrors.h"
 #include "core/ports/runtime.h"
 #include "core/ports/signer.h"
 #include "core/ports/store.h"
@@ -46,10 +47,13 @@ struct Ports {
   ports::Runtime& runtime;
   Host& host;
   ports::ImageDistribution* distribution = nullptr;  // null: only the images of this node
-  ports::Lan* lan = nullptr;  // null: this node never holds the floating address
+  ports::Lan* lan = nullptr;          // null: this node never holds the floating address
+  ports::Mirrors* mirrors = nullptr;  // null: this node has no volumes
 };
 
-class Driver final : public ports::Transport::Listener, public ports::Lan::Listener {
+class Driver final : public ports::Transport::Listener,
+                     public ports::Lan::Listener,
+                     public ports::Mirrors::Listener {
  public:
   using CommandCallback = std::function<void(Result<orchestrator::CommandResult>)>;
 
@@ -94,6 +98,13 @@ class Driver final : public ports::Transport::Listener, public ports::Lan::Liste
   void on_manager_found(NodeId node, const SocketAddress& address) override;
   void on_lan_changed(const ports::LanLink& link) override { handle(node::LanChanged{link}); }
   void on_arp(const ArpPacket& packet) override { handle(node::ArpReceived{packet}); }
+  void mirrors_changed(std::vector<MirrorSummary> mirrors) override {
+    handle(node::MirrorsChanged{std::move(mirrors)});
+  }
+  void pass_caught_up(VolumeMirrorId mirror) override { handle(node::PassChanged{mirror, {}}); }
+  void pass_ended(VolumeMirrorId mirror, Status status) override {
+    handle(node::PassChanged{mirror, std::move(status)});
+  }
 
   // Handles the event, and all events that follow from it at once. An event that arrives while
   // another one is handled waits, because the effects of one step must be executed before the next.
@@ -159,6 +170,7 @@ class Driver final : public ports::Transport::Listener, public ports::Lan::Liste
   void execute(agent::RemoveContainer& effect);
   void execute(agent::ProbeContainer& effect);
   void execute(agent::SetVolumeAside& effect);
+  void execute(agent::MirrorRequest& effect);
   void execute(agent::AnnounceHealth&) {}  // the host sees every effect
 
   Ports ports_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/agent/container.h"
+#include "core/base/overloaded.h"
 #include "core/driver/driver.h"
 
 namespace es::driver {
@@ -224,6 +225,18 @@ void Driver::execute(agent::ProbeContainer& effect) {
 
 void Driver::execute(agent::StartContainer& effect) {
   ports_.runtime.start(std::move(effect.config));
+}
+
+void Driver::execute(agent::MirrorRequest& effect) {
+  using Request = agent::MirrorRequest;
+  if (ports_.mirrors == nullptr) return;
+  ports::Mirrors& mirrors = *ports_.mirrors;
+  std::visit(Overloaded{[&](const ports::MirrorPass& pass) { mirrors.start_pass(pass); },
+                        [&](const Request::Finish& pass) { mirrors.finish_pass(pass.mirror); },
+                        [&](const Request::Cancel& pass) { mirrors.cancel_pass(pass.mirror); },
+                        [&](const Request::Accept& sources) { mirrors.accept_passes(sources); },
+                        [&](const ports::MirrorChange& change) { mirrors.change(change); }},
+             effect.call);
 }
 
 void Driver::execute(agent::SetVolumeAside& effect) {

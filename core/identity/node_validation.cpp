@@ -5,6 +5,8 @@
 #include <string_view>
 
 #include "core/base/ascii.h"
+#include "core/base/printable.h"
+#include "core/base/utf8.h"
 #include "core/identity/packed_address.h"
 #include "core/model/image_reference.h"
 #include "core/model/limits.h"
@@ -204,6 +206,23 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
   const auto duplicates = std::ranges::unique(volumes, {}, &VolumeSummary::name);
   volumes.erase(duplicates.begin(), duplicates.end());
   if (volumes.size() > kMaxVolumesPerNode) volumes.resize(kMaxVolumesPerNode);
+  for (VolumeSummary& one : volumes) {
+    if (one.mirror &&
+        (one.mirror->max_age.ns < 0 || one.mirror->max_age > hours(24 * 30) ||
+         one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1)))
+      one.mirror.reset();
+  }
+}
+
+void sanitize_inventory(wire::VolumeInventory& inventory) {
+  sanitize_inventory(inventory.volumes);
+  if (inventory.mirrors.size() > kMaxVolumesPerNode) inventory.mirrors.resize(kMaxVolumesPerNode);
+  if (inventory.moves.size() > kMaxVolumesPerNode) inventory.moves.resize(kMaxVolumesPerNode);
+  for (MirrorSummary& mirror : inventory.mirrors) {
+    if (mirror.age && (mirror.age->ns < 0 || *mirror.age > hours(24 * 36'500))) mirror.age.reset();
+  }
+  for (wire::MoveReport& move : inventory.moves)
+    move.error = one_line(shortened(move.error, kMaxPassErrorBytes));
 }
 
 }  // namespace es::identity

@@ -13,6 +13,7 @@
 #include "core/model/task.h"
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
+#include "core/wire/session.h"
 
 namespace es::identity {
 
@@ -51,6 +52,7 @@ void sanitize_images(std::vector<StoredImage>& images);
 // Drops the volumes that no honest node reports: invalid names, duplicates, and those above
 // kMaxVolumesPerNode.
 void sanitize_inventory(std::vector<VolumeSummary>& volumes);
+void sanitize_inventory(wire::VolumeInventory& inventory);
 
 // Drops the devices and names that are malformed, or exceed the limits.
 void sanitize_devices(DeviceInventory& inventory);

@@ -15,7 +15,8 @@ constexpr uint32_t kFirstFeatureLevel = 1;
 // Of this version. 2: networks; 3: health checks, secrets, configs and volumes; 4: registries,
 // images from other nodes, autolock and CA rotation; 5: boards; 6: volume bindings, and tasks that
 // outlast an outage; 7: data paths, pinned images and their copies; 8: devices, dependencies,
-// schedules and the floating address; 9: the number of managers
+// schedules and the floating address; 9: the number of managers, and volumes that move or are
+// mirrored
 constexpr uint32_t kFeatureLevel = 9;
 constexpr uint32_t kFailoverLevel = 6;
 constexpr uint32_t kDataPathLevel = 7;

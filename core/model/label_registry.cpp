@@ -17,6 +17,7 @@
 #include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
+#include "core/model/volume_mirror.h"
 
 namespace es {
 namespace {
@@ -74,6 +75,8 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFormerNameLabel, LabelPlace::kFile},
     {kDisposableLabel, LabelPlace::kVolume},
     {kReleasedLabel, LabelPlace::kVolume},
+    {kMirrorLabel, LabelPlace::kVolume, kLifecycleLevel, check_mirror_label},
+    {kFreezeTimeoutLabel, LabelPlace::kVolume, kLifecycleLevel, check_mirror_label},
 };
 
 // Prefers the row for `place`. Null: the label is unknown.

@@ -6,6 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/volume_mirror.h"
 
 namespace es {
 
@@ -78,6 +79,11 @@ Status check_volume(const Volume& volume) {
       disposable->second != "false") {
     return invalid("invalid value \"" + shortened(disposable->second) + "\" of the label " +
                    kDisposableLabel + ": use true or false");
+  }
+  if (mirror_settings_of(volume.labels).value_or(MirrorSettings()).max_age.ns > 0 &&
+      (!volume.options.empty() || !is_bindable(volume))) {
+    return invalid("volume " + volume.name + " is disposable or has driver options, so it cannot " +
+                   "be mirrored; remove those, or the label " + kMirrorLabel);
   }
   if (volume.is_bind()) return check_bind(volume);
   if (volume.is_nfs() &&

@@ -14,12 +14,12 @@
 #include "core/base/time.h"
 #include "core/model/feature_level.h"
 #include "core/model/meta.h"
+#include "core/model/volume.h"
+#include "core/model/volume_mirror.h"
 
 namespace es {
 
 using VolumeCopyId = Id<struct VolumeCopyTag>;
-
-using VolumeMoveId = Id<struct VolumeMoveTag>;
 
 // What a node reports about one of its named volumes.
 struct VolumeSummary {
@@ -28,15 +28,28 @@ struct VolumeSummary {
   bool is_bindable = true;   // see is_bindable() in volume.h
   // The move for which the node has given the volume up; nil: none. No container can open it then.
   VolumeMoveId handed_over = {};
+  std::optional<MirrorSettings> mirror = {};  // from its labels
+  bool has_options = false;                   // then it cannot be mirrored or moved
 
   static constexpr auto fields() {
     using V = VolumeSummary;
     return field_list(field(1, "Name", &V::name), field(2, "CreatedAt", &V::created_at),
                       field(3, "Bindable", &V::is_bindable),
-                      field(4, "HandedOver", &V::handed_over));
+                      field(4, "HandedOver", &V::handed_over), field(5, "Mirror", &V::mirror),
+                      field(6, "HasOptions", &V::has_options));
   }
   bool operator==(const VolumeSummary&) const = default;
 };
+
+// A copy that was set aside keeps its labels, but needs no mirror.
+inline VolumeSummary summary_of(const Volume& volume, VolumeMoveId handed_over = {}) {
+  return {volume.name,
+          volume.created_at,
+          is_bindable(volume),
+          handed_over,
+          volume.labels.contains(kReleasedLabel) ? std::nullopt : mirror_settings_of(volume.labels),
+          !volume.options.empty()};
+}
 
 enum class CopyState : uint8_t {
   kUnbound = 0,   // the node has it, and no task was placed for it yet
@@ -74,6 +87,24 @@ struct VolumeCopy {
   bool exists = false;              // the node has reported it; a binding comes before that
   WallTime created_at;              // as in VolumeSummary
 
+  // Not set until a label or a client has given them. The last change counts.
+  std::optional<MirrorSettings> mirror = {};
+  std::vector<VolumeMirror> mirrors = {};  // at most kMaxMirrorsPerCopy
+  std::optional<VolumeMove> move = {};     // its target has one of `mirrors`
+  std::string move_error = {};             // why the last move was given up
+  // The mirror that the node must yet turn into this volume. No task is placed before that.
+  VolumeMirrorId promoted_from = {};
+  bool has_options = false;  // as in VolumeSummary
+
+  bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
+  bool stops_tasks() const { return move && move->phase >= MovePhase::kStopping; }
+  // Null if the node has none that is still wanted.
+  const VolumeMirror* mirror_on(NodeId node) const {
+    for (const VolumeMirror& one : mirrors) {
+      if (one.node_id == node && !one.is_discarded) return &one;
+    }
+    return nullptr;
+  }
   bool has_claim(const VolumeClaim& claim) const { return std::ranges::count(claims, claim) > 0; }
 
   static constexpr auto fields() {
@@ -82,17 +113,34 @@ struct VolumeCopy {
                       field(3, "Name", &V::name), field(4, "NodeID", &V::node_id),
                       field(5, "Hostname", &V::hostname), field(6, "State", &V::state),
                       field(7, "Claims", &V::claims), field(8, "Exists", &V::exists),
-                      field(9, "CreatedAt", &V::created_at));
+                      field(9, "CreatedAt", &V::created_at),
+                      field(10, "Mirror", &V::mirror, since(kLifecycleLevel)),
+                      field(11, "Mirrors", &V::mirrors, since(kLifecycleLevel)),
+                      field(12, "Move", &V::move, since(kLifecycleLevel)),
+                      field(13, "MoveError", &V::move_error, since(kLifecycleLevel)),
+                      field(14, "PromotedFrom", &V::promoted_from, since(kLifecycleLevel)),
+                      field(15, "HasOptions", &V::has_options, since(kLifecycleLevel)));
   }
   bool operator==(const VolumeCopy&) const = default;
 };
 
-// The name that a released copy gets on its node: "shop_db.released-4fjq8c1x". At most 255 bytes.
-inline std::string set_aside_name(const VolumeCopy& copy) {
+// "shop_db.released-4fjq8c1x", from a name, a mark and an ID. At most 255 bytes.
+inline std::string set_aside_name(const std::string& name, const char* mark,
+                                  const std::string& id) {
   constexpr size_t kMaxPrefixBytes = 200;
   constexpr size_t kSuffixDigits = 8;
-  return copy.name.substr(0, kMaxPrefixBytes) + ".released-" +
-         copy.id.to_string().substr(kIdLength - kSuffixDigits);
+  return name.substr(0, kMaxPrefixBytes) + mark + id.substr(kIdLength - kSuffixDigits);
 }
+// The name that a released copy gets on its node.
+inline std::string set_aside_name(const VolumeCopy& copy) {
+  return set_aside_name(copy.name, ".released-", copy.id.to_string());
+}
+// The name that a mirror gets when its volume is gone or was released.
+inline std::string set_aside_name(const std::string& name, VolumeMirrorId mirror) {
+  return set_aside_name(name, ".mirror-", mirror.to_string());
+}
+
+// After a move, the old copy becomes the mirror with this ID.
+inline VolumeMirrorId demoted_id(const VolumeCopy& copy) { return {copy.id.bits}; }
 
 }  // namespace es

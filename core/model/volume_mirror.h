@@ -1,21 +1,97 @@
 #pragma once
-// VolumeMirror: the cluster's record that a node keeps a second copy of another node's volume, which
-// no task sees. A move is a mirror that is promoted after its last pass (docs/decisions/0054).
+// Mirrors: second copies of a volume on other nodes, which no task sees. A move is a mirror that is
+// promoted after its last pass (docs/decisions/0054).
 
 #include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
+#include "core/base/result.h"
 #include "core/base/time.h"
-#include "core/model/feature_level.h"
-#include "core/model/volume_copy.h"
+#include "core/model/meta.h"
 
 namespace es {
 
 using VolumeMirrorId = Id<struct VolumeMirrorTag>;
+using VolumeMoveId = Id<struct VolumeMoveTag>;
+
+// Labels of a volume. The first is a duration or "off".
+constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
+constexpr const char* kFreezeTimeoutLabel = "edgeswarm.volume.freeze-timeout";
+constexpr Duration kDefaultFreezeTimeout = seconds(5);
+
+// Of one copy: the present one, its replacement, the target of a move, and a discarded one.
+constexpr size_t kMaxMirrorsPerCopy = 4;
+// Volumes that move together. Their passes run at once, beside those of mirrors (ports::kMaxPasses).
+constexpr size_t kMaxVolumesPerMove = 6;
+constexpr size_t kMaxPassErrorBytes = 256;
+
+struct MirrorSettings {
+  Duration max_age = {};  // 0: no mirror
+  Duration freeze_timeout = kDefaultFreezeTimeout;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "MaxAge", &MirrorSettings::max_age),
+                      field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout));
+  }
+  bool operator==(const MirrorSettings&) const = default;
+};
+
+// Checks the value of one of the two labels. Errors: kInvalid; the message describes a correct one.
+Status check_mirror_label(std::string_view name, std::string_view value);
+// Returns `base` with what the labels change; nothing if they have no valid setting.
+std::optional<MirrorSettings> mirror_settings_of(const Labels& labels, MirrorSettings base = {});
+// Rounded up, in the largest unit that gives at least 2: "42s", "5m", "3h", "12d".
+std::string age_text(Duration age);
+
+struct VolumeMirror {
+  VolumeMirrorId id;
+  NodeId node_id;
+  bool is_complete = false;   // see MirrorSummary
+  bool is_discarded = false;  // its node must delete it
+  // Its age when the owner was found to be lost. Only set while that lasts: passes write nothing
+  // to the log.
+  std::optional<Duration> age_at_loss = {};
+
+  static constexpr auto fields() {
+    using M = VolumeMirror;
+    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
+                      field(3, "Complete", &M::is_complete),
+                      field(4, "Discarded", &M::is_discarded),
+                      field(5, "AgeAtLoss", &M::age_at_loss));
+  }
+  bool operator==(const VolumeMirror&) const = default;
+};
+
+enum class MovePhase : uint8_t {
+  kCopying = 0,     // tasks go on
+  kCaughtUp = 1,    // little is left to copy; it waits for the other volumes of the move
+  kStopping = 2,    // its tasks stop and no others start; then the rest is copied
+  kHandedOver = 3,  // the mirror has everything, and the owner has given the volume up on its disk
+};
+constexpr auto enum_names(MovePhase) {
+  using enum MovePhase;
+  return std::array{EnumName{kCopying, "copying"}, EnumName{kCaughtUp, "caught up"},
+                    EnumName{kStopping, "stopping"}, EnumName{kHandedOver, "handed over"}};
+}
+
+struct VolumeMove {
+  VolumeMoveId id;  // the same for all volumes that move together, and new for each attempt
+  NodeId to;
+  MovePhase phase = MovePhase::kCopying;
+  bool is_drain = false;  // no client has asked for it
+
+  static constexpr auto fields() {
+    using M = VolumeMove;
+    return field_list(field(1, "ID", &M::id), field(2, "To", &M::to), field(3, "Phase", &M::phase),
+                      field(4, "Drain", &M::is_drain));
+  }
+  bool operator==(const VolumeMove&) const = default;
+};
 
 // What a node reports about one of the mirrors on its disk.
 struct MirrorSummary {

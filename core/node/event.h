@@ -149,6 +149,15 @@ struct VolumesChanged {
   std::vector<VolumeSummary> volumes;
 };
 
+// See ports::Mirrors::Listener for these two.
+struct MirrorsChanged {
+  std::vector<MirrorSummary> mirrors;
+};
+struct PassChanged {
+  VolumeMirrorId mirror;
+  std::optional<Status> result;  // not set: it has caught up
+};
+
 // All images of this node, the oldest first. Sent after the start, and after each change.
 struct ImagesChanged {
   std::vector<StoredImage> images;
@@ -194,14 +203,16 @@ struct ArpReceived {
 // Time has passed.
 struct Tick {};
 
-using EventBody = std::variant<
-    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
-    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
-    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
-    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
-    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested,
-    ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned>;
+using EventBody =
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
+                 TaskPreparing, Persisted, TaskPrepared, ContainerChanged, ClientCommand,
+                 ClientRead, CertificateSigned, SigningRequestMade, CertificateRenewalDue,
+                 DescriptionChanged, LeaveRequested, Tick, StoreReopened, ManagersFound,
+                 AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
+                 AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+                 ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
+                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived,
+                 DevicesScanned, MirrorsChanged, PassChanged>;
 
 struct Event {
   Instant now;

@@ -22,10 +22,30 @@ wire::StatusReport sanitized(wire::StatusReport report) {
   std::erase_if(report.observations, [](wire::TaskObservation& seen) {
     return !identity::sanitize_observation(seen.status);
   });
-  if (report.inventory) identity::sanitize_inventory(report.inventory->volumes);
+  if (report.inventory) identity::sanitize_inventory(*report.inventory);
   if (report.images) identity::sanitize_images(report.images->images);
   if (report.devices) identity::sanitize_devices(*report.devices);
   return report;
+}
+
+// Returns the handlers of the events that concern only the agent.
+auto agent_handlers(agent::Agent& agent, const Step& step) {
+  return Overloaded{
+      [&](const TaskPreparing& event) { agent.preparing(step.now, event.task, event.text); },
+      [&](const TaskPrepared& event) { agent.prepared(step.wall, event.task, event.outcome); },
+      [&](const ContainerProbed& event) {
+        agent.probed(step.now, step.wall, event.task, event.probe);
+      },
+      [&](const VolumesChanged& event) { agent.set_volumes(event.volumes); },
+      [&](const MirrorsChanged& event) { agent.volumes().set_mirrors(step.now, event.mirrors); },
+      [&](const PassChanged& event) {
+        agent.volumes().pass_changed(step.now, event.mirror, event.result);
+      },
+      [&](const ImagesChanged& event) { agent.set_images(event.images); },
+      [&](const DevicesScanned& event) { agent.set_devices(event.scan); },
+      [&](const ImageCopied& event) { agent.image_copied(step.now, event.status); },
+      [&](const RestartRequested& event) { agent.request_restart(event.task); },
+  };
 }
 
 }  // namespace
@@ -36,26 +56,18 @@ void LocalNode::route(Step& step, const EventBody& body) {
   const auto& followed = session_.link().leader();
   std::visit(
       Overloaded{
+          agent_handlers(agent_, step),
           [&](const PeerRefused& event) { authorizer_.refuse(step, event.from); },
           [&](const GossipDatagram& event) { gossip_.receive(step.now, event.from, event.bytes); },
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
           [&](const ManagersFound& event) { discovery_.managers_found(step, event.managers); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
-          [&](const TaskPreparing& event) { agent_.preparing(step.now, event.task, event.text); },
-          [&](const TaskPrepared& event) { agent_.prepared(step.wall, event.task, event.outcome); },
-          [&](const ContainerProbed& event) {
-            agent_.probed(step.now, step.wall, event.task, event.probe);
-          },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
           [&](const LanChanged& event) { election_.lan_changed(step, event.link); },
           [&](const ArpReceived& event) { election_.receive(step, event.packet); },
-          [&](const VolumesChanged& event) { agent_.set_volumes(event.volumes); },
-          [&](const ImagesChanged& event) { agent_.set_images(event.images); },
-          [&](const DevicesScanned& event) { agent_.set_devices(event.scan); },
-          [&](const ImageCopied& event) { agent_.image_copied(step.now, event.status); },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
             const bool is_requested = event.is_requested;
@@ -64,7 +76,6 @@ void LocalNode::route(Step& step, const EventBody& body) {
             manager_.set_shutting_down(step.now, is_requested);
             session_.reopen(step, is_requested ? "this node shuts down" : "this node stays on");
           },
-          [&](const RestartRequested& event) { agent_.request_restart(event.task); },
           [&](const ClientCommand& event) { manager_.submit(step, event); },
           [&](const ClientRead& event) { manager_.submit(step, event); },
           [&](const CommandUnsent& event) {

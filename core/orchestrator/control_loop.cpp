@@ -1,5 +1,6 @@
 #include "core/orchestrator/control_loop.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -15,6 +16,7 @@
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/updater.h"
 #include "core/orchestrator/volume_inventory.h"
+#include "core/orchestrator/volume_supervisor.h"
 #include "core/orchestrator/work_queue.h"
 
 namespace es::orchestrator {
@@ -24,6 +26,7 @@ struct ControlLoop::Impl {
   RestartSupervisor restarts;
   UpdateSupervisor updates;
   OrphanTracker orphans;
+  VolumeSupervisor volumes;
 
   WorkQueue<ServiceId> services;
   WorkQueue<NodeId> nodes;
@@ -45,9 +48,17 @@ struct ControlLoop::Impl {
                    cluster.before->feature_level != cluster.after->feature_level;
   }
   void track(const state::Altered<Node>& node) { nodes.add(node.object().id); }
-  void track(const state::Altered<Service>& service) { services.add(service.object().id); }
+  void track(const state::Altered<Service>& service) {
+    services.add(service.object().id);
+    if (mounts_named_volume(*service.object().spec.task)) volumes.mark_dirty();
+  }
+  void track(const state::Altered<VolumeCopy>& copy) {
+    volumes.track(copy.object());
+    if (copy.before && copy.before->move != copy.object().move) nodes.add(copy.object().node_id);
+  }
   void track(const state::Altered<Task>& task) {
     services.add(task.object().service_id);
+    if (mounts_named_volume(*task.object().spec)) volumes.mark_dirty();  // a move may wait for it
     if (task.before && task.before->desired_state == TaskState::kRemove &&
         is_stateful(*task.before))
       names_of_removed.insert(task.before->service_name);
@@ -59,6 +70,7 @@ struct ControlLoop::Impl {
   void track(const state::Altered<T>&) {}
 
   void add_everything(const state::Draft& draft) {
+    for (const state::Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) volumes.track(*copy);
     for (const state::Ref<Node>& node : draft.nodes()) nodes.add(node->id);
     for (const state::Ref<Service>& service : draft.services()) services.add(service->id);
     for (const state::Ref<Task>& task : draft.tasks()) {  // their service or node may be gone
@@ -147,6 +159,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   round.down_times = &impl.orphans.down_times();
   if (!std::exchange(impl.started, true)) impl.restarts.restore(round);
   draft.each_change([&](const auto& altered) { impl.track(altered); });
+  if (impl.seen_liveness_changes != liveness.changes()) impl.volumes.mark_dirty();
   for (const NodeId id :
        liveness.changed_since(std::exchange(impl.seen_liveness_changes, liveness.changes())))
     impl.nodes.add(id);
@@ -161,13 +174,20 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   // Nodes first, so that the services see their orphaned and evicted tasks.
   const std::set<NodeId> nodes = impl.nodes.take(now);
   for (const NodeId id : nodes) impl.reconcile_node(round, id);
+  if (!nodes.empty()) impl.volumes.mark_dirty();
+  // Before the services: the tasks of a drained node stay while their volumes are copied.
+  for (const NodeId id : impl.volumes.run(round)) {
+    for (const state::Ref<Task>& task : draft.tasks_of_node(id))
+      impl.services.add(task->service_id);
+  }
   if (!nodes.empty()) {
     for (const ServiceId id : impl.global_services) impl.services.add(id);
     for (const ServiceId id : impl.updates.in_progress()) impl.services.add(id);
   }
   for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);
   impl.restart_decisions = std::move(round.restart_decisions);
-  return earlier(impl.nodes.next_deadline(), impl.services.next_deadline());
+  return std::min(
+      {impl.nodes.next_deadline(), impl.services.next_deadline(), impl.volumes.next_deadline()});
 }
 
 }  // namespace es::orchestrator

@@ -47,6 +47,14 @@ bool is_being_moved(const Round& round, const Service& service, const Task& task
              : node->spec.availability == NodeAvailability::kDrain;
 }
 
+// Returns true if the task is replaced at once, whatever its restart policy says.
+bool is_restart_requested(const Round& round, const Task& task) {
+  const bool follows_volume = task.desired_state <= TaskState::kComplete &&
+                              !is_terminal(task.status.state) &&
+                              state::move_phase_of(round.draft, task) >= MovePhase::kStopping;
+  return was_restart_requested(task.status) || has_lost_device(round.draft, task) || follows_volume;
+}
+
 // Returns until when a task that should stop delays the others of its slot. `since`: when the wait
 // began.
 Instant blocks_until(const Round& round, const Task& old, Instant since) {
@@ -136,7 +144,7 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
-  if (was_restart_requested(task.status) || has_lost_device(round.draft, task)) return true;
+  if (is_restart_requested(round, task)) return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;
   const Duration window = window_of(policy);
@@ -169,8 +177,7 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
   }
 
   Task successor = new_task(round, service, slot_of(service, task), TaskState::kReady);
-  const bool is_requested =
-      was_restart_requested(task.status) || has_lost_device(round.draft, task);
+  const bool is_requested = is_restart_requested(round, task);
   const bool is_move = is_requested || is_being_moved(round, service, task);
   const bool is_same_spec = task.spec_version == successor.spec_version;
   successor.attempt = (is_same_spec ? attempts_of(task) : 0) + (is_move ? 0 : 1);

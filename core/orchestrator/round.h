@@ -10,6 +10,7 @@
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
 #include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
 
@@ -76,9 +77,14 @@ inline bool is_invalid_node(const Round& round, const Node* node) {
          node->spec.availability == NodeAvailability::kDrain;
 }
 
-// Returns true if the task has a node, and that node is gone, down or drained.
+// Returns true if the task has a node, and that node is gone, down or drained. While one of its
+// volumes moves, the move decides when the task leaves, whether the node is drained or not.
 inline bool is_on_invalid_node(const Round& round, const Task& task) {
-  return !task.node_id.empty() && is_invalid_node(round, round.draft.node(task.node_id).get());
+  if (task.node_id.empty()) return false;
+  const std::optional<MovePhase> phase = state::move_phase_of(round.draft, task);
+  if (phase && round.liveness.of(task.node_id) != NodeState::kDown)
+    return *phase >= MovePhase::kStopping;
+  return is_invalid_node(round, round.draft.node(task.node_id).get());
 }
 
 // Returns true if the node is down or gone, and so will not report that a task has stopped.

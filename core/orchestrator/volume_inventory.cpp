@@ -1,5 +1,6 @@
 #include "core/orchestrator/volume_inventory.h"
 
+#include <algorithm>
 #include <map>
 #include <string>
 
@@ -20,6 +21,16 @@ Ref<VolumeCopy> copy_of_removed_node(const state::Draft& draft, const VolumeSumm
   return nullptr;
 }
 
+void record_mirror_settings(const VolumeSummary& volume, VolumeCopy& copy) {
+  if (copy.created_at != volume.created_at) {  // a new volume must not overwrite the old mirrors
+    copy.mirrors.clear();
+    copy.move.reset();
+  }
+  if (!copy.mirror) copy.mirror = volume.mirror;
+  copy.promoted_from = {};
+  copy.has_options = volume.has_options;
+}
+
 void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
                    Ref<VolumeCopy> known, Prng& prng) {
   if (known && known->state == CopyState::kReleased && known->exists &&
@@ -29,12 +40,15 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   }
   if (!known) known = copy_of_removed_node(draft, volume);
   if (!known && draft.count<VolumeCopy>() >= kMaxReportedCopies) return;
+  // The promotion waits until this one, which a user has created in the meantime, is removed.
+  if (known && !known->promoted_from.empty() && known->created_at != volume.created_at) return;
   VolumeCopy copy = known ? *known : VolumeCopy();
   if (!known) copy.id = VolumeCopyId::draw(prng);
   copy.name = volume.name;
   copy.node_id = node.id;
   copy.hostname = node.description.hostname;
   copy.exists = true;
+  if (draft.has_feature_level(kLifecycleLevel)) record_mirror_settings(volume, copy);
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
     copy.state = CopyState::kExempt;
@@ -58,6 +72,7 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
     record_volume(draft, *node, volume, known ? known.mapped() : nullptr, prng);
   }
   for (const auto& [name, copy] : missing) {
+    if (!copy->promoted_from.empty() && copy->state != CopyState::kReleased) continue;
     // Tasks that came after a release wait for the end of this row.
     const auto may_create_it = [is_released =
                                     copy->state == CopyState::kReleased](const auto& task) {
@@ -65,6 +80,45 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
     };
     if (std::ranges::none_of(state::tasks_using(draft, *copy), may_create_it))
       draft.remove<VolumeCopy>(copy->id);
+  }
+}
+
+void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventory& inventory) {
+  const auto volume_named = [&](const std::string& name) {
+    const auto found = std::ranges::find(inventory.volumes, name, &VolumeSummary::name);
+    return found == inventory.volumes.end() ? nullptr : &*found;
+  };
+  for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
+    if (!known->move) continue;
+    VolumeCopy copy = *known;
+    const VolumeSummary* const volume = volume_named(copy.name);
+    if (volume == nullptr) copy.move_error = "the volume is missing";
+    for (const wire::MoveReport& report : inventory.moves) {
+      if (report.move != copy.move->id || report.name != copy.name) continue;
+      copy.move->phase = std::max(copy.move->phase, MovePhase::kCaughtUp);
+      copy.move_error = report.error;
+    }
+    if (volume != nullptr && volume->handed_over == copy.move->id && copy.stops_tasks())
+      copy.move->phase = MovePhase::kHandedOver;
+    if (copy != *known) draft.put(std::move(copy));
+  }
+  if (!inventory.has_mirrors) return;
+  for (const Ref<VolumeCopy>& listed : draft.base().copies_mirrored_on(node)) {
+    const Ref<VolumeCopy> known = draft.find<VolumeCopy>(listed->id);
+    if (!known) continue;
+    VolumeCopy copy = *known;
+    const VolumeSummary* const volume = volume_named(copy.name);
+    const bool awaits_demotion = volume != nullptr && !volume->handed_over.empty();
+    copy.mirrors.clear();
+    for (VolumeMirror mirror : known->mirrors) {
+      if (mirror.node_id == node && !awaits_demotion) {
+        const auto found = std::ranges::find(inventory.mirrors, mirror.id, &MirrorSummary::id);
+        if (mirror.is_discarded && found == inventory.mirrors.end()) continue;
+        mirror.is_complete = found != inventory.mirrors.end() && found->is_complete;
+      }
+      copy.mirrors.push_back(mirror);
+    }
+    if (copy != *known) draft.put(std::move(copy));
   }
 }
 

@@ -7,6 +7,7 @@
 #include "core/model/volume_copy.h"
 #include "core/state/bounds.h"
 #include "core/state/draft.h"
+#include "core/wire/session.h"
 
 namespace es::orchestrator {
 
@@ -19,6 +20,10 @@ constexpr size_t kMaxReportedCopies = state::kMaxRows / 2;
 // were written.
 void record_inventory(state::Draft& draft, NodeId node, const std::vector<VolumeSummary>& volumes,
                       Prng& prng);
+
+// Records the progress of the node's moves, and which of its mirrors are complete or gone. Call this
+// after record_inventory().
+void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventory& inventory);
 
 // Binds the volumes that the service's tasks use. This changes something only for tasks that were
 // placed before the cluster had bindings.

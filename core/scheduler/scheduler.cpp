@@ -199,10 +199,7 @@ class Round {
     return "cannot run the task (" + pipeline.explanation() + ")";
   }
 
-  std::string hostname_of(NodeId id) const {
-    const Ref<Node> node = draft_.node(id);
-    return node ? node->description.hostname : "node " + id.to_string();
-  }
+  std::string hostname_of(NodeId id) const { return state::hostname_of(draft_, id); }
 
   // Returns the nodes that have the devices. One that is not ready may have lost them since its
   // report, so it counts only if no other has them.
@@ -219,6 +216,12 @@ class Round {
 
   std::string volume_reason(const Request& request) const {
     const VolumeCopy& copy = *request.volumes.copies.front();
+    const auto index = candidates_.index_of(copy.node_id);
+    if (index && candidates_.all()[*index].state == NodeState::kReady) {
+      if (copy.move) return "volume " + copy.name + " is moving to " + hostname_of(copy.move->to);
+      if (!copy.promoted_from.empty())
+        return "the mirror of volume " + copy.name + " on " + copy.hostname + " is being promoted";
+    }
     std::string fault = fault_of(request, copy.node_id);
     const DeviceConstraint& wanted = request.devices;
     const std::vector<NodeId> nodes =

@@ -111,6 +111,11 @@ Copies claimed_copies(const Draft& draft, const Service& service, const Task& ta
   });
 }
 
+void exclude_if_in_transit(const VolumeCopy& copy, VolumeConstraint& constraint) {
+  if (copy.stops_tasks() || !copy.promoted_from.empty()) constraint.excluded.insert(copy.node_id);
+  if (copy.move) constraint.excluded.insert(copy.move->to);  // it must not get an empty one
+}
+
 void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& constraint) {
   if (copies.empty() || !constraint.conflict.empty()) return;
   if (constraint.copies.empty()) {
@@ -147,6 +152,7 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   const std::vector<std::string> other_names =
       state::bindable_volumes(draft, task, NodeId{{0, 1}}, other);
   if (names != other_names) restrict_to(draft, claimed_copies(draft, *service, task), constraint);
+  for (const Ref<VolumeCopy>& copy : constraint.copies) exclude_if_in_transit(*copy, constraint);
 
   for (const std::string& name : names) {
     if (std::ranges::count(other_names, name) == 0) continue;
@@ -155,6 +161,7 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
       constraint.excluded.insert(copy->node_id);
       if (!draft.node(copy->node_id)) constraint.needs_inventory = true;
     }
+    for (const Ref<VolumeCopy>& copy : all) exclude_if_in_transit(*copy, constraint);
     restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
   }
   return constraint;
@@ -163,9 +170,20 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
 std::string stranded_reason(const Draft& draft, const VolumeCopy& copy, const std::string& fault) {
   const std::string& hostname = state::hostname_of(draft, copy);
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
-  return "volume " + copy.name + " is on " + hostname + ", which " + fault +
-         "; to start without its data, run `edgeswarm volume release " + copy.name +
-         (is_only_copy ? "" : " --node " + hostname) + "`";
+  const std::string where = "volume " + copy.name + " is on " + hostname + ", which " + fault;
+  const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname) + "`";
+  const VolumeMirror* const mirror = state::newest_mirror(copy);
+  if (mirror != nullptr && (fault.starts_with("is down") || !draft.node(copy.node_id))) {
+    return where + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
+           (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
+                                : ", of unknown age") +
+           ", run `edgeswarm volume promote " + arguments;
+  }
+  if (!copy.move_error.empty() && fault.starts_with("is drained")) {
+    return where + "; " + copy.move_error + "; try again with `edgeswarm volume move " + copy.name +
+           " NODE`";
+  }
+  return where + "; to start without its data, run `edgeswarm volume release " + arguments;
 }
 
 }  // namespace es::scheduler

@@ -13,8 +13,9 @@ namespace es::scheduler {
 struct VolumeConstraint {
   // The task must run on the node of one of these copies, all of one volume. Empty: on any node.
   std::vector<state::Ref<VolumeCopy>> copies;
-  std::set<NodeId> excluded;  // these nodes have yet to set a released copy aside
-  std::string conflict;       // why no node is possible, with the remedy; empty: no conflict
+  // These nodes have yet to set a released copy aside or to promote a mirror, or hand the volume over
+  std::set<NodeId> excluded;
+  std::string conflict;  // why no node is possible, with the remedy; empty: no conflict
 
   // A removed node had a copy. Any node that has not reported its volumes may be the same board.
   bool needs_inventory = false;

@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <vector>
 
 #include "core/base/id.h"
 #include "core/model/node.h"
+#include "core/model/volume_mirror.h"
 
 namespace es::state {
 
@@ -24,6 +26,20 @@ class Liveness {
   // Counts as a change of no node's state.
   void set_has_inventory(NodeId node) { changes_ += inventoried_.insert(node).second; }
 
+  // When the data in a mirror of the node was current, if the node has told this leader.
+  std::optional<Instant> mirror_time(NodeId node, VolumeMirrorId mirror) const {
+    const auto all = mirror_times_.find(node);
+    if (all == mirror_times_.end() || !all->second.contains(mirror)) return std::nullopt;
+    return all->second.at(mirror);
+  }
+  // Takes all mirrors of the node. This is not a change.
+  void set_mirrors(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
+    mirror_times_.erase(node);
+    for (const MirrorSummary& one : mirrors) {
+      if (one.age) mirror_times_[node][one.id] = now - *one.age;
+    }
+  }
+
   void set(NodeId node, NodeState state) {
     if (of(node) == state) return;
     Entry& entry = entries_[node];
@@ -33,6 +49,7 @@ class Liveness {
   }
   void forget(NodeId node) {
     inventoried_.erase(node);
+    mirror_times_.erase(node);
     const auto entry = entries_.extract(node);
     if (!entry.empty()) by_change_.erase(entry.mapped().change);
   }
@@ -57,6 +74,7 @@ class Liveness {
   std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
   std::set<NodeId> inventoried_;
+  std::map<NodeId, std::map<VolumeMirrorId, Instant>> mirror_times_;
   uint64_t changes_ = 0;
 };
 

@@ -65,6 +65,10 @@ std::vector<Ref<VolumeCopy>> Tables::copies_on(NodeId id) const {
   return copies_with(rows<VolumeCopy>(), copies_by_node_, id);
 }
 
+std::vector<Ref<VolumeCopy>> Tables::copies_mirrored_on(NodeId id) const {
+  return copies_with(rows<VolumeCopy>(), copies_by_mirror_node_, id);
+}
+
 const std::set<ServiceId>& Tables::services_in(NetworkId id) const {
   static const std::set<ServiceId> kNone;
   const auto it = services_by_network_.find(id);
@@ -165,11 +169,13 @@ void Tables::remove_from_indexes(const Task& task) {
 }
 
 void Tables::add_to_indexes(const VolumeCopy& copy) {
+  for (const VolumeMirror& one : copy.mirrors) copies_by_mirror_node_.emplace(one.node_id, copy.id);
   copies_by_name_.insert({copy.name, copy.id});
   copies_by_node_.insert({copy.node_id, copy.id});
 }
 
 void Tables::remove_from_indexes(const VolumeCopy& copy) {
+  for (const VolumeMirror& one : copy.mirrors) copies_by_mirror_node_.erase({one.node_id, copy.id});
   copies_by_name_.erase({copy.name, copy.id});
   copies_by_node_.erase({copy.node_id, copy.id});
 }

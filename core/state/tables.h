@@ -55,6 +55,8 @@ class Tables {
   std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
   std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
   std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
+  // Those with a mirror on the node, also a discarded one; by id.
+  std::vector<Ref<VolumeCopy>> copies_mirrored_on(NodeId id) const;
   const WaitingTasks& waiting_tasks() const { return waiting_tasks_; }
   const Addresses& addresses() const { return addresses_; }
   const NetworkMembers& network_members() const { return network_members_; }
@@ -137,6 +139,7 @@ class Tables {
   std::set<std::pair<NodeId, TaskId>> tasks_by_node_;  // only tasks that have a node
   std::set<std::pair<std::string, VolumeCopyId>> copies_by_name_;
   std::set<std::pair<NodeId, VolumeCopyId>> copies_by_node_;
+  std::set<std::pair<NodeId, VolumeCopyId>> copies_by_mirror_node_;
   WaitingTasks waiting_tasks_;
   std::map<NodeId, NodeUsage> node_usages_;  // of nodes on which tasks hold reservations
   uint64_t index_ = 0;

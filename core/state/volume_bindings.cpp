@@ -11,15 +11,6 @@
 namespace es::state {
 namespace {
 
-std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
-                               const NodeDescription& description) {
-  if (!mounts_named_volume(*task.spec)) return {};
-  PlaceholderValues values = placeholder_values(task, node, description);
-  if (const Ref<Service> service = draft.service(task.service_id))
-    values.service_labels = service->spec.labels;
-  return named_volumes_of(*task.spec, values);
-}
-
 // The scheduler draws no random numbers. A task creates at most one copy of each name.
 VolumeCopyId copy_id(TaskId task, const std::string& name) {
   Hash64 hash;
@@ -28,6 +19,15 @@ VolumeCopyId copy_id(TaskId task, const std::string& name) {
 }
 
 }  // namespace
+
+std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
+                               const NodeDescription& description) {
+  if (!mounts_named_volume(*task.spec)) return {};
+  PlaceholderValues values = placeholder_values(task, node, description);
+  if (const Ref<Service> service = draft.service(task.service_id))
+    values.service_labels = service->spec.labels;
+  return named_volumes_of(*task.spec, values);
+}
 
 bool may_be_bound(const Draft& draft, const Service& service) {
   const ServiceMode& mode = service.spec.mode;
@@ -77,16 +77,59 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task) {
       continue;
     } else {
       copy.id = copy_id(task.id, name);
+      // This draft may have removed the task's earlier copy, whose directory is gone.
+      if (draft.base().rows<VolumeCopy>().contains(copy.id)) ++copy.id.bits.low;
       copy.name = name;
       copy.node_id = node->id;
     }
     if (copy.state == CopyState::kReleased || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;
     copy.hostname = node->description.hostname;
+    if (!copy.mirror && draft.has_feature_level(kLifecycleLevel)) {
+      for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {
+        if (volume.name == name && !copy.mirror) copy.mirror = mirror_settings_of(volume.labels);
+      }
+    }
     if (claims && !copy.has_claim(claim)) copy.claims.push_back(claim);
     if (copy.claims.size() > kMaxTasksPerNode) copy.claims.erase(copy.claims.begin());
     if (own == copies.end() || copy != **own) draft.put(std::move(copy));
   }
+}
+
+Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node) {
+  for (const Ref<VolumeCopy>& copy : draft.copies_named(name)) {
+    if (copy->node_id == node) return copy;
+  }
+  return nullptr;
+}
+
+std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
+  if (!mounts_named_volume(*task.spec)) return std::nullopt;
+  const Ref<Node> node = draft.node(task.node_id);
+  if (!node) return std::nullopt;
+  std::optional<MovePhase> phase;
+  for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {
+    const Ref<VolumeCopy> copy = copy_on(draft, volume.name, node->id);
+    if (copy && copy->move) phase = std::max(copy->move->phase, phase.value_or(MovePhase()));
+  }
+  return phase;
+}
+
+const VolumeMirror* newest_mirror(const VolumeCopy& copy) {
+  const auto age = [](const VolumeMirror& one) {
+    return one.age_at_loss ? one.age_at_loss->ns : INT64_MAX;
+  };
+  const VolumeMirror* newest = nullptr;
+  for (const VolumeMirror& one : copy.mirrors) {
+    if (one.is_complete && !one.is_discarded && (newest == nullptr || age(one) < age(*newest)))
+      newest = &one;
+  }
+  return newest;
+}
+
+std::string hostname_of(const Draft& draft, NodeId id) {
+  const Ref<Node> node = draft.node(id);
+  return node ? node->description.hostname : "node " + id.to_string();
 }
 
 const std::string& hostname_of(const Draft& draft, const VolumeCopy& copy) {

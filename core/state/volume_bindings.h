@@ -1,6 +1,7 @@
 #pragma once
 // Volume bindings: which tasks use which copies of named volumes (docs/decisions/0026).
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,10 @@ namespace es::state {
 // Returns true if the cluster binds volumes, and the service has tasks that can be bound: it is
 // not global, and mounts a volume by name.
 bool may_be_bound(const Draft& draft, const Service& service);
+
+// The volumes that the task would name on this node, as its mounts describe them.
+std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
+                               const NodeDescription& description);
 
 // The names of the bindable volumes that the task would mount on this node, in the order of its
 // mounts.
@@ -25,6 +30,17 @@ std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy);
 // copies as they are. Pre: may_be_bound(service).
 void bind_volumes(Draft& draft, const Service& service, const Task& task);
 
+// The copy with this name on the node; null: there is none.
+Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node);
+
+// The phase of the move that takes one of the task's volumes from its node; nothing: there is none.
+std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task);
+
+// The most recent complete mirror of the copy; null: there is none.
+const VolumeMirror* newest_mirror(const VolumeCopy& copy);
+
+// The node's host name, or its ID if it was removed.
+std::string hostname_of(const Draft& draft, NodeId node);
 // The present name of the copy's node, or its last one.
 const std::string& hostname_of(const Draft& draft, const VolumeCopy& copy);
 

@@ -12,11 +12,13 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/board.h"
+#include "core/model/volume_mirror.h"
 
 namespace es::wire {
 
 // With these limits, a reply stays below the 64 KiB that a manager accepts.
 constexpr size_t kMaxTaskReadings = 1'000;
+constexpr size_t kMaxMirrorReadings = 40;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
@@ -33,6 +35,21 @@ struct TaskReadings {
   bool operator==(const TaskReadings&) const = default;
 };
 
+// The node that has a mirror knows its age, and the owner of the volume knows why passes fail.
+struct MirrorReadings {
+  VolumeMirrorId id;
+  std::string volume;
+  std::optional<int64_t> age_ns = {};
+  std::string error = {};  // of the last pass; at most kMaxPassErrorBytes
+
+  static constexpr auto fields() {
+    using R = MirrorReadings;
+    return field_list(field(1, "ID", &R::id), field(2, "Volume", &R::volume),
+                      field(3, "AgeNanoseconds", &R::age_ns), field(4, "Error", &R::error));
+  }
+  bool operator==(const MirrorReadings&) const = default;
+};
+
 // Times are counters: the use of the processors is the ratio of their changes between two readings.
 struct NodeReadings {
   BoardReadings board;
@@ -45,6 +62,7 @@ struct NodeReadings {
   std::optional<int64_t> uptime_ns;
   std::vector<TaskReadings> tasks;  // those that run, if the request asked for them
   std::string error;  // why the node is out of service, as with a failing disk; empty: it is not
+  std::vector<MirrorReadings> mirrors = {};
 
   static constexpr auto fields() {
     using R = NodeReadings;
@@ -55,7 +73,7 @@ struct NodeReadings {
                       field(6, "DiskTotalBytes", &R::disk_total_bytes),
                       field(7, "DiskAvailableBytes", &R::disk_available_bytes),
                       field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks),
-                      field(10, "Error", &R::error));
+                      field(10, "Error", &R::error), field(11, "Mirrors", &R::mirrors));
   }
   bool operator==(const NodeReadings&) const = default;
 };
@@ -65,10 +83,12 @@ using ReadingsByNode = std::map<NodeId, NodeReadings>;
 struct ReadingsRequest {
   uint64_t request = 0;  // the manager's number for it
   bool with_tasks = false;
+  bool is_recursive = false;  // the receiver also asks all other nodes, and forwards their replies
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ReadingsRequest::request),
-                      field(2, "WithTasks", &ReadingsRequest::with_tasks));
+                      field(2, "WithTasks", &ReadingsRequest::with_tasks),
+                      field(3, "Recursive", &ReadingsRequest::is_recursive));
   }
   bool operator==(const ReadingsRequest&) const = default;
 };
@@ -76,10 +96,12 @@ struct ReadingsRequest {
 struct ReadingsReply {
   uint64_t request = 0;
   NodeReadings readings;
+  NodeId origin = {};  // of a forwarded reply; empty: the sender
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ReadingsReply::request),
-                      field(2, "Readings", &ReadingsReply::readings));
+                      field(2, "Readings", &ReadingsReply::readings),
+                      field(3, "Origin", &ReadingsReply::origin));
   }
   bool operator==(const ReadingsReply&) const = default;
 };

@@ -119,22 +119,64 @@ struct SessionInfo {
 struct ReleasedVolume {
   std::string name;
   std::string new_name;
+  VolumeMirrorId demoted_to = {};  // set after a move: it becomes this mirror instead
 
   static constexpr auto fields() {
     return field_list(field(1, "Name", &ReleasedVolume::name),
-                      field(2, "NewName", &ReleasedVolume::new_name));
+                      field(2, "NewName", &ReleasedVolume::new_name),
+                      field(3, "DemotedTo", &ReleasedVolume::demoted_to));
   }
   bool operator==(const ReleasedVolume&) const = default;
 };
 
-// All released volumes of a node.
-struct ReleasedVolumes {
-  std::vector<ReleasedVolume> volumes;
+// A mirror that the node must keep up to date from one of its volumes.
+struct OutgoingMirror {
+  VolumeMirrorId id;
+  NodeId to;
+  std::string name;
+  WallTime created_at;  // no other volume with this name may overwrite the mirror
+  MirrorSettings settings = {};
+  std::optional<VolumeMove> move = {};  // if it is the target of a move
 
   static constexpr auto fields() {
-    return field_list(field(1, "Volumes", &ReleasedVolumes::volumes));
+    using M = OutgoingMirror;
+    return field_list(field(1, "ID", &M::id), field(2, "To", &M::to), field(3, "Name", &M::name),
+                      field(4, "CreatedAt", &M::created_at), field(5, "Settings", &M::settings),
+                      field(6, "Move", &M::move));
   }
-  bool operator==(const ReleasedVolumes&) const = default;
+  bool operator==(const OutgoingMirror&) const = default;
+};
+
+// A mirror on the node's disk. It either follows `from`, is discarded, or is promoted.
+struct IncomingMirror {
+  VolumeMirrorId id;
+  NodeId from;
+  std::string name;
+  bool is_discarded = false;
+  std::optional<WallTime> promoted_at = {};  // the time of creation of the new volume
+
+  static constexpr auto fields() {
+    using M = IncomingMirror;
+    return field_list(field(1, "ID", &M::id), field(2, "From", &M::from),
+                      field(3, "Name", &M::name), field(4, "Discarded", &M::is_discarded),
+                      field(5, "PromotedAt", &M::promoted_at));
+  }
+  bool operator==(const IncomingMirror&) const = default;
+};
+
+// All that a node must do with volumes. It is one value, because a move ends with changes in several
+// of these lists. A mirror that is in none of them has lost its volume.
+struct VolumeAssignments {
+  std::vector<ReleasedVolume> volumes;
+  std::vector<OutgoingMirror> outgoing = {};
+  std::vector<IncomingMirror> incoming = {};
+
+  static constexpr auto fields() {
+    using V = VolumeAssignments;
+    return field_list(field(1, "Volumes", &V::volumes), field(2, "Outgoing", &V::outgoing),
+                      field(3, "Incoming", &V::incoming));
+  }
+  bool operator==(const VolumeAssignments&) const = default;
 };
 
 // The paths and CDI names of the devices that services use, sorted; at most kMaxDeviceNames.
@@ -164,7 +206,7 @@ struct Assignments {
   std::vector<StoredFile> files = {};
   std::vector<FileId> removed_files = {};
   // Replaces the earlier list. Set in the first message of a session, and after a change.
-  std::optional<ReleasedVolumes> released = {};
+  std::optional<VolumeAssignments> released = {};
   std::optional<ImageRetention> images = {};  // like `released`; only for nodes of kDeployLevel
   std::optional<DeviceNames> devices = {};    // the same, for kHardwareLevel
 
@@ -212,12 +254,30 @@ struct TaskObservation {
   bool operator==(const TaskObservation&) const = default;
 };
 
-// All named volumes of a node, by name; at most kMaxVolumesPerNode.
-struct VolumeInventory {
-  std::vector<VolumeSummary> volumes;
+// From the owner of a volume: its move has caught up, or with `error`, has failed for good.
+struct MoveReport {
+  VolumeMoveId move;
+  std::string name;
+  std::string error = {};  // at most kMaxPassErrorBytes
 
   static constexpr auto fields() {
-    return field_list(field(1, "Volumes", &VolumeInventory::volumes));
+    return field_list(field(1, "Move", &MoveReport::move), field(2, "Name", &MoveReport::name),
+                      field(3, "Error", &MoveReport::error));
+  }
+  bool operator==(const MoveReport&) const = default;
+};
+
+// Each list has at most kMaxVolumesPerNode entries.
+struct VolumeInventory {
+  std::vector<VolumeSummary> volumes;  // all named ones, by name
+  std::vector<MirrorSummary> mirrors = {};
+  std::vector<MoveReport> moves = {};
+  bool has_mirrors = false;  // `mirrors` has all of them; otherwise, they are not known yet
+
+  static constexpr auto fields() {
+    using V = VolumeInventory;
+    return field_list(field(1, "Volumes", &V::volumes), field(2, "Mirrors", &V::mirrors),
+                      field(3, "Moves", &V::moves), field(4, "HasMirrors", &V::has_mirrors));
   }
   bool operator==(const VolumeInventory&) const = default;
 };

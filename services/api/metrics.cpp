@@ -51,6 +51,17 @@ void add_task_metrics(const std::vector<Task>& tasks,
   }
 }
 
+void add_mirror_metrics(const std::vector<wire::MirrorReadings>& mirrors, MetricList& all) {
+  for (const wire::MirrorReadings& one : mirrors) {
+    const Labels labels{{"volume", one.volume}, {"mirror_id", one.id.to_string()}};
+    all.gauge("edgeswarm_volume_mirror_age_seconds", "Age of a mirror that this node keeps",
+              in_seconds(one.age_ns), labels);
+    if (!one.error.empty())
+      all.gauge("edgeswarm_volume_mirror_failing", "1 if the last pass from this node has failed",
+                1, labels);
+  }
+}
+
 void add_node_state_metrics(const ClusterBackend& cluster, MetricList& all) {
   std::array<size_t, enum_names(NodeState{}).size()> by_state{};
   size_t reachable = 0;
@@ -95,6 +106,12 @@ void add_table_metrics(const state::Tables& tables, MetricList& all) {
   all.gauge("edgeswarm_stored_files",
             "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesPerCluster),
             tables.rows<StoredFile>().size());
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    if (!copy->is_mirrored() || copy->state == CopyState::kReleased) continue;
+    all.gauge("edgeswarm_volume_mirror_max_age_seconds", "The age that a volume's mirror may have",
+              copy->mirror->max_age.ns / seconds(1).ns,
+              {{"volume", copy->name}, {"node_id", copy->node_id.to_string()}});
+  }
 }
 
 }  // namespace
@@ -107,6 +124,7 @@ http::Response metrics_response(const Backends& backends) {
   const wire::NodeReadings readings = backends.host.readings(true);
   add_machine_metrics(readings, all);
   add_task_metrics(backends.tasks.local_tasks(), readings.tasks, all);
+  add_mirror_metrics(readings.mirrors, all);
   // A sum over all managers would count these several times, and a manager without a quorum would
   // repeat old figures as if they were current.
   if (backends.cluster.tables() != nullptr && local.leader == local.node) {

@@ -128,12 +128,7 @@ void CurrentMember::open_stream(NodeId node, const wire::StreamTarget& target,
 void CurrentMember::collect_readings(bool with_tasks, Duration timeout,
                                      Done<wire::ReadingsByNode> done) {
   if (tables() == nullptr) return done(wire::ReadingsByNode());
-  std::vector<NodeId> nodes;
-  for (const auto& [id, node] : tables()->rows<Node>()) {
-    if (id != member_->node().membership().node && liveness(id) != NodeState::kDown)
-      nodes.push_back(id);
-  }
-  member_->readings().collect(nodes, with_tasks, timeout, std::move(done));
+  member_->readings().collect(member_->other_live_nodes(), with_tasks, timeout, std::move(done));
 }
 
 std::optional<NodeId> MemberLink::leader() const {

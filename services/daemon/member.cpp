@@ -64,9 +64,9 @@ Status Member::open(const ports::Loaded& loaded,
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
   const driver::Ports driver_ports{
-      transport_,     ports_.store,   clock_, signer_,
-      images_,        ports_.runtime, *this,  &ports_.image_distribution,
-      &floating_link_};
+      transport_,      ports_.store,   clock_, signer_,
+      images_,         ports_.runtime, *this,  &ports_.image_distribution,
+      &floating_link_, &mirrors_};
   devices_.watch({});  // first, because the agent may name devices at once
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
@@ -95,6 +95,16 @@ void Member::report_network(std::vector<std::string> refused_ports,
   reported.own_addresses = std::move(own_addresses);
   reported.data_ip = std::move(data_ip);
   driver_->describe(reported);
+}
+
+std::vector<NodeId> Member::other_live_nodes() const {
+  std::vector<NodeId> nodes;
+  if (node().tables() == nullptr) return nodes;
+  for (const auto& [id, other] : node().tables()->rows<Node>()) {
+    if (id != node().membership().node && node().liveness(id) != NodeState::kDown)
+      nodes.push_back(id);
+  }
+  return nodes;
 }
 
 void Member::report_board(const BoardDescription& board) {

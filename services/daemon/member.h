@@ -93,6 +93,8 @@ class Member final : private driver::Host {
                            : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
   }
   ReadingsCollector& readings() { return readings_; }
+  // Those that are not known to be down; on a worker, none.
+  std::vector<NodeId> other_live_nodes() const;
   std::vector<SocketAddress> other_addresses() const {
     return transport_.other_addresses(node().membership().address);
   }
@@ -145,9 +147,12 @@ class Member final : private driver::Host {
        },
        ports_.log.with_component("volumes")}};
   ReadingsCollector readings_{
-      {ports_.loop, ports_.read_node, [this](NodeId to, const driver::Envelope& envelope) {
+      {ports_.loop, ports_.read_node,
+       [this](NodeId to, const driver::Envelope& envelope) {
          return driver_->send_out_of_band(to, envelope);
-       }}};
+       },
+       [this] { return other_live_nodes(); },
+       [this] { return node().leads() ? NodeId() : node().leader().value_or(NodeId()); }}};
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {

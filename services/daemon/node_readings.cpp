@@ -63,6 +63,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   if (member == nullptr) return readings;
   if (const auto error = member->node().service_error())
     readings.error = shortened(error->message, wire::kMaxReadingsErrorBytes);
+  readings.mirrors = member->node().agent().volumes().readings(node.loop.now());
   const runtime::ContainerRuntime* const runtime = node.containers.runtime();
   if (!with_tasks || runtime == nullptr) return readings;
   for (const auto& [id, local] : member->node().agent().tasks()) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/base/utf8.h"
+#include "core/wire/codec.h"
 
 namespace es::daemon {
 
@@ -34,6 +35,8 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     keep_between(task.cpu_ns, 0);
     keep_between(task.memory_bytes, 0);
   }
+  readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
+  for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
   return readings;
 }
 
@@ -50,14 +53,28 @@ ReadingsCollector::~ReadingsCollector() {
     collection.done(unavailable("this node left the cluster"));
 }
 
+ReadingsCollector::Collection* ReadingsCollector::add(const std::vector<NodeId>& nodes,
+                                                      bool with_tasks, Duration timeout,
+                                                      const Done<wire::ReadingsByNode>& done) {
+  if (collections_.size() >= kMaxCollections) return nullptr;
+  const wire::ReadingsRequest request{++last_request_, with_tasks};
+  return &(collections_[request.request] = {ports_.loop.now() + timeout, done, request,
+                                            std::vector<NodeId>(nodes.rbegin(), nodes.rend())});
+}
+
 void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
                                 Done<wire::ReadingsByNode> done) {
-  if (collections_.size() >= kMaxCollections)
+  Collection* const collection = add(nodes, with_tasks, timeout, done);
+  if (collection == nullptr)
     return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
-  const wire::ReadingsRequest request{++last_request_, with_tasks};
-  collections_.emplace(request.request,
-                       Collection{ports_.loop.now() + timeout, std::move(done), request,
-                                  std::vector<NodeId>(nodes.rbegin(), nodes.rend())});
+  const NodeId leader = ports_.other_leader ? ports_.other_leader() : NodeId();
+  const wire::ReadingsRequest recursive{collection->request.request, with_tasks, true};
+  if (nodes.size() > kMaxUnansweredRequests && !leader.empty() &&
+      ports_.send(leader, driver::Envelope{recursive}).ok()) {
+    collection->resolver = leader;
+    collection->direct_at =
+        ports_.loop.now() + std::min(kRecursiveRequestTimeout, Duration{timeout.ns / 2});
+  }
   finish_due();
 }
 
@@ -65,17 +82,38 @@ void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& reques
   const wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
   // After an error, the manager reports that this node did not answer.
   static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());
+  if (!request.is_recursive || !ports_.other_nodes) return;
+  std::vector<NodeId> nodes = ports_.other_nodes();
+  std::erase(nodes, from);
+  Collection* const collection =
+      add(nodes, request.with_tasks, kRecursiveRequestTimeout * 2, [](const auto&) {});
+  if (collection == nullptr) return;
+  collection->client = from;
+  collection->client_request = request.request;
+  finish_due();
 }
 
 void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
   const auto found = collections_.find(reply.request);
-  if (found == collections_.end() || found->second.awaited.erase(from) == 0) return;
-  found->second.replies.emplace(from, without_impossible_values(reply.readings));
+  if (found == collections_.end()) return;
+  Collection& collection = found->second;
+  const bool is_from_resolver = from == collection.resolver;
+  const NodeId node = is_from_resolver && !reply.origin.empty() ? reply.origin : from;
+  if (collection.awaited.erase(node) == 0 &&
+      !(is_from_resolver && std::erase(collection.unasked, node) > 0))
+    return;
+  if (collection.client.empty()) {
+    collection.replies.emplace(node, without_impossible_values(reply.readings));
+  } else if (wire::encoded_size(reply) <= kMaxForwardedReplyBytes) {
+    const wire::ReadingsReply forwarded{collection.client_request, reply.readings, node};
+    static_cast<void>(ports_.send(collection.client, driver::Envelope{forwarded}).ok());
+  }
   finish_due();
 }
 
 Instant ReadingsCollector::ask_more(Collection& collection) {
   const Instant now = ports_.loop.now();
+  if (now < collection.direct_at) return collection.direct_at;
   Instant next = now + kUnansweredRequestTtl;
   size_t unanswered = 0;
   for (const auto& [node, asked_at] : collection.awaited) {
@@ -99,7 +137,7 @@ void ReadingsCollector::finish_due() {
   for (auto one = collections_.begin(); one != collections_.end();) {
     const bool is_overdue = one->second.deadline <= ports_.loop.now();
     if (!is_overdue) next = earlier(next, ask_more(one->second));
-    if (is_overdue || one->second.awaited.empty()) {
+    if (is_overdue || (one->second.awaited.empty() && one->second.unasked.empty())) {
       due.push_back(std::move(one->second));
       one = collections_.erase(one);
     } else {

@@ -20,12 +20,21 @@ constexpr size_t kMaxUnansweredRequests = 20;
 // After this time, an unanswered request no longer holds back others.
 constexpr Duration kUnansweredRequestTtl = milliseconds(500);
 
+// A follower would need more than a second to connect to 100 nodes. So above kMaxUnansweredRequests,
+// it asks through the leader, which has these connections, and after this time asks the rest itself.
+constexpr Duration kRecursiveRequestTimeout = milliseconds(500);
+// Larger replies are not forwarded, so that they cannot fill the connection that Raft needs.
+constexpr size_t kMaxForwardedReplyBytes = 4'096;
+
 class ReadingsCollector {
  public:
   struct Ports {
     loop::Loop& loop;
     std::function<wire::NodeReadings(bool with_tasks)> read;  // of this node
     std::function<Status(NodeId, const driver::Envelope&)> send;
+    // Both may be empty. The nodes that a recursive request asks, and the leader if it is another node
+    std::function<std::vector<NodeId>()> other_nodes = {};
+    std::function<NodeId()> other_leader = {};
   };
 
   explicit ReadingsCollector(Ports ports);
@@ -48,8 +57,15 @@ class ReadingsCollector {
     std::vector<NodeId> unasked;             // the next one is last
     std::map<NodeId, Instant> awaited = {};  // when each was asked
     wire::ReadingsByNode replies = {};
+    NodeId resolver = {};    // has got a recursive request; its forwarded replies count
+    Instant direct_at = {};  // before this time, no other node is asked
+    NodeId client = {};      // has sent a recursive request, and gets the replies
+    uint64_t client_request = 0;
   };
 
+  // Null if there are too many.
+  Collection* add(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
+                  const Done<wire::ReadingsByNode>& done);
   // Returns when to call it again, unless a reply comes first.
   Instant ask_more(Collection& collection);
   // Ends the collections that are complete or overdue, and arms the timer for the others.

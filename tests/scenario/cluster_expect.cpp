@@ -298,10 +298,29 @@ Status ClusterScenario::expect_volume(Line& line) {
   ES_TRY(const std::string name, line.word("a volume"));
   ES_TRY(const state::Tables* tables, world_.tables());
   std::vector<std::string> nodes;
+  std::vector<std::string> mirrors;
+  std::string phase = "none";
+  std::string opened = "none";
+  std::string error;
   for (const Ref<VolumeCopy>& copy : tables->copies_named(name)) {
-    if (copy->state == CopyState::kBound) nodes.push_back(copy->hostname);
+    if (copy->state != CopyState::kBound) continue;
+    nodes.push_back(copy->hostname);
+    for (const VolumeMirror& mirror : copy->mirrors) {
+      if (mirror.is_complete && !mirror.is_discarded && tables->node(mirror.node_id))
+        mirrors.push_back(tables->node(mirror.node_id)->description.hostname);
+    }
+    if (copy->move) phase = to_string(copy->move->phase);
+    error = copy->move_error;
+    if (const auto board = world_.board(copy->hostname);
+        board.ok() && (*board)->runtime().volumes().contains(name))
+      opened = label_value((*board)->runtime().volumes().at(name).labels, sim::kOpenedLabel);
   }
   std::ranges::sort(nodes);
+  std::ranges::sort(mirrors);
+  ES_CHECK(expect_name(line, "mirrors", list_text(mirrors)));
+  ES_CHECK(expect_name(line, "move", phase));
+  ES_CHECK(expect_name(line, "opened", opened));
+  ES_CHECK(expect_sentence(line, "error", error));
   ES_CHECK(expect_name(line, "bound", list_text(nodes)));
   return line.finish();
 }
@@ -381,10 +400,12 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_sentence(line, "trouble", condition));
   std::vector<std::string> volumes;  // without the random end of a name
   for (const auto& [volume, settings] : board->runtime().volumes()) {
-    const size_t mark = volume.find(".released-");
-    volumes.push_back(mark == std::string::npos ? volume : volume.substr(0, mark) + ".released");
+    const bool is_set_aside =
+        volume.find(".released-") != volume.npos || volume.find(".mirror-") != volume.npos;
+    volumes.push_back(is_set_aside ? volume.substr(0, volume.rfind('-')) : volume);
   }
   ES_CHECK(expect_name(line, "volumes", list_text(volumes)));
+  ES_CHECK(expect_number(line, "mirrors", board->mirrors().count()));
   ES_CHECK(expect_number(line, "backends", board->runtime().count_backends()));
   ES_CHECK(expect_name(line, "tunnel", board->runtime().network_state().empty() ? "no" : "yes"));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));

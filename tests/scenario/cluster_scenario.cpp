@@ -254,9 +254,18 @@ Status ClusterScenario::cluster(Line& line) {
 }
 
 Status ClusterScenario::volume(Line& line) {
-  ES_TRY(const std::string verb, line.word("create or rm"));
+  ES_TRY(const std::string verb, line.word("create, rm, move, promote or update"));
   ES_TRY(const std::string name, line.word("a volume"));
   ES_TRY(const auto node, line.option("node"));
+  if (verb == "move" || verb == "promote" || verb == "update") {
+    ES_TRY(const auto value, line.option(verb == "move" ? "to" : "mirror"));
+    return submit_command(line, [&]() -> Result<Command> {
+      if (verb == "promote") return Command(orchestrator::PromoteVolume{name, node.value_or("")});
+      if (verb == "move")
+        return Command(orchestrator::MoveVolume{name, value.value_or(""), node.value_or("")});
+      return Command(orchestrator::UpdateVolume{name, {{kMirrorLabel, value.value_or("")}}});
+    });
+  }
   if (!node) return invalid("'volume' needs node=");
   ES_TRY(sim::Board * board, world_.board(*node));
   ES_CHECK(line.finish());
@@ -264,8 +273,11 @@ Status ClusterScenario::volume(Line& line) {
     board->runtime().create_volume({name, {}, {}});
   else if (verb == "rm")
     board->runtime().remove_volume(name);
+  else if (verb == "no-space" || verb == "space")
+    board->mirrors().set_full(verb == "no-space");
   else
-    return invalid("'" + verb + "' is neither create nor rm");
+    return invalid("'" + verb +
+                   "' is none of create, rm, move, promote, update, no-space and space");
   return {};
 }
 

@@ -149,10 +149,12 @@ Status take_mounts(Line& line, std::vector<Mount>& mounts) {
         mount.read_only = true;
       else if (flag == "disposable")
         mount.volume.labels[kDisposableLabel] = "true";
+      else if (flag.starts_with("mirror-"))
+        mount.volume.labels[kMirrorLabel] = flag.substr(flag.find('-') + 1);
       else if (flag == "nfs")
         mount.volume.driver.options = {{"type", "nfs"}, {"o", "addr=nas"}, {"device", ":/export"}};
       else if (!flag.empty())
-        return invalid("'" + flag + "' is none of ro, disposable and nfs");
+        return invalid("'" + flag + "' is none of ro, disposable, mirror-AGE and nfs");
       given.push_back(std::move(mount));
     }
   }

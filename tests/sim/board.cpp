@@ -209,7 +209,7 @@ bool Board::start_member() {
   fetcher_ = std::make_shared<ImageFetcher>(world_.schedule, world_.registry, stored_images_, host,
                                             ~options.seed);
   auto started = driver::Driver::start(
-      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get(), &lan_},
+      {*this, disk_, *this, signer_, images_, runtime_, *this, fetcher_.get(), &lan_, &mirrors_},
       std::move(options), loaded, runtime_.adopt().value());
   if (!started.ok()) {
     violation_ = name_ + " does not start: " + started.error().message;
@@ -228,6 +228,14 @@ bool Board::start_member() {
         [this](std::vector<VolumeSummary> all) { handle(node::VolumesChanged{std::move(all)}); });
   }
   return true;
+}
+
+ScriptedMirrors* Board::mirrors_of(NodeId node) {
+  for (const size_t index : boards_of(node)) {
+    if (peers_(index).is_up() && world_.network.reaches(index_, index))
+      return &peers_(index).mirrors_;
+  }
+  return nullptr;
 }
 
 ScriptedDevices& Board::change_devices() {
@@ -272,6 +280,7 @@ void Board::stop_member() {
   world_.network.daemon_died(index_);
   runtime_.set_listener(nullptr);
   lan_.daemon_died();
+  mirrors_.daemon_died();
   signer_.daemon_died();
   disk_.power_off();  // drops the pending writes
   wake_at_ = kNever;
@@ -530,6 +539,7 @@ void Board::await_shutdown() {
 
 void Board::wipe() {
   for (const auto& [name, volume] : std::map(runtime_.volumes())) runtime_.remove_volume(name);
+  mirrors_.wipe();
   ES_ASSERT(!driver_);
   disk_.wipe();
   signer_.erase();

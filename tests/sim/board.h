@@ -18,6 +18,7 @@
 #include "tests/sim/lan.h"
 #include "tests/sim/network.h"
 #include "tests/sim/scripted_devices.h"
+#include "tests/sim/scripted_mirrors.h"
 #include "tests/sim/scripted_runtime.h"
 #include "tests/sim/trace.h"
 
@@ -101,6 +102,8 @@ class Board : private ports::Transport,
   const node::LocalNode* node() const { return driver_ ? &driver_->node() : nullptr; }
   ScriptedRuntime& runtime() { return runtime_; }
   const ScriptedRuntime& runtime() const { return runtime_; }
+  ScriptedMirrors& mirrors() { return mirrors_; }
+  const ScriptedMirrors& mirrors() const { return mirrors_; }
   // The daemon notices a change as late as a real one does.
   ScriptedDevices& change_devices();
   BoardImages& stored_images() { return stored_images_; }
@@ -189,6 +192,7 @@ class Board : private ports::Transport,
   void stop_member();
 
   void await_shutdown();
+  ScriptedMirrors* mirrors_of(NodeId node);
   void scan_devices(Duration delay);
   void touch();
   bool can_decrypt(const std::string& key) const;
@@ -218,6 +222,8 @@ class Board : private ports::Transport,
   BoardImages stored_images_;
   LanPort lan_{world_.segment, index_, address_.ip};
   NodeId id_;
+  ScriptedMirrors mirrors_{world_.schedule, runtime_, id_,
+                           [this](NodeId node) { return mirrors_of(node); }};
   std::vector<std::string> gossip_keys_;  // the initial keys; each of them decrypts
   uint64_t generation_ = 0;               // starts and deaths of the daemon
   Instant wake_at_ = kNever;

@@ -2,6 +2,8 @@
 
 #include "core/state/reservations.h"
 
+#include "core/base/amount.h"
+
 namespace es::sim {
 
 namespace {
@@ -87,7 +89,9 @@ void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
   if (mount.type == MountType::kBind && !mount.read_only) state.storage = Storage::kStateful;
   if (!mount.is_volume()) return;
   create_volume({mount.source, mount.volume.labels, mount.volume.driver.options});
-  const Volume& volume = volumes_.at(mount.source);
+  Volume& volume = volumes_.at(mount.source);
+  volume.labels[kOpenedLabel] =
+      std::to_string(parse_count(volume.labels[kOpenedLabel]).value_or(0) + 1);
   if (holds_state(volume) && !mount.read_only) state.storage = Storage::kStateful;
   if (!is_bindable(volume)) return;
   VolumeOpening opening{state.slot, volume};
@@ -108,6 +112,18 @@ void ScriptedRuntime::create_volume(Volume volume) {
   report_volumes();
 }
 
+void ScriptedRuntime::put_volume(Volume volume) {
+  const std::string name = volume.name;
+  volumes_[name] = std::move(volume);
+  report_volumes();
+}
+
+bool ScriptedRuntime::has_open(const std::string& volume) const {
+  return std::ranges::any_of(containers_, [&](const auto& one) {
+    return one.second.holds && one.second.volumes.contains(volume);
+  });
+}
+
 void ScriptedRuntime::remove_volume(const std::string& name) {
   if (volumes_.erase(name) > 0) report_volumes();
 }
@@ -116,6 +132,8 @@ void ScriptedRuntime::set_volume_aside(const std::string& name, const std::strin
   if (!volumes_.contains(name) || volumes_.contains(new_name)) return;
   Volume volume = std::move(volumes_.extract(name).mapped());
   volume.name = new_name;
+  volume.labels.erase(kHandedOverLabel);
+  volume.labels[kReleasedLabel] = name;
   volumes_.emplace(new_name, std::move(volume));
   report_volumes();
 }
@@ -127,8 +145,10 @@ void ScriptedRuntime::watch_volumes(std::function<void(std::vector<VolumeSummary
 
 void ScriptedRuntime::report_volumes() {
   std::vector<VolumeSummary> all;
-  for (const auto& [name, volume] : volumes_)
-    all.push_back({name, volume.created_at, is_bindable(volume)});
+  for (const auto& [name, volume] : volumes_) {
+    const auto move = VolumeMoveId::parse(label_value(volume.labels, kHandedOverLabel));
+    all.push_back(summary_of(volume, move.value_or(VolumeMoveId())));
+  }
   if (const auto on_change = on_volumes_) on_change(std::move(all));
 }
 

@@ -44,6 +44,11 @@ struct Script {
   int64_t volume_count = 0;  // ever created; gives each one another time of creation
 };
 
+// The simulated disk keeps these as labels of a volume: its data, which is the number of containers
+// that have opened it, and VolumeSummary::handed_over.
+constexpr const char* kOpenedLabel = "opened";
+constexpr const char* kHandedOverLabel = "handed-over";
+
 // A container has opened a bindable volume.
 struct VolumeOpening {
   std::string slot;  // "web.1"; empty for a job
@@ -89,6 +94,9 @@ class ScriptedRuntime final : public ports::Runtime {
   void watch_volumes(std::function<void(std::vector<VolumeSummary>)> on_change);
   // No effect if it exists.
   void create_volume(Volume volume);
+  // Creates or replaces it, and keeps its time of creation.
+  void put_volume(Volume volume);
+  bool has_open(const std::string& volume) const;
   void remove_volume(const std::string& name);
   const std::map<std::string, Volume>& volumes() const { return volumes_; }
   std::vector<VolumeOpening> take_openings() { return std::exchange(openings_, {}); }

@@ -1,5 +1,7 @@
 #include "tests/sim/volume_invariants.h"
 
+#include <algorithm>
+
 namespace es::sim {
 
 std::string VolumeInvariants::check(Board& board, const std::vector<state::Event>& events) {
@@ -21,6 +23,14 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
       if (volume != owner->runtime().volumes().end()) released_.insert(volume->second.created_at);
     }
   }
+  for (const state::Event& event : events) {
+    const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event);
+    if (copy == nullptr || tables == nullptr || !board.node()->leads() || !copy->before ||
+        !copy->after || !copy->before->stops_tasks() || copy->after->state != CopyState::kReleased)
+      continue;
+    if (std::string violation = check_move(*tables, *copy->before); !violation.empty())
+      return "volume " + copy->before->name + " has moved, but " + violation;
+  }
   for (const VolumeOpening& opening : board.runtime().take_openings()) {
     if (std::string violation = check_opening(board, opening); !violation.empty())
       return board.name() + " opens volume " + opening.volume.name + " " + violation;
@@ -28,9 +38,33 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   return {};
 }
 
+std::string VolumeInvariants::check_move(const state::Tables& tables, const VolumeCopy& old) {
+  for (const auto& copy : tables.copies_named(old.name)) {
+    const Board* const from = owners_[old.node_id];
+    const Board* const to = owners_[copy->node_id];
+    if (std::ranges::count(copy->mirrors, demoted_id(old), &VolumeMirror::id) == 0 ||
+        from == nullptr || to == nullptr)
+      continue;
+    moved_.emplace(old.name, old.created_at);
+    const auto source = from->runtime().volumes().find(old.name);
+    const Volume* const mirror = to->mirrors().find(copy->promoted_from);
+    if (source == from->runtime().volumes().end()) continue;  // its card was replaced
+    if (from->runtime().has_open(old.name))
+      return "a container on " + from->name() + " has it open";
+    if (!source->second.labels.contains(kHandedOverLabel)) return "its old disk does not say so";
+    if (mirror != nullptr && label_value(mirror->labels, kOpenedLabel) !=
+                                 label_value(source->second.labels, kOpenedLabel))
+      return "its mirror on " + to->name() + " lacks changes";
+  }
+  return {};
+}
+
 std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpening& opening) {
   const std::string& slot = opening.slot;
   const bool may_overlap = start_first_.contains(slot.substr(0, slot.rfind('.')));
+  if (opening.volume.labels.contains(kHandedOverLabel) ||
+      moved_.contains({opening.volume.name, opening.volume.created_at}))
+    return "after it has given it up";
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
   if (slot.empty() || released_.contains(opening.volume.created_at)) return {};

@@ -1,5 +1,6 @@
 #pragma once
 // VolumeInvariants: a slot never leaves its data, and never has two containers that write to it.
+// A move takes all data along, and nothing writes to the old copy afterwards.
 // They are checked on the volumes that containers really open, not on the bindings in the tables.
 
 #include <map>
@@ -26,11 +27,14 @@ class VolumeInvariants {
   };
 
   std::string check_opening(const Board& board, const VolumeOpening& opening);
+  // `old`: a copy that a committed change has released after a move.
+  std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
   std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
   std::set<WallTime> released_;
-  std::set<std::string> start_first_;  // names of services
+  std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
+  std::set<std::string> start_first_;                 // names of services
 };
 
 }  // namespace es::sim

@@ -140,6 +140,8 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
   if (const uint64_t kind = prng_.below(2 * sources.size()); kind < sources.size()) {
     spec.task.own().container.mounts = {
         {kind == 3 ? MountType::kBind : MountType::kVolume, sources[kind], "/data"}};
+    if (kind < 2 && prng_.chance(1, 2))
+      spec.task.own().container.mounts[0].volume.labels[kMirrorLabel] = "10s";
   }
   // By name, so that there is no cycle: the checker does not model that refusal.
   if (name == "s1" || name == "s3") spec.task.own().container.labels[kDependsOnLabel] = "s0";
@@ -155,14 +157,21 @@ void Workload::move_stick() {
   board.change_devices().plug("/dev/ttyUSB" + std::to_string(prng_.below(2)), {kStick});
 }
 
-// What an operator does after an outage. The checker models neither command.
+// What an operator does before and after an outage. The checker models none of these commands.
 void Workload::repair(Board& manager) {
   const auto& copies = manager.node()->tables()->rows<VolumeCopy>();
-  if (copies.empty() || prng_.chance(1, 2))
+  if (copies.empty() || prng_.chance(1, 6))
     return manager.command(orchestrator::RebalanceService{}, [](const auto&) {});
   const VolumeCopy& copy = *draw_from(prng_, copies)->second;
-  manager.command(orchestrator::ReleaseVolume{copy.name, prng_.chance(1, 2) ? "" : copy.hostname},
-                  [](const auto&) {});
+  const std::string owner = prng_.chance(1, 2) ? "" : copy.hostname;
+  const std::array<orchestrator::Command, 5> commands{
+      orchestrator::ReleaseVolume{copy.name, owner}, orchestrator::PromoteVolume{copy.name, owner},
+      orchestrator::UpdateVolume{copy.name, {{kMirrorLabel, prng_.chance(1, 4) ? "off" : "10s"}}},
+      orchestrator::MoveVolume{copy.name, cluster_.board(prng_.below(cluster_.size())).name(),
+                               owner},
+      orchestrator::MoveVolume{copy.name, cluster_.board(prng_.below(cluster_.size())).name(),
+                               copy.hostname}};
+  manager.command(commands[prng_.below(commands.size())], [](const auto&) {});
 }
 
 // The checker does not model networks, so these commands are not in the history.

@@ -69,6 +69,19 @@ def test_debug_symbols(preset):
     assert first == second
 
 
+def test_exceptions_of_the_api_can_be_caught(preset):
+    """The core and the platform have no unwind tables. None of their copies of a template may replace one of services/."""
+    if preset == "armv7":
+        pytest.skip("all layers of this product have unwind tables")
+    frames = readelf("--debug-dump=frames,no-follow-links", built(preset, "edgeswarm")).split("Contents of the .debug_frame")[0]
+    unwound = {int(start, 16) for start in re.findall(r" FDE .* pc=(\w+)\.\.", frames)}
+    services = next(built(preset, "services").glob("CMakeFiles/whole_services.dir/Unity/*.o"))
+    shared = set(re.findall(r" FUNC +WEAK +\w+ +\d+ (\S+)", readelf("--symbols", "--wide", services)))
+    linked = re.findall(r": (\w+) +\w+ FUNC .* (\S+)$", readelf("--symbols", "--wide", built(preset, "edgeswarm.debug")), re.M)
+    checked = {name: int(address, 16) in unwound for address, name in linked if name in shared and re.search("nlohmann|8function", name)}
+    assert len(checked) > 100 and [name for name, is_unwound in checked.items() if not is_unwound] == []
+
+
 def test_no_path_of_this_machine(preset):
     content = built(preset, "edgeswarm").read_bytes()
     assert [path for path in (ROOT, os.path.expanduser("~")) if f"{path}/".encode() in content] == []

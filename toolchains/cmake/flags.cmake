@@ -28,7 +28,7 @@ if(CCACHE_PROGRAM)
 endif()
 
 if(ES_PRODUCT)
-  # Exceptions and RTTI stay on, as in the builds that are tested.
+  # RTTI stays on, as in the builds that are tested. For exceptions, see es_layer().
   add_compile_options(-Os -g1 -ffunction-sections -fdata-sections -fstack-protector-strong)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
   add_link_options(-Wl,--gc-sections,--build-id)

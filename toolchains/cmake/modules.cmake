@@ -17,6 +17,11 @@ endfunction()
 # es_layer(core): with ES_WHOLE, the modules in and below this directory are only names for the library
 # whole_core. The fuzz targets need too little of the other layers for this to pay.
 function(es_layer name)
+  # Only the API catches exceptions, those of nlohmann/json. It is linked before these two layers, so its copies of shared
+  # templates are the ones that stay (decision 0043).
+  if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND name MATCHES "^(core|platform)$")
+    add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")
+  endif()
   # `./dev test` builds these presets after each change, and must not wait minutes for all of the core.
   if(name STREQUAL core AND CMAKE_BINARY_DIR MATCHES "/(test|aarch64)$")
     set(ES_WHOLE OFF PARENT_SCOPE)

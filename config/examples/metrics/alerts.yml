@@ -68,6 +68,15 @@ groups:
         annotations:
           summary: The data disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free.
           description: Remove images or volumes that are no longer needed.
+      - alert: EdgeswarmMirrorTooOld
+        expr: >
+          min by (volume) (edgeswarm_volume_mirror_max_age_seconds) unless
+          min by (volume) (edgeswarm_volume_mirror_age_seconds) <= min by (volume) (edgeswarm_volume_mirror_max_age_seconds)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The mirror of volume {{ $labels.volume }} is missing or too old.
+          description: Run `edgeswarm status` for the reason.
       - alert: EdgeswarmDiskNotWritable
         expr: edgeswarm_disk_trouble == 1
         for: 1m

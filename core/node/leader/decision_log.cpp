@@ -9,6 +9,7 @@
 #include "core/model/manager_policy.h"
 #include "core/model/restart_policy.h"
 #include "core/orchestrator/slot.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::node {
 
@@ -68,6 +69,7 @@ struct DraftDescriber {
     const auto node = draft.node(task.node_id);
     if (!node) return "node removed";
     if (liveness.states().of(node->id) == NodeState::kDown) return "node down";
+    if (state::move_phase_of(draft, task) >= MovePhase::kStopping) return "its volume moves";
     if (node->spec.availability == NodeAvailability::kDrain) return "node drained";
     return task.status.err;  // of the constraint enforcer
   }
@@ -190,8 +192,20 @@ struct DraftDescriber {
     if (altered.removed()) {
       if (was_bound) line("volume unbound", "its node does not have it");
     } else if (altered.created() || altered.before->state != copy.state) {
-      if (copy.state == CopyState::kBound) line("volume bound", "a task mounts it");
-      if (copy.state == CopyState::kReleased) line("volume released", kRequestedByClient);
+      if (copy.state == CopyState::kBound)
+        line("volume bound", copy.promoted_from.empty() ? "a task mounts it" : "mirror promoted");
+      if (copy.state == CopyState::kReleased)
+        line("volume released",
+             altered.before && altered.before->stops_tasks() ? "it has moved" : kRequestedByClient);
+    } else if (copy.move && !altered.before->move) {
+      line("moving volume", copy.move->is_drain ? "node drained" : kRequestedByClient);
+    } else if (!copy.move && altered.before->move) {
+      line("volume stays", copy.move_error.empty()
+                               ? "its move is not needed or not possible any more"
+                               : copy.move_error);
+    } else if (copy.mirrors.size() > altered.before->mirrors.size()) {
+      line("mirroring volume",
+           "a mirror is wanted; it will be on " + hostname(copy.mirrors.back().node_id));
     }
   }
 

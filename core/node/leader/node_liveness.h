@@ -118,7 +118,10 @@ class NodeLiveness {
   void record_leave(NodeId node);
   // The node, which may be the leader's own, has registered with this Register::is_shutting_down.
   void set_shutting_down(NodeId node, bool is_shutting_down);
-  void record_inventory(NodeId node) { states_.set_has_inventory(node); }
+  void record_inventory(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
+    states_.set_has_inventory(node);
+    states_.set_mirrors(now, node, mirrors);
+  }
   void set_link(const LinkState& link) {
     link_ = link;
     dirty_ = true;

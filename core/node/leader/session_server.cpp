@@ -118,7 +118,8 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     }
     if (report.inventory) {
       orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
-      liveness_.record_inventory(from);
+      orchestrator::record_mirrors(draft, from, *report.inventory);
+      liveness_.record_inventory(step.now, from, report.inventory->mirrors);
     }
     if (report.images) orchestrator::record_images(draft, from, report.images->images);
     if (report.devices) orchestrator::record_devices(draft, from, *report.devices);

@@ -169,6 +169,47 @@ struct ReleaseVolume {
   bool operator==(const ReleaseVolume&) const = default;
 };
 
+// Starts to move a volume, and those that are mounted together with it. If `to` has the volume, ends
+// a move that is under way. Nodes are named as in ReleaseVolume.
+struct MoveVolume {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+  std::string name;
+  std::string to;
+  std::string from = {};  // needed if there are several copies
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &MoveVolume::name), field(2, "To", &MoveVolume::to),
+                      field(3, "From", &MoveVolume::from));
+  }
+  bool operator==(const MoveVolume&) const = default;
+};
+
+// Releases a volume whose node is lost, and binds it to the node of its newest mirror.
+struct PromoteVolume {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+  std::string name;
+  std::string node = {};  // the lost one; needed if there are several copies
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &PromoteVolume::name),
+                      field(2, "Node", &PromoteVolume::node));
+  }
+  bool operator==(const PromoteVolume&) const = default;
+};
+
+// Changes the MirrorSettings of all copies of a volume.
+struct UpdateVolume {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+  std::string name;
+  Labels labels;  // kMirrorLabel and kFreezeTimeoutLabel; one that is missing stays as it is
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Name", &UpdateVolume::name),
+                      field(2, "Labels", &UpdateVolume::labels));
+  }
+  bool operator==(const UpdateVolume&) const = default;
+};
+
 // Sets Service::is_rebalancing. Errors: kPrecondition if the tasks of the service cannot move.
 struct RebalanceService {
   static constexpr uint32_t kSince = kFailoverLevel;
@@ -190,12 +231,13 @@ struct RunJob {
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
+                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
+                                   PromoteVolume, UpdateVolume, CreateSample>;
+#else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
-                 RebalanceService, RenameFile, RunJob, CreateSample>;
-#else
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, RunJob>;
+                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume>;
 #endif
 
 using Command =

@@ -16,6 +16,7 @@
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
+#include "core/orchestrator/commands/volume_commands.h"
 #include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/image_inventory.h"
@@ -177,6 +178,7 @@ Outcome run(const CreateService& command, Draft& draft, const CommandContext& co
   ES_TRY(const size_t bytes, checked_size(service));
   ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
   CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
+  apply_mirror_labels(draft, nullptr, service);
   draft.put(std::move(service));
   return result;
 }
@@ -203,6 +205,7 @@ Outcome roll_back(const Service& before, Draft& draft, const CommandContext& con
   }
   ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
   CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  apply_mirror_labels(draft, &before, after);
   draft.put(std::move(after));
   return result;
 }
@@ -265,6 +268,7 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   ES_CHECK(reserve_for_service(context, draft, *before, after,
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
+  apply_mirror_labels(draft, before.get(), after);
   mark_superseded_images(draft, *before, after);
   draft.put_update(std::move(after));
   remove_unused_versions(draft);
@@ -322,10 +326,11 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   ES_CHECK(checked_size(after));
   ES_CHECK(reserve_state_bytes(context, before->spec, after.spec));
   CommandResult result{command.id.to_string(), {}};
-  if (after.spec.availability == NodeAvailability::kDrain &&
-      before->spec.availability != NodeAvailability::kDrain)
-    result.warnings = stranded_volumes(draft, command.id);
   draft.put_update(std::move(after));
+  if (command.spec.availability == before->spec.availability) return result;
+  retry_drain(draft, command.id, context);
+  if (command.spec.availability == NodeAvailability::kDrain)
+    result.warnings = stranded_volumes(draft, command.id);
   return result;
 }
 
@@ -346,10 +351,9 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
     add_removed(after.removed_nodes, command.id);
     draft.put(std::move(after));
   }
-  CommandResult result{command.id.to_string(), stranded_volumes(draft, command.id)};
   forget_unbound_copies(draft, command.id);
   draft.remove(command.id);
-  return result;
+  return CommandResult{command.id.to_string(), stranded_volumes(draft, command.id)};
 }
 
 bool is_secret_or_empty(const std::string& secret) {
@@ -488,6 +492,18 @@ Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
 
 Outcome run(const ReleaseVolume& command, Draft& draft, const CommandContext& context) {
   return release_volume(command, draft, context.liveness);
+}
+
+Outcome run(const MoveVolume& command, Draft& draft, const CommandContext& context) {
+  return move_volume(command, draft, context);
+}
+
+Outcome run(const PromoteVolume& command, Draft& draft, const CommandContext& context) {
+  return promote_volume(command, draft, context);
+}
+
+Outcome run(const UpdateVolume& command, Draft& draft, const CommandContext&) {
+  return update_volume(command, draft);
 }
 
 // Returns why the tasks of the service do not move; null: they can.

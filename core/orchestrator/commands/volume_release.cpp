@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
@@ -51,12 +52,7 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
   const Copies bound = only(all, is_bound);
   Copies chosen;
   if (!command.node.empty()) {
-    chosen = only(all, [&](const VolumeCopy& copy) {
-      const auto node = draft.node(copy.node_id);
-      return command.node == copy.node_id.to_string() ||
-             command.node == state::hostname_of(draft, copy) ||
-             (node && command.node == node->spec.name);
-    });
+    chosen = only(all, [&](const auto& copy) { return is_on_node(draft, copy, command.node); });
     if (chosen.size() == 1) return chosen;
     if (chosen.empty())
       return not_found(volume + " is not on " + shortened(command.node) + ", but on " + hostnames);
@@ -90,33 +86,39 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
   }
   CommandResult result;
   for (const state::Ref<VolumeCopy>& copy : copies) {
-    for (const state::Ref<Task>& user : state::tasks_using(draft, *copy)) {
-      Task fenced = *user;
-      fenced.connectivity = Connectivity::kFenced;
-      fenced.desired_state = std::max(fenced.desired_state, TaskState::kShutdown);
-      draft.put(std::move(fenced));
+    release_copy(draft, *copy);
+    warn_about_release(draft, liveness, *copy, result.warnings);
+    for (const VolumeMirror& mirror : copy->mirrors) {
+      if (!mirror.is_complete || mirror.is_discarded) continue;
+      result.warnings.push_back("the mirror on " + state::hostname_of(draft, mirror.node_id) +
+                                " is kept there as volume " +
+                                set_aside_name(copy->name, mirror.id));
     }
-    VolumeCopy released = *copy;
-    released.state = CopyState::kReleased;
-    released.claims.clear();
-    draft.put(std::move(released));
-
-    const std::string& hostname = state::hostname_of(draft, *copy);
-    if (!draft.node(copy->node_id)) {
-      result.warnings.push_back(hostname +
-                                " was removed and keeps its copy; if it joins again, "
-                                "the copy becomes volume " +
-                                set_aside_name(*copy));
-      continue;
-    }
-    result.warnings.push_back("the copy on " + hostname + " is kept there as volume " +
-                              set_aside_name(*copy));
-    if (liveness.of(copy->node_id) == NodeState::kReady) continue;
-    result.warnings.push_back(hostname +
-                              " is cut off and cannot know of the release: it may run its task "
-                              "until it reaches a manager, but no other node sends it traffic");
   }
   return result;
+}
+
+void warn_about_release(const state::Draft& draft, const state::Liveness& liveness,
+                        const VolumeCopy& copy, std::vector<std::string>& warnings) {
+  const std::string& hostname = state::hostname_of(draft, copy);
+  if (!draft.node(copy.node_id)) {
+    warnings.push_back(
+        hostname + " was removed and keeps its copy; if it joins again, the copy becomes volume " +
+        set_aside_name(copy));
+    return;
+  }
+  warnings.push_back("the copy on " + hostname + " is kept there as volume " +
+                     set_aside_name(copy));
+  if (liveness.of(copy.node_id) == NodeState::kReady) return;
+  warnings.push_back(hostname +
+                     " is cut off and cannot know of the release: it may run its task "
+                     "until it reaches a manager, but no other node sends it traffic");
+}
+
+bool is_on_node(const state::Draft& draft, const VolumeCopy& copy, const std::string& name) {
+  const auto node = draft.node(copy.node_id);
+  return name == copy.node_id.to_string() || name == state::hostname_of(draft, copy) ||
+         (node && name == node->spec.name);
 }
 
 std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node) {
@@ -129,9 +131,17 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
                          " more volumes stay there; see `edgeswarm volume ls`");
       break;
     }
+    if (copy->move && draft.node(node)) {
+      warnings.push_back("volume " + copy->name + " moves to " +
+                         state::hostname_of(draft, copy->move->to) +
+                         "; leave both nodes on until `edgeswarm volume ls` shows it there");
+      continue;
+    }
+    const bool has_mirror = state::newest_mirror(*copy) != nullptr;
     warnings.push_back("volume " + copy->name + " stays on " + state::hostname_of(draft, *copy) +
-                       ", and tasks that mount it wait; to start them without its data, run "
-                       "`edgeswarm volume release " +
+                       ", and tasks that mount it wait; to start them " +
+                       (has_mirror ? "with its mirror, run `edgeswarm volume promote "
+                                   : "without its data, run `edgeswarm volume release ") +
                        copy->name + "`");
   }
   return warnings;
@@ -139,7 +149,8 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
 
 void forget_unbound_copies(state::Draft& draft, NodeId node) {
   for (const state::Ref<VolumeCopy>& copy : draft.copies_on(node)) {
-    if (copy->state == CopyState::kUnbound || copy->state == CopyState::kExempt)
+    if ((copy->state == CopyState::kUnbound && copy->mirrors.empty()) ||
+        copy->state == CopyState::kExempt)
       draft.remove<VolumeCopy>(copy->id);
   }
 }

@@ -12,6 +12,13 @@ namespace es::orchestrator {
 Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness);
 
+// Adds what becomes of a copy that is released.
+void warn_about_release(const state::Draft& draft, const state::Liveness& liveness,
+                        const VolumeCopy& copy, std::vector<std::string>& warnings);
+
+// Returns true if `name` is the host name, the name or the ID of the copy's node.
+bool is_on_node(const state::Draft& draft, const VolumeCopy& copy, const std::string& name);
+
 // Returns a warning for each volume that is bound to the node, which is being drained or removed.
 // Above a few volumes, the last warning counts the rest.
 std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node);

@@ -181,7 +181,7 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
     const Volume volume = std::move(record).value_or({name, {}, {}});  // its data is still there
     if (volume.labels.contains(kAnonymousLabel)) continue;
     ES_TRY(const VolumeMoveId move, handed_over(name));
-    summaries.push_back({name, volume.created_at, is_bindable(volume), move});
+    summaries.push_back(summary_of(volume, move));
   }
   return summaries;
 }

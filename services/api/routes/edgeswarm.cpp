@@ -3,6 +3,7 @@
 #include "core/model/volume.h"
 #include "services/api/access.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/documents/volume_copy_document.h"
 #include "services/api/lookup.h"
 #include "services/api/metrics.h"
 #include "services/api/routes/routes.h"
@@ -61,6 +62,42 @@ void release_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
   if (const Status valid = check_volume_name(name); !valid.ok()) return call->fail(valid.error());
   submit_for_warnings(call, orchestrator::ReleaseVolume{name, std::string(call->query("node"))});
+}
+
+// ?to= is the new node, and ?from= selects one of several copies. The response's ID is that of the
+// new node; the client then polls the copies.
+void move_volume(const CallPtr& call) {
+  call->cluster.submit(orchestrator::MoveVolume{call->argument(0), std::string(call->query("to")),
+                                                std::string(call->query("from"))},
+                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
+                         Json out;
+                         out["ID"] = result.id;
+                         out["Warnings"] = json::write(result.warnings);
+                         call->reply(out);
+                       }));
+}
+
+void list_volume_copies(const CallPtr& call) {
+  const state::Tables& tables = *call->cluster.tables();
+  Json list = Json::array();
+  for (const auto& copy : tables.copies_named(call->argument(0)))
+    list.push_back(volume_copy_document(tables, *copy));
+  call->reply(list);
+}
+
+// ?node= selects one of several copies.
+void promote_volume(const CallPtr& call) {
+  submit_for_warnings(
+      call, orchestrator::PromoteVolume{call->argument(0), std::string(call->query("node"))});
+}
+
+// The body is an object with the labels to set.
+void update_volume(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  orchestrator::UpdateVolume command{call->argument(0), {}};
+  if (const Status read = json::read(body, command.labels); !read.ok())
+    return call->fail(read.error());
+  submit_for_warnings(call, std::move(command));
 }
 
 void run_job(const CallPtr& call) {
@@ -123,6 +160,10 @@ void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*
 constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
     Route{"POST", "/edgeswarm/v1/volumes/{}/release", Access::kManager, release_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/move", Access::kManager, move_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/promote", Access::kManager, promote_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/update", Access::kManager, update_volume},
+    Route{"GET", "/edgeswarm/v1/volumes/{}/copies", Access::kLinearizable, list_volume_copies},
     Route{"POST", "/edgeswarm/v1/services/{}/rebalance", Access::kLinearizable, rebalance_service},
     Route{"POST", "/edgeswarm/v1/services/{}/run", Access::kLinearizable, run_job},
     Route{"POST", "/edgeswarm/v1/services/rebalance", Access::kManager, rebalance_all_services},

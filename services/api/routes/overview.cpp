@@ -4,9 +4,11 @@
 #include <charconv>
 #include <map>
 
+#include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/documents/volume_copy_document.h"
 #include "services/api/routes/routes.h"
 #include "services/api/views.h"
 
@@ -71,12 +73,19 @@ void show_overview(const CallPtr& call) {
   const NodeId self = call->membership.status().node;
   Json out;
   out["FaultTolerance"] = fault_tolerance_warning(*call);
+  if (const auto cluster = tables.cluster())
+    out["ManagersKept"] = manager_policy_of(cluster->spec.labels).count;
   out["Nodes"] = Json::array();
   out["Services"] = Json::array();
   for (const auto& [id, node] : tables.rows<Node>())
     out["Nodes"].push_back(member_summary(*call, *node, self));
   for (const auto& [id, service] : tables.rows<Service>())
     out["Services"].push_back(service_summary(*call, *service));
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    if (copy->state != CopyState::kReleased &&
+        (copy->is_mirrored() || copy->move || !copy->move_error.empty()))
+      out["Volumes"].push_back(volume_copy_document(tables, *copy));
+  }
   call->reply(out);
 }
 

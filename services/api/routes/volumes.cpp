@@ -10,6 +10,7 @@
 #include "core/agent/container.h"
 #include "core/model/label_registry.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/documents/volume_copy_document.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
 #include "services/json/lenient.h"
@@ -116,6 +117,12 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
            {"Scope", "local"}};
   if (const auto nodes = bound_nodes(backends, volume.name, is_here); !nodes.empty())
     out["Status"]["BoundTo"] = nodes;
+  if (const state::Tables* tables = backends.cluster.tables()) {
+    for (const auto& copy : tables->copies_named(volume.name)) {
+      if (copy->state != CopyState::kReleased && (copy->is_mirrored() || copy->move))
+        out["Status"]["Copies"].push_back(volume_copy_document(*tables, *copy));
+    }
+  }
   return out;
 }
 

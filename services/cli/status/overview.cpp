@@ -4,6 +4,7 @@
 
 #include "platform/linux/os/cancellation.h"
 #include "services/cli/client/document.h"
+#include "services/cli/status/mirror_state.h"
 
 namespace es::cli {
 
@@ -45,6 +46,7 @@ Result<Json> fetch_overview(EngineClient& engine, bool with_tasks) {
       known = std::move(*cluster);
       out["Scope"] = "cluster";
       out["FaultTolerance"] = text_at(known, "/FaultTolerance");
+      out["ManagersKept"] = number_at(known, "/ManagersKept");
       if (const auto age_s = engine.stale_age_s()) out["StaleSeconds"] = *age_s;
     } else {
       out["ClusterError"] = cluster.error().message;
@@ -52,6 +54,7 @@ Result<Json> fetch_overview(EngineClient& engine, bool with_tasks) {
   }
   out["Nodes"] = sorted_by_name(value_at(known, "/Nodes"));
   out["Services"] = sorted_by_name(value_at(known, "/Services"));
+  if (known.contains("Volumes")) out["Volumes"] = sorted_by_name(value_at(known, "/Volumes"));
   const bool was_slow = os::steady_now() - began > kSlowOverviewTime;
   ES_CHECK(fetch_readings(engine, out, with_tasks, was_slow ? kShortReadingsTimeoutMs : 0));
   return out;
@@ -64,6 +67,16 @@ Status fetch_readings(EngineClient& engine, Json& overview, bool with_tasks, int
   ES_TRY(const Json readings, engine.get("/edgeswarm/v1/readings" + parameters));
   for (Json& node : overview["Nodes"])
     node["Readings"] = json::member(readings, text_at(node, "/ID").c_str());
+  if (!overview.contains("Volumes")) return {};
+  for (Json& copy : overview["Volumes"]) {
+    const MirrorState mirror = mirror_state(copy, [&](const std::string& node) -> const Json& {
+      return json::member(readings, node.c_str());
+    });
+    copy["Mirror"] = mirror.text();
+    copy["MirrorComplete"] = mirror.is_complete;
+    copy["MirrorError"] = mirror.error;
+    copy["MirrorAgeSeconds"] = mirror.age ? Json(mirror.age->ns / seconds(1).ns) : Json();
+  }
   return {};
 }
 

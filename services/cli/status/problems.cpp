@@ -1,6 +1,7 @@
 #include "services/cli/status/problems.h"
 
 #include "core/base/text.h"
+#include "core/model/volume_mirror.h"
 #include "platform/linux/board/health_conditions.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/board_text.h"
@@ -104,6 +105,16 @@ void check_membership(const Json& overview, std::vector<Problem>& all) {
   cluster.error("floating-address", text_at(overview, "/Self/FloatingAddrError"), "edgeswarm info");
   const std::string tolerance = is_stale ? "" : text_at(overview, "/FaultTolerance");
   cluster.warn("no-fault-tolerance", tolerance, quoted_command(tolerance, "edgeswarm node ls"));
+  int64_t managers = 0;
+  for (const Json& node : value_at(overview, "/Nodes"))
+    managers += text_at(node, "/Role") != "worker";
+  // Fewer than three boards cannot have a second manager.
+  if (const int64_t kept = number_at(overview, "/ManagersKept");
+      managers < kept && tolerance.empty() && value_at(overview, "/Nodes").size() >= 3)
+    cluster.warn("managers-missing",
+                 "it has " + std::to_string(managers) + " managers, but should keep " +
+                     std::to_string(kept) + "; join more boards with the manager token",
+                 "edgeswarm join-token manager");
 }
 
 // Returns false if the node is not ready.
@@ -260,6 +271,30 @@ void check_service(const Json& service, std::vector<Problem>& all) {
     found.warn("tasks-missing", cause, kServiceTasks);
 }
 
+void check_volume_copy(const Json& copy, std::vector<Problem>& all) {
+  const Findings found(all, "volume", text_at(copy, "/Name"));
+  found.warn("move-failed", text_at(copy, "/MoveError"),
+             "edgeswarm volume move {} NODE; to leave it there, name " + text_at(copy, "/Node"));
+  const int64_t max_age_s = number_at(copy, "/MaxAgeSeconds");
+  if (max_age_s == 0) return;
+  const std::string error = text_at(copy, "/MirrorError");
+  const std::string cause = error.empty() ? "" : ": " + error;
+  const std::string journal = "on " + text_at(copy, "/Node") + ": journalctl -u edgeswarm";
+  if (value_at(copy, "/Mirrors").empty()) {
+    found.warn("mirror-missing", "it has no mirror, because no other node can keep one",
+               "edgeswarm node ls");
+  } else if (!flag_at(copy, "/MirrorComplete")) {
+    found.warn("mirror-missing", "its first mirror is not complete yet" + cause,
+               error.empty() ? "edgeswarm volume ls" : journal);
+  } else if (value_at(copy, "/MirrorAgeSeconds").is_null() ||
+             number_at(copy, "/MirrorAgeSeconds") > max_age_s) {
+    found.error("mirror-stale",
+                "its mirror (" + text_at(copy, "/Mirror") + ") should be at most " +
+                    age_text(seconds(max_age_s)) + " old" + cause,
+                journal);
+  }
+}
+
 }  // namespace
 
 std::vector<Problem> find_problems(const Json& overview) {
@@ -267,6 +302,7 @@ std::vector<Problem> find_problems(const Json& overview) {
   check_membership(overview, all);
   for (const Json& node : value_at(overview, "/Nodes")) check_node(overview, node, all);
   for (const Json& service : value_at(overview, "/Services")) check_service(service, all);
+  for (const Json& copy : value_at(overview, "/Volumes")) check_volume_copy(copy, all);
   std::vector<Problem> sorted;
   for (const bool is_error : {true, false}) {
     for (const Problem& problem : all) {

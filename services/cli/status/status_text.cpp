@@ -130,6 +130,11 @@ std::vector<std::string> service_row(const Json& service) {
           text_at(service, "/Image"), update};
 }
 
+std::vector<std::string> volume_row(const Json& copy) {
+  return {text_at(copy, "/Name"), text_at(copy, "/Node"), text_at(copy, "/Mirror"),
+          text_at(copy, "/MovingTo")};
+}
+
 // Returns at most `rows` lines, or none if no row fits.
 std::string brief_table(Table table, const Json& list,
                         std::vector<std::string> (*row_of)(const Json&), const std::string& object,
@@ -175,8 +180,11 @@ std::string status_text(const Json& overview, const std::vector<Problem>& proble
                      rows_left() - service_rows);
   const Table service_table{
       {{"SERVICE", 12}, {"RUNNING"}, {"IMAGE", 12, false, true}, {"UPDATE"}}, {}, {}};
-  return out + brief_table(service_table, services, service_row, "service", problems, columns,
-                           rows_left());
+  out +=
+      brief_table(service_table, services, service_row, "service", problems, columns, rows_left());
+  const Table volume_table{{{"VOLUME", 12}, {"NODE"}, {"MIRROR"}, {"MOVING TO"}}, {}, {}};
+  return out + brief_table(volume_table, value_at(overview, "/Volumes"), volume_row, "volume",
+                           problems, columns, rows_left());
 }
 
 }  // namespace es::cli

@@ -19,7 +19,6 @@ def test_bound_volume(lab):
     manager.es("node", "update", "--availability", "pause", "m1")
     manager.es("service", "create", "-d", "--name", "db", "--mount", "src=data,dst=/data", *SLEEPER)
     manager.wait_running("db", 1)
-    manager.es("node", "update", "--availability", "active", "m1")
     assert manager.es("volume", "ls", "--format", "{{.Name}} {{.Node}}") == "data w1"
     assert manager.docker("volume", "ls", "-q") == worker.es("volume", "ls", "-q") == "data"
     assert manager.docker("volume", "ls", "-q", "--filter", "dangling=true") == ""
@@ -30,6 +29,7 @@ def test_bound_volume(lab):
     assert "data" in manager.call("node", "update", "--availability", "drain", "w1").stderr
     wait_for("the whole remedy", lambda: "`edgeswarm volume release data`" in manager.es("service", "ps", "db"))
     assert "w1" in manager.call("volume", "release", "data").stderr
+    manager.es("node", "update", "--availability", "active", "m1")  # until now, no node could take the volume
     volumes = f"{worker.data_dir}/volumes"
     wait_for("the copy to be set aside", lambda: not os.path.exists(f"{volumes}/data"))
     worker.es("volume", "prune", "-a", "-f")

@@ -70,6 +70,11 @@ tests:
       - {series: 'edgeswarm_task_oom_kills_total{instance="a",service="web"}', values: 0x65 1x4}
       - {series: 'edgeswarm_disk_available_bytes{instance="a"}', values: 9x70}
       - {series: 'edgeswarm_disk_size_bytes{instance="a"}', values: 100x70}
+      - {series: 'edgeswarm_volume_mirror_max_age_seconds{instance="a",volume="stale"}', values: 300x70}
+      - {series: 'edgeswarm_volume_mirror_age_seconds{instance="b",volume="stale"}', values: 400x70}
+      - {series: 'edgeswarm_volume_mirror_max_age_seconds{instance="a",volume="missing"}', values: 300x70}
+      - {series: 'edgeswarm_volume_mirror_max_age_seconds{instance="a",volume="fine"}', values: 300x70}
+      - {series: 'edgeswarm_volume_mirror_age_seconds{instance="b",volume="fine"}', values: 200x70}
       - {series: 'edgeswarm_disk_trouble{instance="a"}', values: 1x70}
       - {series: 'edgeswarm_store_flush_duration_seconds_bucket{instance="a",le="1"}', values: 0+16x70}
       - {series: 'edgeswarm_store_flush_duration_seconds_bucket{instance="a",le="2.5"}', values: 0+20x70}
@@ -93,3 +98,4 @@ tests:
           - {labels: '{alertname="EdgeswarmUndervoltage"}', value: 1}
           - {labels: '{alertname="EdgeswarmBoardHot"}', value: 1}
           - {labels: '{alertname="EdgeswarmCertificateNotRenewed"}', value: 1}
+          - {labels: '{alertname="EdgeswarmMirrorTooOld"}', value: 2}

@@ -113,8 +113,11 @@ def test_stranded_volume(lab, reader):
     """A release starts the task with an empty volume, and the old data can be had again."""
     deploy_with_volume_on_pi_3(lab, reader)
     wait_for_diary(lab, 1)
-    reader.follow(DATA, "Back up a volume")
-    old = wait_for_diary(lab, 2)
+    reader.follow(DATA, "Move a volume")
+    wait_for_diary(lab, 2)
+    assert lab["pi-1"].placement("demo_diary") == {"pi-2": 1}
+    lab["pi-1"].es("volume", "move", "demo_data", "pi-3")
+    old = wait_for_diary(lab, 3)
     lab["pi-3"].power_off()
     wait_for("a pending task", lambda: "is on pi-3, which is down" in lab["pi-1"].es("service", "ps", "demo_diary"), 90)
     reader.follow(VOLUME, "Find the board")
@@ -136,10 +139,8 @@ def test_stranded_volume(lab, reader):
 
 def test_lost_board(lab, reader):
     """pi-4 takes the place of pi-3, a backup brings its volume to pi-2, and the token on its card is useless."""
-    wait_for_diary(lab, 1)
+    saved = wait_for_diary(lab, 1)
     reader.follow(DATA, "Back up a volume")
-    saved = wait_for_diary(lab, 2).splitlines()[0]
-    shutil.copy(reader.home("pi-3") / "demo_data.tar.gz", reader.home("pi-2"))
     token = lab["pi-1"].es("join-token", "-q", "manager")
     lab["pi-3"].power_off()
     wait_down(lab, "pi-3")
@@ -151,7 +152,7 @@ def test_lost_board(lab, reader):
     reader.follow(BOARD, "Give it tasks")
     tasks = wait_for_web(lab, 3, names)
     assert lab["pi-1"].placement("demo_web") == dict.fromkeys(names, 1)
-    reader.follow(DATA, "Move or restore a volume")
+    reader.follow(DATA, "Restore a volume")
     wait_for_diary(lab, 2, saved)
     assert lab["pi-1"].placement("demo_diary") == {"pi-2": 1}
     reader.follow(BOARD, "If somebody else may have the card")
@@ -224,6 +225,7 @@ def test_no_manager_left(lab, reader):
 
 
 def test_no_section_is_left_out(reader):
-    """Only the installation is not run here: it needs a board with systemd (tests/qemu/in_guest/test_package.py)."""
+    """Only the installation is not run here: it needs a board with systemd (tests/qemu/in_guest/test_package.py).
+    tests/e2e/lifecycle/test_drill.py follows the sections about mirrors, with a database."""
     sections = {(page, heading) for page in PAGES for heading in Reader.sections(page)}
-    assert sections - reader.followed == {(START, "Install")}
+    assert sections - reader.followed == {(START, "Install"), (DATA, "Mirror a volume"), (VOLUME, "Promote the mirror")}

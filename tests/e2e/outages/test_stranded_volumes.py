@@ -77,13 +77,14 @@ def test_release(lab):
 
 
 def test_drain(lab):
-    """A drain names the volumes that it strands. Their tasks wait, and return when it ends."""
+    """If no other node can take them, a drain names the volumes that it strands. Their tasks wait, and return when it ends."""
     manager = lab["m1"]
     start_on(lab, "w2", "readings")
-    assert "readings" in all_output(manager, "node", "update", "--availability", "drain", "w2")
-    wait_for_pending(manager, "readings", "volume readings is on w2", "drained", "`edgeswarm volume release readings`")
-    wait_for_copies(lab, "readings", w2="opened closed")
-    manager.es("node", "update", "--availability", "active", "w2")
+    with placing_on(lab, "w2"):
+        assert "volume readings stays on w2" in all_output(manager, "node", "update", "--availability", "drain", "w2")
+        wait_for_pending(manager, "readings", "volume readings is on w2", "drained", "`edgeswarm volume release readings`")
+        wait_for_copies(lab, "readings", w2="opened closed")
+        manager.es("node", "update", "--availability", "active", "w2")
     wait_for_copies(lab, "readings", w2="opened closed opened")
 
 

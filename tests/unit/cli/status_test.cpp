@@ -56,6 +56,21 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
       {R"({"/FaultTolerance": "add two with `edgeswarm node promote NODE`"})", "no-fault-tolerance",
        "", "edgeswarm node promote NODE"},
+      {R"({"/ManagersKept": 3})", ""},  // with fewer than three boards
+
+      {R"({"/Volumes/0": {"Name": "db", "MaxAgeSeconds": 60}})", "mirror-missing", "no other node"},
+      {R"({"/Volumes/0": {"MaxAgeSeconds": 60, "Mirrors": [{}], "MirrorError": "disk full"}})",
+       "mirror-missing", "not complete yet: disk full"},
+      {R"({"/Volumes/0": {"MaxAgeSeconds": 60, "Mirrors": [{}], "MirrorComplete": true,
+                          "MirrorAgeSeconds": 60}})",
+       ""},
+      {R"({"/Volumes/0": {"MaxAgeSeconds": 60, "Mirrors": [{}], "MirrorComplete": true,
+                          "MirrorAgeSeconds": 61}})",
+       "!mirror-stale", "at most 60s old"},
+      {R"({"/Volumes/0": {"MaxAgeSeconds": 60, "Mirrors": [{}], "MirrorComplete": true}})",
+       "!mirror-stale"},
+      {R"({"/Volumes/0": {"Name": "db", "MoveError": "disk full"}})", "move-failed", "disk full",
+       "volume move db"},
 
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Readings": null})", "!node-down", "power"},
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Message": "check the MTU"})", "!node-down", "MTU",

@@ -54,6 +54,51 @@ TEST_CASE_FIXTURE(CollectorFixture,
   CHECK(result->value() == wire::ReadingsByNode{{kFirst, {}}, {kSecond, {}}});
 }
 
+TEST_CASE("a follower asks many nodes through the leader, and then the missing ones itself") {
+  loop::Loop loop;
+  std::vector<NodeId> nodes;
+  for (uint64_t i = 0; i <= kMaxUnansweredRequests; ++i) nodes.push_back(NodeId{{1, i}});
+  const NodeId self{{2, 0}};
+  std::vector<std::pair<NodeId, wire::ReadingsRequest>> of_follower;
+  std::vector<std::pair<NodeId, driver::Envelope>> of_leader;
+  const auto read = [](bool) { return wire::NodeReadings(); };
+  ReadingsCollector follower({loop,
+                              read,
+                              [&](NodeId to, const driver::Envelope& sent) {
+                                of_follower.emplace_back(
+                                    to, std::get<wire::ReadingsRequest>(sent.content));
+                                return Status();
+                              },
+                              {},
+                              [&] { return nodes[0]; }});
+  ReadingsCollector leader({loop, read,
+                            [&](NodeId to, const driver::Envelope& sent) {
+                              of_leader.emplace_back(to, sent);
+                              return Status();
+                            },
+                            [&] { return std::vector(nodes.begin() + 1, nodes.end()); }});
+  size_t count = 0;
+  follower.collect(nodes, false, hours(1),
+                   [&](const auto& all) { count = all.ok() ? all->size() : 0; });
+  REQUIRE(of_follower.size() == 1);
+  leader.receive(self, of_follower[0].second);
+  for (size_t i = 0; i < of_leader.size(); ++i) {
+    const auto [to, sent] = of_leader[i];
+    if (to == self)
+      follower.receive(nodes[0], std::get<wire::ReadingsReply>(sent.content));
+    else if (to != nodes[1])
+      leader.receive(
+          to, wire::ReadingsReply{std::get<wire::ReadingsRequest>(sent.content).request, {}});
+  }
+  const uint64_t request = of_follower[0].second.request;
+  follower.receive(nodes[2],
+                   wire::ReadingsReply{request, {}, nodes[1]});  // only the leader may forward
+  REQUIRE(loop.run_until(loop.now() + seconds(10), [&] { return of_follower.size() > 1; }));
+  CHECK((of_follower.size() == 2 && of_follower[1].first == nodes[1] && count == 0));
+  follower.receive(nodes[1], wire::ReadingsReply{request, {}});
+  CHECK(count == nodes.size());
+}
+
 TEST_CASE_FIXTURE(CollectorFixture, "a silent node is left out after the timeout") {
   collect({kFirst, kSecond}, milliseconds(5));
   reply(kSecond);

@@ -1,0 +1,72 @@
+#pragma once
+// MirrorPasses: decides when this node copies its volumes to their mirrors, and when it hands one
+// over (docs/decisions/0054).
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/agent/effects.h"
+#include "core/base/backoff.h"
+#include "core/wire/readings.h"
+#include "core/wire/session.h"
+
+namespace es::agent {
+
+// Besides those of one move. With two, a long first copy does not hold up all other mirrors.
+constexpr size_t kMaxMirrorPasses = ports::kMaxPasses - kMaxVolumesPerMove;
+// The first pass may reach the target before its assignment does.
+constexpr Duration kMinPassBackoff = milliseconds(500);
+constexpr Duration kMaxPassBackoff = minutes(1);
+// While its tasks still run. Together with the backoff, this outlasts a reboot of the target.
+constexpr uint32_t kMaxMoveAttempts = 8;
+
+using IsVolumeOpen = std::function<bool(const std::string& name)>;
+
+class MirrorPasses {
+ public:
+  // Takes all mirrors of this node's volumes.
+  void assign(const std::vector<wire::OutgoingMirror>& mirrors);
+  // A pass has ended with `result`, or without one, has caught up.
+  void changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result);
+  // `volumes`: all of this node. Returns when to call it again.
+  Instant tick(Instant now, const std::vector<VolumeSummary>& volumes, const IsVolumeOpen& is_open,
+               std::vector<Effect>& effects);
+
+  bool has_move(VolumeMoveId move) const;
+  // Returns true if no container may open the volume, because the last round of a move is due.
+  bool is_handing_over(const std::string& volume) const;
+  std::vector<wire::MoveReport> move_reports() const;
+  // The mirrors whose last pass has failed.
+  std::vector<wire::MirrorReadings> failures() const;
+
+ private:
+  enum class Stage : uint8_t { kCopying, kCaughtUp, kFinishing };
+  struct Running {
+    ports::MirrorPass pass;
+    Instant started_at;
+    Stage stage = Stage::kCopying;
+    bool is_cancelled = false;
+  };
+  struct Mirror {
+    wire::OutgoingMirror assigned;
+    Instant due = {};
+    Backoff backoff{kMinPassBackoff, kMaxPassBackoff};
+    uint32_t failures = 0;   // in a row
+    std::string error = {};  // of the last pass
+
+    bool stops_tasks() const {
+      return assigned.move && assigned.move->phase >= MovePhase::kStopping;
+    }
+    bool has_given_up() const { return assigned.move && failures >= kMaxMoveAttempts; }
+  };
+
+  bool may_start(const Mirror& mirror, const std::vector<VolumeSummary>& volumes) const;
+
+  std::map<VolumeMirrorId, Mirror> mirrors_;
+  std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned
+};
+
+}  // namespace es::agent

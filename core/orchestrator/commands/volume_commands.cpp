@@ -1,0 +1,202 @@
+#include "core/orchestrator/commands/volume_commands.h"
+
+#include <algorithm>
+
+#include "core/base/utf8.h"
+#include "core/model/label_registry.h"
+#include "core/model/task_volumes.h"
+#include "core/orchestrator/commands/volume_release.h"
+#include "core/orchestrator/volume_moves.h"
+#include "core/state/bounds.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+// The bound copies; if there are none, the unbound ones.
+Result<VolumeCopies> current_copies(const state::Draft& draft, const std::string& name) {
+  const VolumeCopies all = draft.copies_named(name);
+  for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
+    VolumeCopies copies = all;
+    std::erase_if(copies, [&](const auto& copy) { return copy->state != state; });
+    if (!copies.empty()) return copies;
+  }
+  if (std::ranges::any_of(all, [](const auto& one) { return one->state == CopyState::kExempt; }))
+    return Error{Errc::kPrecondition, "volume " + name + " is disposable, a tmpfs or on NFS, so " +
+                                          "its tasks start on any node without a move or a mirror"};
+  return not_found("no node has a volume " + shortened(name) + "; see `edgeswarm volume ls`");
+}
+
+// `node` may be empty if there is only one. `flag` is how the user gives it.
+Result<Ref<VolumeCopy>> one_copy(const state::Draft& draft, const std::string& name,
+                                 const std::string& node, const char* flag) {
+  ES_TRY(VolumeCopies copies, current_copies(draft, name));
+  std::string hostnames;
+  for (const auto& copy : copies) {
+    if (hostnames.size() < 200)
+      hostnames += (hostnames.empty() ? "" : ", ") + state::hostname_of(draft, *copy);
+  }
+  if (!node.empty())
+    std::erase_if(copies, [&](const auto& copy) { return !is_on_node(draft, *copy, node); });
+  if (copies.size() == 1) return copies.front();
+  if (copies.empty())
+    return not_found("volume " + name + " is not on " + shortened(node) + ", but on " + hostnames);
+  return Error{Errc::kPrecondition,
+               "volume " + name + " has copies on " + hostnames + "; choose one with " + flag};
+}
+
+// A board that was flashed again has the name of its former node, which is down.
+Result<Ref<Node>> node_named(const state::Draft& draft, const state::Liveness& liveness,
+                             const std::string& name) {
+  std::vector<Ref<Node>> nodes = draft.nodes();
+  std::erase_if(nodes, [&](const Ref<Node>& node) {
+    return name.empty() || (name != node->id.to_string() && name != node->description.hostname &&
+                            name != node->spec.name);
+  });
+  if (nodes.empty())
+    return not_found("node " + shortened(name) + " not found; see `edgeswarm node ls`");
+  if (nodes.size() > 1)
+    std::erase_if(nodes, [&](const auto& one) { return liveness.of(one->id) == NodeState::kDown; });
+  if (nodes.size() == 1) return nodes.front();
+  return invalid("several nodes are named " + shortened(name) + "; use the ID of one");
+}
+
+void set_mirror_settings(state::Draft& draft, const VolumeCopy& known, MirrorSettings settings) {
+  VolumeCopy copy = known;
+  copy.mirror = settings;
+  if (copy != known) draft.put(std::move(copy));
+}
+
+}  // namespace
+
+Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft,
+                                  const CommandContext& context) {
+  ES_TRY(const Ref<VolumeCopy> copy, one_copy(draft, command.name, command.from, "--from"));
+  ES_TRY(const Ref<Node> target, node_named(draft, context.liveness, command.to));
+  CommandResult result{target->id.to_string(), {}};
+  if (copy->move && copy->move->to == target->id) return result;
+  if (target->id == copy->node_id) {
+    const bool is_drained = target->spec.availability == NodeAvailability::kDrain;
+    result.warnings.push_back("volume " + copy->name + (copy->move ? " stays on " : " is on ") +
+                              target->description.hostname + (copy->move ? "" : " already"));
+    abort_move(draft, copy->move ? copies_of_move(draft, *copy) : VolumeCopies{copy},
+               is_drained ? "its move was cancelled" : "");
+    return result;
+  }
+  const VolumeCopies copies = mounted_together(draft, copy);
+  ES_CHECK(check_movable(draft, context.liveness, copies));
+  if (const std::string fault = fault_as_owner(draft, context.liveness, copies, *target);
+      !fault.empty()) {
+    return Error{Errc::kPrecondition, "volume " + copy->name + " cannot move to " +
+                                          target->description.hostname + ", which " + fault +
+                                          "; change that first, or choose another node"};
+  }
+  for (size_t i = 1; i < copies.size(); ++i)
+    result.warnings.push_back("volume " + copies[i]->name + " moves, too: a task mounts both");
+  start_move(draft, copies, target->id, false, context.prng);
+  return result;
+}
+
+Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft& draft,
+                                     const CommandContext& context) {
+  ES_TRY(const Ref<VolumeCopy> copy, one_copy(draft, command.name, command.node, "--node"));
+  const auto refuse = [&](const std::string& why) {
+    return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
+  };
+  if (state::newest_mirror(*copy) == nullptr) {
+    return refuse(
+        "has no complete mirror; restore it from a backup, or start without its data with "
+        "`edgeswarm volume release " +
+        copy->name + "`");
+  }
+  VolumeCopy reachable = *copy;
+  std::erase_if(reachable.mirrors, [&](const VolumeMirror& one) {
+    return context.liveness.of(one.node_id) != NodeState::kReady || !draft.node(one.node_id);
+  });
+  const VolumeMirror* const mirror = state::newest_mirror(reachable);
+  const std::string holder = state::hostname_of(
+      draft, (mirror != nullptr ? mirror : state::newest_mirror(*copy))->node_id);
+  if (mirror == nullptr)
+    return refuse("has its mirror on " + holder + ", which is not ready; bring it back first");
+  const Ref<Node> owner = draft.node(copy->node_id);
+  if (owner && context.liveness.of(owner->id) == NodeState::kReady && copy->exists) {
+    return refuse("is on " + owner->description.hostname +
+                  ", which is ready, and a promotion would "
+                  "lose its latest changes; use `edgeswarm volume move " +
+                  copy->name + " " + holder + "`");
+  }
+  if (state::copy_on(draft, copy->name, mirror->node_id))
+    return refuse("has its mirror on " + holder +
+                  ", which has another volume with this name; remove that first");
+
+  CommandResult result{mirror->node_id.to_string(), {}};
+  result.warnings.push_back(
+      "volume " + copy->name + " is now on " + holder + ", and lacks the changes of " +
+      (mirror->age_at_loss ? "at most the last " + age_text(*mirror->age_at_loss) : "the time") +
+      (mirror->age_at_loss ? " before its node was lost" : " since its last pass"));
+  warn_about_release(draft, context.liveness, *copy, result.warnings);
+  promote_mirror(draft, *copy, *mirror, context.wall, context.prng);
+  return result;
+}
+
+Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& draft) {
+  for (const auto& [name, value] : command.labels) {
+    if (name == kMirrorLabel || name == kFreezeTimeoutLabel) continue;
+    return invalid("the label " + shortened(name) + " of a volume cannot change; only " +
+                   kMirrorLabel + " and " + kFreezeTimeoutLabel + " can");
+  }
+  ES_CHECK(check_labels(LabelPlace::kVolume, command.labels));
+  if (command.labels.empty()) return invalid("nothing to update: name a label");
+  ES_TRY(const VolumeCopies copies, current_copies(draft, command.name));
+  const auto settings_of = [&](const VolumeCopy& copy) {
+    return *mirror_settings_of(command.labels, copy.mirror.value_or(MirrorSettings()));
+  };
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (copy->has_options && settings_of(*copy).max_age.ns > 0)
+      return Error{Errc::kPrecondition,
+                   "volume " + copy->name + " has driver options, so it cannot be mirrored"};
+  }
+  for (const Ref<VolumeCopy>& copy : copies) set_mirror_settings(draft, *copy, settings_of(*copy));
+  CommandResult result;
+  if (draft.count<Node>() <= copies.size() && settings_of(*copies.front()).max_age.ns > 0)
+    result.warnings.emplace_back("there is no mirror until another node joins");
+  return result;
+}
+
+void apply_mirror_labels(state::Draft& draft, const Service* before, const Service& after) {
+  if (!draft.has_feature_level(kLifecycleLevel) || !mounts_named_volume(*after.spec.task) ||
+      (before != nullptr && before->spec.task == after.spec.task))
+    return;
+  // The names of volumes may have placeholders.
+  std::vector<Ref<Task>> tasks = draft.tasks_of_service(after.id);
+  if (tasks.empty()) tasks.push_back(std::make_shared<const Task>());
+  for (const Ref<Task>& task : tasks) {
+    const Ref<Node> node = draft.node(task->node_id);
+    const auto volumes_of = [&](const Service* service) {
+      if (service == nullptr) return std::vector<Volume>();
+      Task example = *task;
+      example.spec = service->spec.task;
+      return state::volumes_on(draft, example, task->node_id,
+                               node ? node->description : NodeDescription());
+    };
+    const std::vector<Volume> earlier = volumes_of(before);
+    for (const Volume& volume : volumes_of(&after)) {
+      const auto same = std::ranges::find(earlier, volume.name, &Volume::name);
+      const auto settings = mirror_settings_of(volume.labels);
+      if (settings == mirror_settings_of(same == earlier.end() ? Labels() : same->labels)) continue;
+      for (const Ref<VolumeCopy>& copy : current_copies(draft, volume.name).value_or({}))
+        set_mirror_settings(draft, *copy, settings.value_or(MirrorSettings()));
+    }
+  }
+}
+
+void retry_drain(state::Draft& draft, NodeId node, const CommandContext& context) {
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
+    if (!copy->move && !copy->move_error.empty()) abort_move(draft, {copy}, {});
+  }
+  start_drain(draft, context.liveness, node, context.prng);
+}
+
+}  // namespace es::orchestrator

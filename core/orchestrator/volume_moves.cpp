@@ -1,0 +1,236 @@
+#include "core/orchestrator/volume_moves.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "core/model/task_devices.h"
+#include "core/orchestrator/slot.h"
+#include "core/state/constraint.h"
+#include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+// The slots of services that exist, and use one of the copies.
+std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopies& copies) {
+  std::vector<VolumeClaim> claims;
+  for (const Ref<VolumeCopy>& copy : copies) {
+    for (const VolumeClaim& claim : copy->claims) {
+      const Ref<Service> service = draft.service_by_name(claim.service);
+      if (service && service->spec.mode.replicated &&
+          claim.slot <=
+              std::max<uint64_t>(service->spec.mode.replicated->replicas.value_or(1), 1) &&
+          std::ranges::count(claims, claim) == 0)
+        claims.push_back(claim);
+    }
+  }
+  return claims;
+}
+
+// What the node's tasks reserve, and those that follow other volumes to it.
+Resources promised_resources(const state::Draft& draft, const Node& node) {
+  Resources taken = draft.base().usage_of(node.id).reserved;
+  VolumeCopies arriving = draft.all<VolumeCopy>();
+  std::erase_if(arriving, [&](const auto& one) { return !one->move || one->move->to != node.id; });
+  for (const VolumeClaim& claim : live_claims(draft, arriving))
+    state::add(taken, draft.service_by_name(claim.service)->spec.task->resources.reservations);
+  return taken;
+}
+
+// Prefers a node that has most of the data already, and then the one with the fewest tasks.
+Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopies& copies) {
+  const auto rank = [&](const Node& node) {
+    return std::tuple(copies.front()->mirror_on(node.id) == nullptr,
+                      node.description.board.is_impaired(),
+                      draft.base().usage_of(node.id).task_count, node.meta.created_index);
+  };
+  Ref<Node> best;
+  for (const Ref<Node>& node : draft.nodes()) {
+    if ((!best || rank(*node) < rank(*best)) &&
+        fault_as_owner(draft, liveness, copies, *node).empty())
+      best = node;
+  }
+  return best;
+}
+
+}  // namespace
+
+VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& copy) {
+  VolumeCopies group{copy};
+  const VolumeCopies others = draft.copies_on(copy->node_id);
+  for (size_t i = 0; i < group.size() && group.size() <= kMaxVolumesPerMove; ++i) {
+    const std::vector<VolumeClaim> claims = live_claims(draft, {group[i]});
+    for (const Ref<VolumeCopy>& other : others) {
+      if (other->state == CopyState::kBound &&
+          std::ranges::none_of(group, [&](const auto& one) { return one->id == other->id; }) &&
+          std::ranges::any_of(claims, [&](const auto& claim) { return other->has_claim(claim); }))
+        group.push_back(other);
+    }
+  }
+  return group;
+}
+
+std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& liveness,
+                            const VolumeCopy& copy, const Node& node) {
+  if (liveness.of(node.id) == NodeState::kDown) return "is down";
+  if (liveness.of(node.id) != NodeState::kReady) return "is not ready";
+  if (node.spec.availability == NodeAvailability::kDrain) return "is drained";
+  if (!state::runs_tasks(node)) return "runs no tasks";
+  if (node.feature_level < kLifecycleLevel) return "runs an older version of edgeswarm";
+  if (state::copy_on(draft, copy.name, node.id)) return "has a volume " + copy.name + " already";
+  return {};
+}
+
+std::string fault_as_owner(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopies& copies, const Node& node) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (std::string fault = fault_as_mirror(draft, liveness, *copy, node); !fault.empty())
+      return fault;
+  }
+  if (node.spec.availability == NodeAvailability::kPause) return "is paused";
+  Resources taken = promised_resources(draft, node);
+  for (const VolumeClaim& claim : live_claims(draft, copies)) {
+    const TaskSpec& task = *draft.service_by_name(claim.service)->spec.task;
+    const std::string service = "service " + claim.service;
+    if (!state::meets_constraints(task.placement.constraints, node))
+      return "does not meet the constraints of " + service;
+    if (!runs_any(node.description.platform, task.placement.image_platforms))
+      return "cannot run the image of " + service;
+    if (missing_device(node.devices, devices_of(task)) != nullptr)
+      return "lacks a device of " + service;
+    if (!state::fits(state::allocatable(node), taken, task.resources.reservations))
+      return "has no room for the reservations of " + service;
+    state::add(taken, task.resources.reservations);
+  }
+  return {};
+}
+
+Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
+                     const VolumeCopies& copies) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    const auto refuse = [&](const std::string& why) {
+      return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
+    };
+    const Ref<Node> owner = draft.node(copy->node_id);
+    const std::string where = "is on " + state::hostname_of(draft, *copy) + ", which ";
+    if (!owner || liveness.of(owner->id) != NodeState::kReady) {
+      return refuse(where + (owner ? "is not ready" : "was removed") + "; bring it back" +
+                    (state::newest_mirror(*copy) != nullptr
+                         ? ", or run `edgeswarm volume promote " + copy->name + "`"
+                         : ""));
+    }
+    if (owner->feature_level < kLifecycleLevel)
+      return refuse(where + "runs an older version of edgeswarm; update it first");
+    if (copy->has_options)
+      return refuse("has driver options, so it cannot move; copy its files yourself");
+    if (!copy->exists) return refuse("is still being created; try again in a moment");
+    if (copy->move)
+      return refuse("is already moving to " + state::hostname_of(draft, copy->move->to));
+    if (copies.size() > kMaxVolumesPerMove)
+      return refuse("is mounted together with too many others; at most " +
+                    std::to_string(kMaxVolumesPerMove) + " volumes can move at once");
+    for (const Ref<Task>& task : state::tasks_using(draft, *copy)) {
+      const Ref<Service> service = draft.service(task->service_id);
+      if (service && is_global(*service) && owner->spec.availability != NodeAvailability::kDrain)
+        return refuse("is mounted by the global service " + service->spec.name +
+                      ", whose task cannot follow it; drain its node instead");
+    }
+  }
+  return {};
+}
+
+void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng) {
+  if (copy.mirror_on(node) != nullptr) return;
+  // Its node sets a mirror aside that the cluster has forgotten.
+  if (copy.mirrors.size() >= kMaxMirrorsPerCopy) {
+    const auto discarded = std::ranges::find(copy.mirrors, true, &VolumeMirror::is_discarded);
+    copy.mirrors.erase(discarded == copy.mirrors.end() ? discarded - 1 : discarded);
+  }
+  copy.mirrors.push_back({VolumeMirrorId::draw(prng), node});
+}
+
+void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool is_drain,
+                Prng& prng) {
+  const VolumeMove move{VolumeMoveId::draw(prng), to, MovePhase::kCopying, is_drain};
+  for (const Ref<VolumeCopy>& known : copies) {
+    VolumeCopy copy = *known;
+    copy.move = move;
+    copy.move_error.clear();
+    add_mirror(copy, to, prng);
+    draft.put(std::move(copy));
+  }
+}
+
+void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id, Prng& prng) {
+  const Ref<Node> node = draft.node(id);
+  if (!node || node->spec.availability != NodeAvailability::kDrain ||
+      !draft.has_feature_level(kLifecycleLevel))
+    return;
+  for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
+    const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
+    if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;
+    const VolumeCopies copies = mounted_together(draft, copy);
+    if (!check_movable(draft, liveness, copies).ok()) continue;
+    if (const Ref<Node> to = choose_new_owner(draft, liveness, copies))
+      start_move(draft, copies, to->id, true, prng);
+  }
+}
+
+VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy) {
+  VolumeCopies copies = draft.copies_on(copy.node_id);
+  std::erase_if(copies,
+                [&](const auto& one) { return !one->move || one->move->id != copy.move->id; });
+  return copies;
+}
+
+void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error) {
+  for (const Ref<VolumeCopy>& known : copies) {
+    VolumeCopy copy = *known;
+    copy.move.reset();
+    copy.move_error = error;
+    draft.put(std::move(copy));
+  }
+}
+
+void release_copy(state::Draft& draft, const VolumeCopy& copy) {
+  for (const Ref<Task>& user : state::tasks_using(draft, copy)) {
+    Task fenced = *user;
+    fenced.connectivity = Connectivity::kFenced;
+    fenced.desired_state = std::max(fenced.desired_state, TaskState::kShutdown);
+    draft.put(std::move(fenced));
+  }
+  VolumeCopy released = copy;
+  released.state = CopyState::kReleased;
+  released.claims.clear();
+  released.mirrors.clear();
+  released.move.reset();
+  released.move_error.clear();
+  draft.put(std::move(released));
+}
+
+void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
+                    WallTime wall, Prng& prng) {
+  VolumeCopy promoted;
+  promoted.id = VolumeCopyId::draw(prng);
+  promoted.name = copy.name;
+  promoted.node_id = mirror.node_id;
+  promoted.hostname = state::hostname_of(draft, mirror.node_id);
+  promoted.state = CopyState::kBound;
+  promoted.claims = copy.claims;
+  promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
+  promoted.mirror = copy.mirror;
+  promoted.promoted_from = mirror.id;
+  for (const VolumeMirror& other : copy.mirrors) {
+    if (other.id != mirror.id) promoted.mirrors.push_back(other);
+  }
+  if (copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id)
+    promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
+  release_copy(draft, copy);
+  draft.put(std::move(promoted));
+}
+
+}  // namespace es::orchestrator

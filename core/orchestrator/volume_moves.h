@@ -1,0 +1,52 @@
+#pragma once
+// Moves of volumes and promotions of mirrors: the two ways in which a volume gets another owner
+// (docs/decisions/0054).
+
+#include <string>
+#include <vector>
+
+#include "core/base/prng.h"
+#include "core/base/result.h"
+#include "core/state/draft.h"
+#include "core/state/liveness.h"
+
+namespace es::orchestrator {
+
+using VolumeCopies = std::vector<state::Ref<VolumeCopy>>;
+
+// Returns `copy`, and after it the copies of its node that some task needs together with it.
+VolumeCopies mounted_together(const state::Draft& draft, const state::Ref<VolumeCopy>& copy);
+
+// Returns why the node cannot keep a mirror of the copy, as in "is down"; empty: it can.
+std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& liveness,
+                            const VolumeCopy& copy, const Node& node);
+// The same for becoming the owner of these copies, and running their tasks.
+std::string fault_as_owner(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopies& copies, const Node& node);
+
+// Errors: kPrecondition if the copies, which are mounted_together(), cannot leave their node now.
+Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
+                     const VolumeCopies& copies);
+
+// Adds a mirror on the node, unless there is one.
+void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng);
+
+// Pre: check_movable(), and `to` has no fault_as_owner().
+void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool is_drain,
+                Prng& prng);
+// If the node is drained, starts a move for each bound volume that another node can take, unless
+// the last one has failed.
+void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId node, Prng& prng);
+// The copies that move together with this one, itself included. Pre: it has a move.
+VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy);
+// Ends a move at any phase. The owner stays, and its tasks start again.
+void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error);
+
+// Marks the copy as released, and fences its tasks. Its mirrors are set aside by their nodes.
+void release_copy(state::Draft& draft, const VolumeCopy& copy);
+// Releases the copy, and binds the volume to the node of `mirror`, one of its mirrors. If the copy
+// was handed over, it becomes a mirror; otherwise, it may have newer data, and is set aside.
+void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
+                    WallTime wall, Prng& prng);
+
+}  // namespace es::orchestrator

@@ -1,0 +1,198 @@
+#include "core/orchestrator/volume_supervisor.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "core/orchestrator/slot.h"
+#include "core/state/image_catalog.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+bool needs_supervision(const VolumeCopy& copy) {
+  return copy.state != CopyState::kReleased && (copy.is_mirrored() || !copy.mirrors.empty());
+}
+
+// Returns false if the mirror needs a replacement.
+bool is_useful(Round& round, const VolumeCopy& copy, const VolumeMirror& mirror) {
+  const Ref<Node> node = round.draft.node(mirror.node_id);
+  const Ref<VolumeCopy> other = state::copy_on(round.draft, copy.name, mirror.node_id);
+  if (mirror.is_discarded || node->spec.availability == NodeAvailability::kDrain ||
+      (other && other->state != CopyState::kReleased))
+    return false;
+  if (round.liveness.of(node->id) != NodeState::kDown) return true;
+  const Instant deadline = round.down_since(node->id) + kMirrorReplaceDelay;
+  if (round.now >= deadline || !mirror.is_complete) return false;
+  round.wake_at(deadline);
+  return true;
+}
+
+// Prefers a node that could run the volume's tasks, and then the one with the fewest mirrors.
+Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
+  // After a promotion, volumes that are mounted together must be on one node again.
+  const VolumeCopies group = mounted_together(round.draft, copy);
+  const auto rank = [&](const Node& node) {
+    return std::tuple(
+        std::ranges::none_of(group, [&](const auto& one) { return one->mirror_on(node.id); }),
+        !fault_as_owner(round.draft, round.liveness, group, node).empty(),
+        node.description.board.is_impaired(), round.draft.base().copies_mirrored_on(node.id).size(),
+        node.meta.created_index);
+  };
+  Ref<Node> best;
+  for (const Ref<Node>& node : round.draft.nodes()) {
+    if (fault_as_mirror(round.draft, round.liveness, *copy, *node).empty() &&
+        (!best || rank(*node) < rank(*best)))
+      best = node;
+  }
+  return best;
+}
+
+// A complete mirror is discarded only if another complete one is left, or none is wanted.
+void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy) {
+  const bool is_wanted =
+      copy.is_mirrored() && !copy.has_options && copy.state != CopyState::kExempt;
+  VolumeMirror best;
+  for (const VolumeMirror& mirror : copy.mirrors) {
+    if (is_wanted && is_useful(round, copy, mirror) &&
+        (best.id.empty() || (mirror.is_complete && !best.is_complete)))
+      best = mirror;
+  }
+  for (VolumeMirror& mirror : copy.mirrors) {
+    const bool is_kept = mirror.id == best.id || (copy.move && copy.move->to == mirror.node_id) ||
+                         (is_wanted && mirror.is_complete && !best.is_complete);
+    mirror.is_discarded = mirror.is_discarded || !is_kept;
+  }
+  if (!is_wanted || !best.id.empty()) return;
+  if (const Ref<Node> node = choose_mirror_node(round, known))
+    add_mirror(copy, node->id, round.prng);
+}
+
+void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
+  VolumeCopy copy = *known;
+  std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
+  if (is_node_lost(round, copy.node_id)) {
+    for (VolumeMirror& mirror : copy.mirrors) {
+      const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
+      if (time && !mirror.age_at_loss) mirror.age_at_loss = round.now - *time;
+    }
+  } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists &&
+             round.liveness.has_inventory(copy.node_id)) {
+    for (VolumeMirror& mirror : copy.mirrors) mirror.age_at_loss.reset();
+    place_mirrors(round, known, copy);
+  }
+  if (copy != *known) round.draft.put(std::move(copy));
+}
+
+// Returns why the move cannot go on; empty: it can. It waits for an owner that is down.
+std::string fault_of_move(const Round& round, const VolumeCopies& copies) {
+  const NodeId to = copies.front()->move->to;
+  const Ref<Node> target = round.draft.node(to);
+  if (!round.draft.node(copies.front()->node_id)) return "its node was removed";
+  if (!target) return "that node was removed";
+  if (round.liveness.of(to) == NodeState::kDown) return "that node is down";
+  if (target->spec.availability == NodeAvailability::kDrain) return "that node is drained";
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (copy->mirror_on(to) == nullptr || state::copy_on(round.draft, copy->name, to))
+      return "that node has got another volume " + copy->name;
+  }
+  return {};
+}
+
+// Only of loaded images do the tables say where they are.
+bool lacks_image(const Round& round, const Node& target, ServiceId service) {
+  const state::ImageCatalog catalog(round.draft.base());
+  const std::string& digest =
+      ImagePin::parse(round.draft.service(service)->spec.task->container.image).digest;
+  const auto& entries = catalog.find(digest);
+  return !entries.empty() && std::ranges::none_of(entries, [&](const auto& entry) {
+    return entry.node->id == target.id;
+  });
+}
+
+}  // namespace
+
+void VolumeSupervisor::track(const VolumeCopy& copy) {
+  if (needs_supervision(copy)) watched_.insert(copy.id);
+  is_dirty_ = true;
+}
+
+// A job would keep the volume open while the other tasks are stopped.
+bool VolumeSupervisor::may_stop_tasks(Round& round, const VolumeCopies& copies) {
+  const VolumeMove& move = *copies.front()->move;
+  const Ref<Node> target = round.draft.node(move.to);
+  const Instant deadline =
+      caught_up_at_.emplace(move.id, round.now).first->second + kMoveImageTimeout;
+  if (round.liveness.of(copies.front()->node_id) != NodeState::kReady ||
+      round.liveness.of(move.to) != NodeState::kReady)
+    return false;
+  for (const Ref<VolumeCopy>& copy : copies) {
+    for (const Ref<Task>& task : state::tasks_using(round.draft, *copy)) {
+      const Ref<Service> service = round.draft.service(task->service_id);
+      if (!service) continue;
+      if (!service->spec.mode.replicated) return false;
+      if (round.now >= deadline || !lacks_image(round, *target, service->id)) continue;
+      round.wake_at(deadline);
+      return false;
+    }
+  }
+  return true;
+}
+
+void VolumeSupervisor::advance_move(Round& round, const VolumeCopies& copies) {
+  const VolumeMove move = *copies.front()->move;
+  const auto fail = [&](const std::string& why) {
+    abort_move(round.draft, copies,
+               "the move to " + state::hostname_of(round.draft, move.to) + " has failed: " + why);
+  };
+  MovePhase phase = MovePhase::kHandedOver;
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (!copy->move_error.empty()) return fail(copy->move_error);
+    phase = std::min(phase, copy->move->phase);
+  }
+  if (const std::string fault = fault_of_move(round, copies); !fault.empty())
+    return move.is_drain ? abort_move(round.draft, copies, {}) : fail(fault);  // it finds another
+  if (move.is_drain && phase < MovePhase::kStopping &&
+      round.draft.node(copies.front()->node_id)->spec.availability != NodeAvailability::kDrain)
+    return abort_move(round.draft, copies, {});
+
+  if (phase == MovePhase::kCaughtUp && may_stop_tasks(round, copies)) {
+    for (const Ref<VolumeCopy>& known : copies) {
+      VolumeCopy copy = *known;
+      copy.move->phase = MovePhase::kStopping;
+      round.draft.put(std::move(copy));
+    }
+  } else if (phase == MovePhase::kHandedOver) {
+    for (const Ref<VolumeCopy>& copy : copies)
+      promote_mirror(round.draft, *copy, *copy->mirror_on(move.to), round.wall, round.prng);
+  }
+}
+
+std::set<NodeId> VolumeSupervisor::run(Round& round) {
+  std::set<NodeId> affected;
+  if (!std::exchange(is_dirty_, false) && round.now < deadline_) return affected;
+  round.wake = kNever;
+  std::set<VolumeMoveId> moves;
+  for (const VolumeCopyId id : std::set(watched_)) {
+    const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
+    if (!copy || !copy->move || !moves.insert(copy->move->id).second) continue;
+    advance_move(round, copies_of_move(round.draft, *copy));
+    if (round.draft.find<VolumeCopy>(id) != copy) affected.insert(copy->node_id);
+  }
+  std::erase_if(caught_up_at_, [&](const auto& one) { return !moves.contains(one.first); });
+  for (const Ref<Node>& node : round.draft.nodes())
+    start_drain(round.draft, round.liveness, node->id, round.prng);
+  for (const VolumeCopyId id : std::set(watched_)) {
+    const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
+    if (copy && needs_supervision(*copy))
+      reconcile_mirrors(round, copy);
+    else
+      watched_.erase(id);
+  }
+  deadline_ = round.wake;
+  return affected;
+}
+
+}  // namespace es::orchestrator

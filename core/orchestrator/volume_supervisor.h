@@ -1,0 +1,40 @@
+#pragma once
+// VolumeSupervisor: the part of the control loop that advances moves, and chooses the nodes of
+// mirrors (docs/decisions/0054). It checks only volumes that move or are mirrored.
+
+#include <map>
+#include <set>
+
+#include "core/orchestrator/round.h"
+#include "core/orchestrator/volume_moves.h"
+#include "core/state/event.h"
+
+namespace es::orchestrator {
+
+// A new mirror is a full copy, which wears a card. So this must be far above a reboot.
+constexpr Duration kMirrorReplaceDelay = minutes(10);
+// A move that has caught up waits at most this long until its target has the images of its tasks.
+constexpr Duration kMoveImageTimeout = minutes(10);
+
+class VolumeSupervisor {
+ public:
+  // Call these for changes of the tables and of the draft.
+  void track(const VolumeCopy& copy);
+  void mark_dirty() { is_dirty_ = true; }
+
+  // Returns the nodes whose tasks a move has begun or ceased to affect. Does nothing unless
+  // something has changed, or next_deadline() has passed.
+  std::set<NodeId> run(Round& round);
+  Instant next_deadline() const { return deadline_; }
+
+ private:
+  void advance_move(Round& round, const VolumeCopies& copies);
+  bool may_stop_tasks(Round& round, const VolumeCopies& copies);
+
+  std::set<VolumeCopyId> watched_;
+  std::map<VolumeMoveId, Instant> caught_up_at_;
+  bool is_dirty_ = false;
+  Instant deadline_ = kNever;
+};
+
+}  // namespace es::orchestrator

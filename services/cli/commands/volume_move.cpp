@@ -1,0 +1,71 @@
+#include "core/base/printable.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/client/change.h"
+#include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/progress/wait.h"
+#include "services/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr Duration kMovePollInterval = milliseconds(150);
+// The move goes on during an election. This is about a minute if each request waits for a leader.
+constexpr int kMaxFailedMovePolls = 10;
+
+// Returns what the move is doing; empty: it is complete. Errors: kPrecondition if it has failed.
+Result<std::string> move_progress(const Json& copies, const std::string& target_id,
+                                  const std::string& target) {
+  std::string error = "the move was cancelled, or the volume was removed";
+  for (const Json& copy : copies) {
+    if (text_at(copy, "/State") == "released") continue;
+    if (text_at(copy, "/NodeID") == target_id)
+      return std::string(flag_at(copy, "/Exists") ? ""
+                                                  : "waiting until " + target + " has taken over");
+    if (copy.contains("MoveError"))
+      error = text_at(copy, "/MoveError") + "; the volume stays on " + text_at(copy, "/Node");
+  }
+  for (const Json& copy : copies) {
+    const std::string phase = text_at(copy, "/MovePhase");
+    if (phase == "copying") return "copying to " + target + " while its tasks run";
+    if (phase == "caught up")
+      return "waiting for other volumes, for jobs, or for images on " + target;
+    if (!phase.empty()) return std::string("stopping its tasks, and copying the rest");
+  }
+  return Error{Errc::kPrecondition, error};
+}
+
+}  // namespace
+
+Result<int> volume_move(Call& call) {
+  std::string from;
+  bool is_detached = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume move shop_db pi-2"});
+  syntax.flag(is_detached, "d,detach", "Do not wait until the volume has moved");
+  syntax.text(from, "from", "NODE", "The node whose copy to move, if there are several");
+  syntax.arguments(names, 2, 2);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  const std::string path = "/edgeswarm/v1/volumes/" + path_escape(names[0]);
+  ES_TRY(const Json response,
+         engine.post(path + "/move" + query({{"to", names[1]}, {"from", from}})));
+  print_warnings(call.console, parse_update_result(response, names[0]));
+  std::string shown;
+  for (int failures = 0; !is_detached; sleep_for(kMovePollInterval)) {
+    const Result<Json> copies = engine.get(path + "/copies");
+    if (!copies.ok() && ++failures < kMaxFailedMovePolls) continue;
+    if (!copies.ok())
+      return Error{copies.error().code, copies.error().message + "; the move may still go on"};
+    failures = 0;
+    ES_TRY(const std::string step, move_progress(*copies, text_at(response, "/ID"), names[1]));
+    if (step.empty()) break;
+    if (std::exchange(shown, step) != step) call.console.err(one_line(step) + "\n");
+  }
+  call.console.out(names[0] + "\n");
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,133 @@
+#include "tests/sim/scripted_mirrors.h"
+
+namespace es::sim {
+
+void ScriptedMirrors::watch(Listener* listener) {
+  if (listener == nullptr) return;
+  daemon_died();
+  listener_ = listener;
+  later(milliseconds(1), [this] { report(); });
+}
+
+void ScriptedMirrors::daemon_died() {
+  *alive_ = false;
+  alive_ = std::make_shared<bool>(true);
+  listener_ = nullptr;
+  sources_.clear();
+  passes_.clear();
+}
+
+void ScriptedMirrors::later(Duration delay, std::function<void()> action) {
+  if (listener_ == nullptr) return;
+  schedule_.after(delay, [alive = alive_, action = std::move(action)] {
+    if (*alive) action();
+  });
+}
+
+void ScriptedMirrors::report() {
+  std::vector<MirrorSummary> all;
+  for (const auto& [id, one] : stored_) {
+    all.push_back({id, one.volume.name, one.taken_at.has_value()});
+    if (one.taken_at) all.back().age = schedule_.now() - *one.taken_at;
+  }
+  if (listener_ != nullptr) listener_->mirrors_changed(std::move(all));
+}
+
+const Volume* ScriptedMirrors::find(VolumeMirrorId mirror) const {
+  const auto found = stored_.find(mirror);
+  return found == stored_.end() || !found->second.taken_at ? nullptr : &found->second.volume;
+}
+
+void ScriptedMirrors::start_pass(const ports::MirrorPass& pass) {
+  ES_ASSERT(passes_.size() < ports::kMaxPasses && passes_.emplace(pass.mirror, Pass{pass}).second);
+  run_later(pass.mirror, Step::kCopy);
+}
+
+void ScriptedMirrors::finish_pass(VolumeMirrorId mirror) {
+  const auto pass = passes_.find(mirror);
+  if (pass != passes_.end() && std::exchange(pass->second.is_waiting, false))
+    run_later(mirror, Step::kLastRound);
+}
+
+void ScriptedMirrors::cancel_pass(VolumeMirrorId mirror) {
+  if (passes_.contains(mirror)) passes_.at(mirror).is_cancelled = true;
+  finish_pass(mirror);
+}
+
+void ScriptedMirrors::run_later(VolumeMirrorId mirror, Step step) {
+  later(kPassStepTime, [this, mirror, step, alive = alive_] {
+    Pass& pass = passes_.at(mirror);
+    const Status status = run(pass, step);
+    if (!*alive) return;
+    if (!status.ok() || step == Step::kRecord) {
+      passes_.erase(mirror);
+      listener_->pass_ended(mirror, status);
+    } else if (step == Step::kCopy && !pass.order.move.empty()) {
+      pass.is_waiting = true;
+      listener_->pass_caught_up(mirror);
+    } else {
+      run_later(mirror, static_cast<Step>(static_cast<int>(step) + 1));
+    }
+  });
+}
+
+Status ScriptedMirrors::run(Pass& pass, Step step) {
+  const ports::MirrorPass& order = pass.order;
+  const auto found = runtime_.volumes().find(order.volume);
+  if (found == runtime_.volumes().end() || found->second.created_at != order.created_at)
+    return not_found("the volume is gone");
+  Volume volume = found->second;
+  if (step == Step::kRecord) {
+    if (order.move.empty()) return {};
+    volume.labels[kHandedOverLabel] = order.move.to_string();
+    runtime_.put_volume(std::move(volume));
+    return {};
+  }
+  if (pass.is_cancelled && step != Step::kCommit) return unavailable("cancelled");
+  ScriptedMirrors* const peer = reach_(order.to);
+  if (peer == nullptr || !peer->sources_.contains(order.mirror) ||
+      peer->sources_.at(order.mirror) != self_)
+    return unavailable("the connection was lost");
+  if (peer->is_full_) return Error{Errc::kIo, "no space left on device"};
+  if (step == Step::kLastRound) {
+    pass.sent = {std::move(volume), schedule_.now()};
+    return {};
+  }
+  if (step == Step::kCommit)
+    peer->stored_[order.mirror] = pass.sent;
+  else if (!peer->stored_.emplace(order.mirror, Stored{std::move(volume)}).second)
+    return {};
+  peer->later({}, [peer] { peer->report(); });
+  return {};
+}
+
+void ScriptedMirrors::change(const ports::MirrorChange& change) {
+  later(milliseconds(5), [this, change] { apply(change); });
+}
+
+void ScriptedMirrors::apply(const ports::MirrorChange& change) {
+  using enum ports::MirrorChange::Kind;
+  const auto found = runtime_.volumes().find(change.name);
+  const bool has_volume = found != runtime_.volumes().end();
+  if (change.kind == kTakeBack || change.kind == kDemote) {
+    if (!has_volume) return;
+    Volume volume = found->second;
+    volume.labels.erase(kHandedOverLabel);
+    if (change.kind == kTakeBack) return runtime_.put_volume(std::move(volume));
+    stored_[change.mirror] = {std::move(volume), schedule_.now()};
+    report();
+    return runtime_.remove_volume(change.name);
+  }
+  if (change.kind != kRemove && (has_volume || find(change.mirror) == nullptr)) return;
+  auto removed = stored_.extract(change.mirror);
+  if (change.kind != kRemove) {
+    Volume& volume = removed.mapped().volume;
+    if (change.kind == kSetAside) volume.labels[kReleasedLabel] = volume.name;
+    volume.name = change.name;
+    if (change.kind == kPromote) volume.created_at = change.created_at;
+    runtime_.put_volume(std::move(volume));
+  }
+  report();
+}
+
+}  // namespace es::sim

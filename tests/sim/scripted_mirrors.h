@@ -1,0 +1,75 @@
+#pragma once
+// ScriptedMirrors: passes between the disks of two boards. The data of a volume is a number: how
+// often containers have opened it. Mirrors outlast a power loss; passes end with either daemon.
+
+#include <functional>
+#include <map>
+
+#include "core/ports/mirrors.h"
+#include "tests/sim/scripted_runtime.h"
+
+namespace es::sim {
+
+// Each step of a pass takes this long, and a fault can come between any two: the rounds while tasks
+// write, the last round, the commit, and the record of a handover.
+constexpr Duration kPassStepTime = milliseconds(200);
+
+class ScriptedMirrors final : public ports::Mirrors {
+ public:
+  // Returns the mirrors of the node if this board can reach it; otherwise, null.
+  using Reach = std::function<ScriptedMirrors*(NodeId)>;
+
+  ScriptedMirrors(Schedule& schedule, ScriptedRuntime& runtime, const NodeId& self, Reach reach)
+      : schedule_(schedule), runtime_(runtime), self_(self), reach_(std::move(reach)) {}
+
+  void watch(Listener* listener) override;
+  void start_pass(const ports::MirrorPass& pass) override;
+  void finish_pass(VolumeMirrorId mirror) override;
+  void cancel_pass(VolumeMirrorId mirror) override;
+  void accept_passes(const std::map<VolumeMirrorId, NodeId>& sources) override {
+    sources_ = sources;
+  }
+  void change(const ports::MirrorChange& change) override;
+
+  // Null if there is no complete mirror with this ID.
+  const Volume* find(VolumeMirrorId mirror) const;
+  size_t count() const { return stored_.size(); }
+  // While it is full, passes to this board fail.
+  void set_full(bool is_full) { is_full_ = is_full; }
+  void wipe() { stored_.clear(); }
+  // Its driver is destroyed later, when the next one may already be watching.
+  void daemon_died();
+
+ private:
+  enum class Step { kCopy, kLastRound, kCommit, kRecord };
+  struct Stored {
+    Volume volume;
+    std::optional<Instant> taken_at = {};  // not set: incomplete
+  };
+  struct Pass {
+    ports::MirrorPass order;
+    Stored sent = {};
+    bool is_waiting = false;
+    bool is_cancelled = false;
+  };
+
+  // Runs `action` later, unless the daemon dies before.
+  void later(Duration delay, std::function<void()> action);
+  void run_later(VolumeMirrorId mirror, Step step);
+  Status run(Pass& pass, Step step);
+  void apply(const ports::MirrorChange& change);
+  void report();
+
+  Schedule& schedule_;
+  ScriptedRuntime& runtime_;
+  const NodeId& self_;
+  Reach reach_;
+  Listener* listener_ = nullptr;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  std::map<VolumeMirrorId, NodeId> sources_;
+  std::map<VolumeMirrorId, Pass> passes_;
+  std::map<VolumeMirrorId, Stored> stored_;
+  bool is_full_ = false;
+};
+
+}  // namespace es::sim
