@@ -103,7 +103,7 @@ set(programs ${CMAKE_BINARY_DIR}/tests)
 foreach(unit ${units})
   es_test(unit.${unit} QUICK NEEDS build.units tools.docker COMMAND ${programs}/unit_${unit} --test-case-exclude=slow:*)
 endforeach()
-foreach(unit daemon distribution gossip growth linux_store node state) # check.scripts fails if another one has such cases
+foreach(unit daemon distribution gossip growth linux_mirrors linux_store node state) # check.scripts fails if another one has such cases
   es_test(unit.${unit}.slow FIRST TIMEOUT 1800 NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
 endforeach()
 

@@ -38,7 +38,8 @@ def files_of(board, volume):
 
 def mirrors_with(lab, name):
     """For each board that has a mirror with this file, its path."""
-    return {board.name: path for board in lab.boards.values() for path in pathlib.Path(board.data_dir, "volumes").glob(f".mirrors/*/_data/{name}")}
+    return {board.name: path for board in lab.boards.values()
+            for path in pathlib.Path(board.data_dir, "volumes").glob(f".mirrors/*/_data/{name}")}
 
 
 def wait_for_mirror(lab, volume):
