@@ -125,11 +125,6 @@ Status send_tree(const loop::Job& job, const api::Call& call, const layers::Root
   return send_archive(job, call, {}, archive);
 }
 
-Duration freeze_timeout_of(const Labels& labels) {
-  const auto label = labels.find("edgeswarm.volume.freeze-timeout");
-  return label == labels.end() ? seconds(5) : parse_duration(label->second).value_or(seconds(5));
-}
-
 // Tasks cannot stay frozen until a client has read everything, so their volume is copied first.
 Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     std::optional<Duration> freeze_timeout) {
@@ -153,24 +148,29 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   }
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir copy, scratch.create_data());
+  const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
   mirrors::FrozenTasks tasks(job, post, transfer.freezer, volume.name,
-                             freeze_timeout.value_or(freeze_timeout_of(volume.labels)));
+                             freeze_timeout.value_or(settings.freeze_timeout));
   ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
   ES_CHECK(check_same_volume());
   return send_tree(job, *call, copy, [] { return Status(); });
 }
 
 // `volume update` changes the setting in the cluster, not the labels on the node.
-std::optional<Duration> known_freeze_timeout(const api::Call& call) {
+std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transfer& transfer) {
   if (const auto ms = parse_count(call.query("freeze-ms")); ms && *ms > 0)
     return milliseconds(static_cast<int64_t>(std::min<uint64_t>(*ms, hours(1).ms())));
+  const NodeId node = transfer.node.empty() ? call.membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(call, false)) {
+    if (copy->node_id == node && copy->mirror) return copy->mirror->freeze_timeout;
+  }
   return std::nullopt;
 }
 
 void export_volume(const CallPtr& call) {
   ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
-  const auto work = [call, transfer,
-                     timeout = known_freeze_timeout(*call)](const loop::Job& job) -> Status {
+  const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer)](
+                        const loop::Job& job) -> Status {
     if (!transfer.node.empty()) {
       ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
       ES_CHECK(transfer.forward(

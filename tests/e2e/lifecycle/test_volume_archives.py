@@ -217,6 +217,17 @@ def test_consistent_while_written(lab, writer, archive):
     lab["m1"].expect_refusal("volume busy is bound to w1", "volume", "import", "busy", archive)
 
 
+def test_freeze_timeout_of_the_cluster(lab, writer):
+    """An export obeys the timeout that `volume update` has set."""
+    manager = lab["m1"]
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.freeze-timeout=10ms", "busy")
+    try:
+        manager.expect_refusal("within the 10ms", "volume", "export", "busy", f"{lab.directory}/short.tar", timeout=300)
+    finally:
+        manager.es("volume", "update", "--label-add", f"edgeswarm.volume.freeze-timeout={FREEZE_TIMEOUT_S}s", "busy")
+    expect_unharmed(lab, writer)
+
+
 def test_daemon_stopped_during_freeze(lab, writer):
     """The task runs again after the timeout, fails no health check, and the export names the label."""
     worker = lab["w1"]
