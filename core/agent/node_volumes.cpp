@@ -58,6 +58,14 @@ void NodeVolumes::set_assignments(const wire::VolumeAssignments& assignments) {
   passes_.assign(assignments.outgoing);
 }
 
+std::optional<wire::VolumeInventory> NodeVolumes::listed() const {
+  if (!volumes_) return std::nullopt;
+  wire::VolumeInventory inventory{*volumes_};
+  inventory.has_mirrors = mirrors_.has_value();
+  if (mirrors_) inventory.mirrors = *mirrors_;
+  return inventory;
+}
+
 const VolumeSummary* NodeVolumes::find_volume(const std::string& name) const {
   if (!volumes_) return nullptr;
   const auto found = std::ranges::find(*volumes_, name, &VolumeSummary::name);

@@ -25,6 +25,8 @@ class NodeVolumes {
   // See MirrorPasses::changed().
   void pass_changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result);
 
+  // The volumes and mirrors; nothing until the host has listed the volumes.
+  std::optional<wire::VolumeInventory> listed() const;
   // Makes take_inventory() return the inventory again.
   void mark_unreported() { is_reported_ = false; }
   bool has_unreported() const { return volumes_ && !is_reported_; }

@@ -7,6 +7,16 @@
 
 namespace es::allocator {
 
+NetworkAddress address_in(const Network& network, uint32_t address) {
+  const uint32_t prefix_bits = network.spec.ingress ? 32 : network.subnet.prefix_bits;
+  return {network.id,
+          address,
+          static_cast<uint16_t>(prefix_bits),
+          network.spec.internal,
+          network.spec.encrypted,
+          network.ipv6_prefix};
+}
+
 AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
   draft.each_change([&]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Task> || std::is_same_v<T, Node> ||

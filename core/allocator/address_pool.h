@@ -11,6 +11,9 @@
 
 namespace es::allocator {
 
+// Returns `address` with the settings of its network.
+NetworkAddress address_in(const Network& network, uint32_t address);
+
 class AddressPool {
  public:
   explicit AddressPool(const state::Draft& draft);

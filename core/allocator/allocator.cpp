@@ -63,16 +63,6 @@ std::vector<Ref<Network>> existing_networks(const Draft& draft, const TaskSpec& 
   return networks;
 }
 
-NetworkAddress address_in(const Network& network, uint32_t address) {
-  const uint32_t prefix_bits = network.spec.ingress ? 32 : network.subnet.prefix_bits;
-  return {network.id,
-          address,
-          static_cast<uint16_t>(prefix_bits),
-          network.spec.internal,
-          network.spec.encrypted,
-          network.ipv6_prefix};
-}
-
 bool wants_vips(const Service& service) {
   return !service.spec.endpoint || service.spec.endpoint->mode != kDnsRoundRobinMode;
 }

@@ -26,7 +26,8 @@ bool is_bulk(const node::Body& body, size_t bytes) {
   // the leader may not know where the agent is.
   if (const auto* ack = std::get_if<wire::AssignmentsAck>(&body)) return ack->sequence == 0;
   if (std::holds_alternative<node::CommandRequest>(body)) return bytes > kMaxControlCommandBytes;
-  return std::holds_alternative<wire::Assignments>(body);
+  return std::holds_alternative<wire::Assignments>(body) ||
+         std::holds_alternative<wire::SurvivorReport>(body);
 }
 
 }  // namespace

@@ -70,6 +70,10 @@ constexpr Rule kRules[] = {
     {K::kStateHashCheck, "StateHashCheck", kFromLeader, kToManagers, kShort, kSmall, 4},
     {K::kIdentityConflict, "IdentityConflict", kFromMembers, kToManagers, kShort, kSmall, 4},
     {K::kAssignmentsAck, "AssignmentsAck", kFromMembers, kToLeader, kShort, kSmall, 4},
+    // The manager of a restored cluster is a new node. Only a manager accepts it unconfirmed
+    // (core/node/restore/restore_protocol.cpp).
+    {K::kClusterRestored, "ClusterRestored", kFromAnyManager, kToAll, 16 * kKiB, kSmall, 4},
+    {K::kSurvivorReport, "SurvivorReport", kFromMembers, kToLeader, 2'048 * kKiB, kLarge, 8},
     {K::kLogSubscribe, "LogSubscribe", kFromManagers, kToAll, kShort, kSmall, 4},
     {K::kLogCredit, "LogCredit", kFromManagers, kToAll, kShort, kSmall, 4},
     {K::kLogStop, "LogStop", kFromManagers, kToAll, kShort, kSmall, 4},

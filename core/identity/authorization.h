@@ -43,6 +43,8 @@ enum class MessageKind : uint8_t {
   kStateHashCheck = 22,
   kIdentityConflict = 23,
   kAssignmentsAck = 24,
+  kClusterRestored = 25,
+  kSurvivorReport = 26,
   // Messages for logs, images, relays, streams and readings, which the core does not process
   // (core/driver/envelope.h): the position there, plus 64.
   kLogSubscribe = 66,

@@ -124,6 +124,9 @@ struct Cluster {
   // without its key
   RootCa other_ca;
   bool is_rotating_ca = false;
+  // Of the last restore from a backup; 0: none. The managers of the later one replace the others.
+  WallTime restored_at;
+  bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -145,7 +148,9 @@ struct Cluster {
         field(24, "NetworkPlan", &C::network_plan, since(4)),
         field(25, "UnlockKey", &C::unlock_key, since(4)),
         field(26, "OtherCA", &C::other_ca, since(4)),
-        field(27, "IsRotatingCA", &C::is_rotating_ca, since(4)));
+        field(27, "IsRotatingCA", &C::is_rotating_ca, since(4)),
+        field(40, "RestoredAt", &C::restored_at, since(kLifecycleLevel)),
+        field(41, "IsRestoring", &C::is_restoring, since(kLifecycleLevel)));
   }
   bool operator==(const Cluster&) const = default;
 };

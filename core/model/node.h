@@ -135,6 +135,9 @@ struct Node {
   NetworkAddress network_address;               // in the ingress network
   std::vector<StoredImage> images = {};         // at most kMaxStoredImages
   DeviceInventory devices = {};
+  // It has not reported since the cluster was restored, so its tasks and volumes are those of the
+  // backup (core/orchestrator/survivors.h).
+  bool is_unconfirmed = false;
 
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
@@ -150,7 +153,8 @@ struct Node {
                       field(10, "FeatureLevel", &Node::feature_level),
                       field(11, "NetworkAddress", &Node::network_address, since(2)),
                       field(12, "Images", &Node::images, since(kDeployLevel)),
-                      field(13, "Devices", &Node::devices, since(kHardwareLevel)));
+                      field(13, "Devices", &Node::devices, since(kHardwareLevel)),
+                      field(20, "Unconfirmed", &Node::is_unconfirmed, since(kLifecycleLevel)));
   }
   bool operator==(const Node&) const = default;
 };

@@ -86,6 +86,10 @@ struct VolumeCopy {
   std::vector<VolumeClaim> claims;  // oldest first, at most kMaxTasksPerNode
   bool exists = false;              // the node has reported it; a binding comes before that
   WallTime created_at;              // as in VolumeSummary
+  // Only after a restore from a backup (core/orchestrator/volume_disputes.h).
+  bool is_missing = false;       // it is bound, but its node no longer has it
+  bool is_disputed = false;      // the backup has another owner for its claims
+  WallTime replaced_created_at;  // it has the backup's data of the copy with this `created_at`
 
   // Not set until a label or a client has given them. The last change counts.
   std::optional<MirrorSettings> mirror = {};
@@ -119,7 +123,10 @@ struct VolumeCopy {
                       field(12, "Move", &V::move, since(kLifecycleLevel)),
                       field(13, "MoveError", &V::move_error, since(kLifecycleLevel)),
                       field(14, "PromotedFrom", &V::promoted_from, since(kLifecycleLevel)),
-                      field(15, "HasOptions", &V::has_options, since(kLifecycleLevel)));
+                      field(15, "HasOptions", &V::has_options, since(kLifecycleLevel)),
+                      field(20, "Missing", &V::is_missing, since(kLifecycleLevel)),
+                      field(21, "Disputed", &V::is_disputed, since(kLifecycleLevel)),
+                      field(22, "Replaced", &V::replaced_created_at, since(kLifecycleLevel)));
   }
   bool operator==(const VolumeCopy&) const = default;
 };

@@ -91,6 +91,7 @@ void LocalNode::pump_agent(Step& step) {
   session_.register_if_due(step);
   router_.advance(step);
   discovery_.advance(step);
+  restore_.advance(step);
   membership_.advance(step.now);
 }
 
@@ -108,7 +109,8 @@ Instant LocalNode::next_deadline() const {
   return std::min({next, disk_.hang_deadline(), membership_.next_deadline(),
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),
                    renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline(),
-                   router_.next_deadline(), paths_.next_deadline(), election_.next_deadline()});
+                   router_.next_deadline(), paths_.next_deadline(), election_.next_deadline(),
+                   restore_.next_deadline()});
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its

@@ -20,6 +20,7 @@
 #include "core/node/membership/certificate_renewer.h"
 #include "core/node/membership/peer_authorizer.h"
 #include "core/node/membership/peer_discovery.h"
+#include "core/node/restore/restore_protocol.h"
 #include "core/node/session/session_router.h"
 
 namespace es::node {
@@ -122,6 +123,7 @@ class LocalNode {
   void on(Step& step, const ContainerChanged& event);
   void on(Step& step, const PeerMessage& event);
   void on(Step& step, const UnauthenticatedMessage& event);
+  void on(Step& step, const ManagersFound& event);
   void on(Step& step, const PeerLost& event);
   void on(Step& step, const BulkLost& event);
   void on(Step& step, const Persisted& event);
@@ -133,6 +135,9 @@ class LocalNode {
   void receive_register(Step& step, NodeId from, const wire::Register& registration, NodeId relay);
   void receive_session_info(Step& step, NodeId from, const wire::SessionInfo& info,
                             uint64_t incarnation, NodeId relay);
+  void receive_restored(Step& step, const PeerIdentity& from, const wire::ClusterRestored& notice,
+                        NodeId relay);
+  void receive_survivor_report(NodeId from, const wire::SurvivorReport& report);
   void follow_leader_hint(Step& step, uint64_t term, const wire::ManagerAddress& hint);
 
   // A component refers only to members above it.
@@ -153,6 +158,7 @@ class LocalNode {
   CloneArbiter arbiter_;
   ConflictResolver resolver_;
   SessionRouter router_{session_, manager_};
+  RestoreProtocol restore_{membership_, writes_, agent_, session_, manager_, discovery_};
   Instant agent_deadline_ = kNever;
   bool left_ = false;
 };

@@ -48,6 +48,18 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
   };
 }
 
+wire::SurvivorReport sanitized(wire::SurvivorReport report) {
+  std::erase_if(report.tasks, [](Task& task) {
+    return !identity::sanitize_observation(task.status) || is_terminal(task.status.state);
+  });
+  identity::sanitize_inventory(report.inventory);
+  return report;
+}
+
+void answer_challenge(Step& step, NodeId from, const IdentityChallenge& challenge) {
+  step.send_on_all_connections(from, {}, IdentityReply{challenge.nonce, step.incarnation, {}, 0});
+}
+
 }  // namespace
 
 void LocalNode::route(Step& step, const EventBody& body) {
@@ -60,7 +72,6 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const PeerRefused& event) { authorizer_.refuse(step, event.from); },
           [&](const GossipDatagram& event) { gossip_.receive(step.now, event.from, event.bytes); },
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
-          [&](const ManagersFound& event) { discovery_.managers_found(step, event.managers); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
@@ -138,6 +149,11 @@ void LocalNode::on(Step& step, const UnauthenticatedMessage& event) {
   const auto* request = std::get_if<wire::JoinRequest>(&event.message.body);
   if (request == nullptr) return authorizer_.count_refusal();
   manager_.submit(step, event, *request);
+}
+
+void LocalNode::on(Step& step, const ManagersFound& event) {
+  discovery_.managers_found(step, event.managers);
+  restore_.managers_found(step, event.managers);
 }
 
 void LocalNode::on(Step& step, const PeerLost& event) {
@@ -234,11 +250,10 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
             router_.leader_named(step, sender, body.leader.node);
             follow_leader_hint(step, body.term, body.leader);
           },
+          [&](const wire::ClusterRestored& body) { receive_restored(step, from, body, relay); },
+          [&](const wire::SurvivorReport& body) { receive_survivor_report(sender, body); },
           [&](const Removed&) { end_membership(step, "it was removed from the cluster"); },
-          [&](const IdentityChallenge& body) {
-            step.send_on_all_connections(sender, {},
-                                         IdentityReply{body.nonce, step.incarnation, {}, 0});
-          },
+          [&](const IdentityChallenge& body) { answer_challenge(step, sender, body); },
           [&](const IdentityReply& body) { arbiter_.receive(step, sender, body); },
           [&](const IdentityConflict& body) { resolver_.receive(step, body); },
           [&](const FenceClone& body) {
@@ -264,6 +279,17 @@ void LocalNode::follow_leader_hint(Step& step, uint64_t term, const wire::Manage
   if (hint.node.empty()) return;
   authorizer_.set_hinted_leader(hint.node);
   session_.follow_hint(step, term, discovery_.locate(hint));
+}
+
+void LocalNode::receive_restored(Step& step, const PeerIdentity& from,
+                                 const wire::ClusterRestored& notice, NodeId relay) {
+  const bool is_trusted =
+      from.node == step.self || authorize(from, identity::MessageKind::kLeaderHello, step.now);
+  restore_.receive(step, from.node, notice, is_trusted, relay);
+}
+
+void LocalNode::receive_survivor_report(NodeId from, const wire::SurvivorReport& report) {
+  if (leads()) manager_.leader()->survivor_report(from, sanitized(report));
 }
 
 void LocalNode::receive_register(Step& step, NodeId from, const wire::Register& registration,

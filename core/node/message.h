@@ -17,6 +17,7 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/raft/message.h"
 #include "core/wire/join.h"
+#include "core/wire/restore.h"
 #include "core/wire/session.h"
 
 namespace es::node {
@@ -166,12 +167,13 @@ struct IdentityConflict {
 };
 
 // Add alternatives only at the end, because their numbers are their positions.
-using Body = std::variant<raft::Message, wire::JoinRequest, wire::JoinReply,
-                          wire::CertificateRequest, wire::CertificateReply, wire::Register,
-                          wire::SessionInfo, wire::Assignments, wire::StatusReport, wire::StatusAck,
-                          CommandRequest, CommandReply, LeaderHello, NotLeader, Removed, Leaving,
-                          wire::SessionCheck, wire::SessionState, IdentityChallenge, IdentityReply,
-                          FenceClone, StateHashCheck, IdentityConflict, wire::AssignmentsAck>;
+using Body =
+    std::variant<raft::Message, wire::JoinRequest, wire::JoinReply, wire::CertificateRequest,
+                 wire::CertificateReply, wire::Register, wire::SessionInfo, wire::Assignments,
+                 wire::StatusReport, wire::StatusAck, CommandRequest, CommandReply, LeaderHello,
+                 NotLeader, Removed, Leaving, wire::SessionCheck, wire::SessionState,
+                 IdentityChallenge, IdentityReply, FenceClone, StateHashCheck, IdentityConflict,
+                 wire::AssignmentsAck, wire::ClusterRestored, wire::SurvivorReport>;
 
 struct Message {
   Body body;
@@ -185,7 +187,7 @@ struct Message {
 };
 
 static_assert(std::variant_size_v<Body> ==
-                  static_cast<size_t>(identity::MessageKind::kAssignmentsAck),
+                  static_cast<size_t>(identity::MessageKind::kSurvivorReport),
               "a new message needs its rule in core/identity/authorization.cpp");
 
 constexpr identity::MessageKind kind_of(const Body& body) {

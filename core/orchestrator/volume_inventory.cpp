@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -49,6 +50,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.hostname = node.description.hostname;
   copy.exists = true;
   if (draft.has_feature_level(kLifecycleLevel)) record_mirror_settings(volume, copy);
+  copy.is_missing = false;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
     copy.state = CopyState::kExempt;
@@ -56,7 +58,8 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   } else if (copy.state == CopyState::kExempt) {
     copy.state = CopyState::kUnbound;
   }
-  if (!known || copy != *known) draft.put(std::move(copy));
+  if (!known || copy != *known) draft.put(copy);
+  if (!known) dispute_if_replaced(draft, copy.id);
 }
 
 }  // namespace
@@ -73,6 +76,7 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
   }
   for (const auto& [name, copy] : missing) {
     if (!copy->promoted_from.empty() && copy->state != CopyState::kReleased) continue;
+    if (copy->is_missing && copy->state == CopyState::kBound) continue;  // the user decides
     // Tasks that came after a release wait for the end of this row.
     const auto may_create_it = [is_released =
                                     copy->state == CopyState::kReleased](const auto& task) {

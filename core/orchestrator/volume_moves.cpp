@@ -196,13 +196,17 @@ void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::stri
   }
 }
 
-void release_copy(state::Draft& draft, const VolumeCopy& copy) {
+void fence_users(state::Draft& draft, const VolumeCopy& copy) {
   for (const Ref<Task>& user : state::tasks_using(draft, copy)) {
     Task fenced = *user;
     fenced.connectivity = Connectivity::kFenced;
     fenced.desired_state = std::max(fenced.desired_state, TaskState::kShutdown);
     draft.put(std::move(fenced));
   }
+}
+
+void release_copy(state::Draft& draft, const VolumeCopy& copy) {
+  fence_users(draft, copy);
   VolumeCopy released = copy;
   released.state = CopyState::kReleased;
   released.claims.clear();

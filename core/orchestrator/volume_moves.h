@@ -42,6 +42,8 @@ VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy);
 // Ends a move at any phase. The owner stays, and its tasks start again.
 void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error);
 
+// Shuts down the tasks that use the copy, and frees their slots whatever their restart policy is.
+void fence_users(state::Draft& draft, const VolumeCopy& copy);
 // Marks the copy as released, and fences its tasks. Its mirrors are set aside by their nodes.
 void release_copy(state::Draft& draft, const VolumeCopy& copy);
 // Releases the copy, and binds the volume to the node of `mirror`, one of its mirrors. If the copy

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/task_volumes.h"
+#include "core/scheduler/volume_dispute.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
@@ -163,6 +164,9 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
     }
     for (const Ref<VolumeCopy>& copy : all) exclude_if_in_transit(*copy, constraint);
     restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
+    if (std::string why = dispute_reason(draft, name, {service->spec.name, task.slot});
+        !why.empty())
+      constraint.conflict = std::move(why);
   }
   return constraint;
 }

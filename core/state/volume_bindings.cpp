@@ -84,6 +84,7 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task) {
     }
     if (copy.state == CopyState::kReleased || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;
+    if (task.status.state == TaskState::kAssigned) copy.is_disputed = false;  // its rival is gone
     copy.hostname = node->description.hostname;
     if (!copy.mirror && draft.has_feature_level(kLifecycleLevel)) {
       for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {

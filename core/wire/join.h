@@ -66,6 +66,7 @@ struct Membership {
   // fallback. Empty: the address has never changed.
   std::string initial_ip;
   std::string floating_address = {};  // as last sent by the leader
+  WallTime restored_at = {};          // see Cluster::restored_at
 
   static constexpr auto fields() {
     using M = Membership;
@@ -77,7 +78,7 @@ struct Membership {
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
         field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
         field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip),
-        field(26, "FloatingAddr", &M::floating_address));
+        field(26, "FloatingAddr", &M::floating_address), field(30, "RestoredAt", &M::restored_at));
   }
   bool operator==(const Membership&) const = default;
 };

@@ -21,11 +21,12 @@ constexpr size_t kStreamWindowBytes = 256 * 1024;
 constexpr size_t kMaxStreamSegmentBytes = 32 * 1024;
 
 // What a stream may be used for. All but kPortForward carry requests of the API.
-enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward, kVolume };
+enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward, kVolume, kBackup };
 constexpr auto enum_names(StreamPurpose) {
   using enum StreamPurpose;
-  return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"}, EnumName{kCopy, "cp"},
-                    EnumName{kPortForward, "port-forward"}, EnumName{kVolume, "volume"}};
+  return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"},
+                    EnumName{kCopy, "cp"},         EnumName{kPortForward, "port-forward"},
+                    EnumName{kVolume, "volume"},   EnumName{kBackup, "backup"}};
 }
 
 struct StreamTarget {

@@ -69,6 +69,8 @@ struct InitOptions {
   std::string data_path = {};  // address or interface; empty: the advertised address
   NetworkPlan network_plan = {};
   std::string unlock_key = {};  // kUnlockKeyBytes, only with spec.auto_lock; empty: a random one
+  // The state in a backup. If set, that cluster is restored, and only the addresses above count.
+  std::string restored_state = {};
 };
 
 struct JoinOptions {

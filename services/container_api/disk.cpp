@@ -12,6 +12,7 @@
 #include "services/api/routes/volumes.h"
 #include "services/container_api/container_api.h"
 #include "services/images/image_config.h"
+#include "services/images/image_digests.h"
 #include "services/images/reference.h"
 #include "services/images/saved_archive.h"
 #include "services/json/json.h"
@@ -27,7 +28,23 @@ Result<ports::Image> find_image(const api::Call& call, const std::string& name) 
   return not_found("No such image: " + shortened(name));
 }
 
-// An image has only the names by which the client has asked for it.
+// Replaces each digest of an index or manifest by the IDs of this node's images below it.
+std::vector<std::string> resolve_digests(const api::Call& call,
+                                         const std::vector<std::string>& names) {
+  const std::vector<ports::Image> all = call.storage.images().list();
+  std::vector<std::string> resolved;
+  for (const std::string& name : names) {
+    const size_t count = resolved.size();
+    for (const ports::Image& image : all) {
+      if (images::is_known_by(image, name)) resolved.push_back(image.id);
+    }
+    if (resolved.size() == count) resolved.push_back(name);
+  }
+  return resolved;
+}
+
+// An image has only the names by which the client has asked for it. ?digests=1 is for a backup
+// (services/images/saved_digests.h).
 void save_images(const CallPtr& call) {
   std::vector<std::string> names = call->arguments;
   for (const auto& [key, value] : call->request.target.query) {
@@ -36,6 +53,8 @@ void save_images(const CallPtr& call) {
   if (names.empty()) return call->fail(invalid("name at least one image"));
   if (const Status allowed = check_job_limit(context_of(call)); !allowed.ok())
     return call->fail(allowed.error());
+  const bool with_digests = call->flag("digests");
+  if (with_digests) names = resolve_digests(*call, names);
   std::vector<ports::Image> chosen;
   for (const std::string& name : names) {
     ES_REPLY_TRY(ports::Image image, call, find_image(*call, name));
@@ -46,8 +65,8 @@ void save_images(const CallPtr& call) {
     if (is_tag) same->tags.push_back(tag);
   }
   context_of(call).jobs.start(
-      [call, chosen, &store = context_of(call).store](const loop::Job& job) {
-        return send_archive(job, *call, {}, *images::save_images(store, chosen));
+      [call, chosen, with_digests, &store = context_of(call).store](const loop::Job& job) {
+        return send_archive(job, *call, {}, *images::save_images(store, chosen, with_digests));
       },
       [call](const Status& sent) { finish_archive(*call, sent); });
 }

@@ -153,9 +153,11 @@ Status DataDirectory::create_store(const std::string& directory, ports::Batch ba
 }
 
 Error DataDirectory::with_remedy(const std::string& damage) const {
-  return corrupt(damage + "; restore " + settings_.data_dir + " from a backup, or move `store` " +
-                 "and `node.pem` out of it, start the daemon, and run `edgeswarm init` or " +
-                 "`edgeswarm join` (this ends the node's tasks, and keeps its volumes and images)");
+  return corrupt(damage +
+                 "; to save what a manager can still read, run `edgeswarm backup --data-dir " +
+                 settings_.data_dir + " FILE`; then move `store` and `node.pem` out of that " +
+                 "directory, start the daemon, and run `edgeswarm restore`, `init` or `join` " +
+                 "(this ends the node's tasks, and keeps its volumes and images)");
 }
 
 Status DataDirectory::remove_damaged_store() const {

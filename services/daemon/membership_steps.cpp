@@ -60,8 +60,10 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
       return node_.data.close_store();
     case kStartMember:
       return end(step, start_member());
-    case kCreateCluster:
-      return end(step, create(std::get<api::InitOptions>(options)), kRefused);
+    case kCreateCluster: {
+      const auto& init = std::get<api::InitOptions>(options);
+      return init.restored_state.empty() ? end(step, create(init), kRefused) : restore(init);
+    }
     case kRequestAdmission:
       return request_admission(std::get<api::JoinOptions>(options));
     case kSaveMembership:
@@ -173,6 +175,19 @@ Status MembershipSteps::start_member() {
 Status MembershipSteps::create(const api::InitOptions& options) {
   ES_TRY(entering_, create_cluster(options, node_.settings, node_.host.description()));
   return {};
+}
+
+void MembershipSteps::restore(const api::InitOptions& options) {
+  constexpr auto kStep = membership::Step::kCreateCluster;
+  auto restored = restore_cluster(options, node_.settings, node_.host.description());
+  if (!restored.ok()) return end(kStep, restored.error(), membership::Outcome::kRefused);
+  entering_ = std::move(restored->membership);
+  probe_ = std::make_unique<ManagerProbe>(node_.loop, entering_->identity, restored->addresses,
+                                          [this](const Status& is_alone) {
+                                            probe_.reset();
+                                            if (!is_alone.ok()) entering_.reset();
+                                            end(kStep, is_alone, membership::Outcome::kRefused);
+                                          });
 }
 
 void MembershipSteps::request_admission(const api::JoinOptions& options) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "services/daemon/join_rollback.h"
+#include "services/daemon/manager_probe.h"
 #include "services/daemon/member_supervisor.h"
 #include "services/daemon/membership_controller.h"
 #include "services/daemon/new_membership.h"
@@ -38,6 +39,7 @@ class MembershipSteps {
   void adopt_containers();
   Status start_member();
   Status create(const api::InitOptions& options);
+  void restore(const api::InitOptions& options);
   void request_admission(const api::JoinOptions& options);
   void save_membership();
   void await_leader();
@@ -54,6 +56,7 @@ class MembershipSteps {
   SocketAddress forced_address_;
   MemberSupervisor supervisor_;
   std::unique_ptr<Joiner> joiner_;
+  std::unique_ptr<ManagerProbe> probe_;
   std::unique_ptr<JoinRollback> rollback_;
   Instant leader_poll_end_;
   loop::Timer leader_poll_timer_;

@@ -4,6 +4,7 @@
 
 #include "core/identity/certificate_policy.h"
 #include "core/node/local_node.h"
+#include "core/node/restore/restored_cluster.h"
 #include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/wall_clock.h"
@@ -39,6 +40,17 @@ Result<SocketAddress> checked_address(const std::string& requested, const Socket
                    ": nodes need IPv4 to connect their tasks; advertise an IPv4 address, or give "
                    "one with --data-path-addr");
   return address;
+}
+
+Result<crypto::NodeIdentity> manager_identity(const Cluster& cluster, NodeId node, WallTime now) {
+  ES_TRY(auto ca_certificate, crypto::Certificate::parse_der(cluster.root_ca.certificate));
+  ES_TRY(auto ca_key, crypto::PrivateKey::parse(cluster.root_ca.key));
+  ES_TRY(const auto ca, crypto::Ca::load(std::move(ca_certificate), std::move(ca_key)));
+  auto key = crypto::PrivateKey::generate();
+  const auto dates = identity::issue_dates(now, cluster.spec.node_certificate_validity);
+  ES_TRY(const auto certificate, ca.sign(key.make_csr(), {cluster.id, node, NodeRole::kManager},
+                                         {dates.not_before, dates.not_after}));
+  return crypto::NodeIdentity::parse(certificate.der(), std::move(key), cluster.ca_certificates());
 }
 
 }  // namespace
@@ -86,17 +98,43 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
   self.manager = ManagerInfo{1};
   self.incarnation = random.next();
 
-  auto key = crypto::PrivateKey::generate();
-  const auto dates = identity::issue_dates(os::wall_now(), cluster.spec.node_certificate_validity);
-  ES_TRY(auto certificate, ca.sign(key.make_csr(), {cluster.id, self.id, NodeRole::kManager},
-                                   {dates.not_before, dates.not_after}));
-  ES_TRY(auto identity,
-         crypto::NodeIdentity::make(std::move(certificate), std::move(key), {ca.certificate()}));
+  ES_TRY(auto identity, manager_identity(cluster, self.id, os::wall_now()));
   return NewMembership{
       std::move(identity),
       node::LocalNode::first_manager(cluster, self, os::wall_now(), options.advertise_address,
                                      requested, options.data_path),
       cluster.unlock_key};
+}
+
+Result<RestoredCluster> restore_cluster(const api::InitOptions& options,
+                                        const config::Settings& settings,
+                                        const NodeDescription& description) {
+  state::Tables tables;
+  ES_CHECK(tables.restore(options.restored_state));
+  const state::Ref<Cluster> cluster = tables.cluster();
+  if (!cluster) return invalid("the backup contains no cluster");
+  std::vector<SocketAddress> addresses;
+  for (const auto& [id, node] : tables.rows<Node>()) addresses.push_back(node->address);
+
+  wire::Membership membership;
+  membership.advertise = options.advertise_address;
+  membership.data_path = options.data_path;
+  ES_TRY(membership.listen, parse_listen_address(options.listen_address, settings.listen.port));
+  const SocketAddress listen = listen_address(settings, membership.listen);
+  crypto::OsRandom random;
+  es::Node self;
+  self.id = NodeId::draw(random);
+  self.description = description;
+  self.incarnation = random.next();
+  ES_TRY(self.address, checked_address(options.advertise_address, listen, options.data_path));
+  ES_CHECK(check_listen(listen, settings.gossip_port));
+
+  const WallTime restored_at = node::restore_time(*cluster, os::wall_now(), random.next());
+  ES_TRY(auto identity, manager_identity(*cluster, self.id, restored_at));
+  ES_TRY(auto batch, node::restored_manager_batch(std::move(tables), std::move(self),
+                                                  std::move(membership), restored_at));
+  return RestoredCluster{{std::move(identity), std::move(batch), cluster->unlock_key},
+                         std::move(addresses)};
 }
 
 Result<JoinPlan> plan_join(const api::JoinOptions& options, const config::Settings& settings,

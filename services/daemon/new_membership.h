@@ -23,6 +23,16 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
                                      const config::Settings& settings,
                                      const NodeDescription& description);
 
+struct RestoredCluster {
+  NewMembership membership;
+  std::vector<SocketAddress> addresses;  // of the nodes in the backup
+};
+// Makes this node the only manager of the cluster in options.restored_state. Errors: kInvalid,
+// kCorrupt, kUnsupported, kLimit; kIo if a port is taken.
+Result<RestoredCluster> restore_cluster(const api::InitOptions& options,
+                                        const config::Settings& settings,
+                                        const NodeDescription& description);
+
 // The arguments of a Joiner.
 struct JoinPlan {
   identity::JoinToken token;

@@ -37,6 +37,8 @@ constexpr std::array kStreamRoutes{
     StreamRoute{StreamPurpose::kCopy, "PUT", "/containers/{}/archive"},
     StreamRoute{StreamPurpose::kVolume, "GET", "/edgeswarm/v1/volumes/{}/export"},
     StreamRoute{StreamPurpose::kVolume, "PUT", "/edgeswarm/v1/volumes/{}/import"},
+    StreamRoute{StreamPurpose::kBackup, "GET", "/images/get"},
+    StreamRoute{StreamPurpose::kBackup, "GET", "/volumes/{}"},
 };
 
 // A connection inside one machine succeeds or fails at once, unless the task's backlog is full.
@@ -70,7 +72,7 @@ bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view met
     const auto arguments = api::match(route.pattern, bare);
     const bool is_volume = target.purpose == StreamPurpose::kVolume;
     return arguments &&
-           (bare.starts_with("/exec/") ||
+           (target.purpose == StreamPurpose::kBackup || bare.starts_with("/exec/") ||
             arguments->front() == (is_volume ? target.volume : target.task.to_string()));
   });
 }
@@ -119,6 +121,8 @@ RemoteAccess::~RemoteAccess() = default;
 void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
                            Done<os::FileHandle> done) {
   if (target.purpose == StreamPurpose::kVolume) return done(serve_volume(from, target));
+  // No setting forbids this: any member can fetch this node's layers, and labels are no secret.
+  if (target.purpose == StreamPurpose::kBackup && !is_closing_) return done(serve_api(target));
   const std::vector<Task> tasks = tasks_.local_tasks();
   const auto task = std::ranges::find(tasks, target.task, &Task::id);
   if (is_closing_ || task == tasks.end() || !container_runs(task->status))

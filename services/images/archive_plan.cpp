@@ -9,6 +9,7 @@
 #include "services/images/image_config.h"
 #include "services/images/manifest.h"
 #include "services/images/reference.h"
+#include "services/images/saved_digests.h"
 #include "services/images/variants.h"
 #include "services/json/json.h"
 #include "services/json/lenient.h"
@@ -352,7 +353,11 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
   const bool has_index = index != contents.documents.end();
   if (has_index && (!has_manifest || references_index(index->second).value_or(false)))
     return planner.from_oci_index(index->second);
-  if (has_manifest) return planner.from_docker_manifest(manifest->second);
+  if (has_manifest) {
+    ES_TRY(std::vector<PlannedImage> images, planner.from_docker_manifest(manifest->second));
+    load_digests(contents.documents, images);
+    return images;
+  }
   return invalid(
       "this is not an image archive: it has neither manifest.json (docker save) nor index.json "
       "(OCI)");

@@ -5,6 +5,7 @@
 #include "platform/linux/layers/tar_writer.h"
 #include "services/images/image_config.h"
 #include "services/images/reference.h"
+#include "services/images/saved_digests.h"
 #include "services/json/json.h"
 
 namespace es::images {
@@ -21,8 +22,8 @@ Json descriptor_of(const std::string& type, const std::string& digest, uint64_t 
 
 class SavedArchive final : public layers::TarWriter {
  public:
-  SavedArchive(const layers::LayerStore& store, std::vector<ports::Image> images)
-      : store_(store), images_(std::move(images)) {}
+  SavedArchive(const layers::LayerStore& store, std::vector<ports::Image> images, bool with_digests)
+      : store_(store), with_digests_(with_digests), images_(std::move(images)) {}
 
  private:
   Result<std::optional<Member>> next_member() override {
@@ -50,6 +51,7 @@ class SavedArchive final : public layers::TarWriter {
   Status describe_all() {
     Json index{{"schemaVersion", 2}};
     Json list;
+    if (with_digests_) documents_ = save_digests(store_, images_);
     for (const ports::Image& image : std::exchange(images_, {})) {
       ES_TRY(Json manifest, add_manifest(image));
       if (image.tags.empty()) index["manifests"].push_back(manifest);
@@ -91,6 +93,7 @@ class SavedArchive final : public layers::TarWriter {
   }
 
   const layers::LayerStore& store_;
+  const bool with_digests_;
   // What is still to be written.
   std::vector<ports::Image> images_;
   std::map<std::string, uint64_t> layer_sizes_;   // by diff ID
@@ -100,8 +103,9 @@ class SavedArchive final : public layers::TarWriter {
 }  // namespace
 
 std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store,
-                                                std::vector<ports::Image> images) {
-  return std::make_unique<SavedArchive>(store, std::move(images));
+                                                std::vector<ports::Image> images,
+                                                bool with_digests) {
+  return std::make_unique<SavedArchive>(store, std::move(images), with_digests);
 }
 
 }  // namespace es::images

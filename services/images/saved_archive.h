@@ -10,7 +10,9 @@
 namespace es::images {
 
 // Reads the disk only in next(), on any thread. `store` must outlive the result.
+// `with_digests`: adds the indexes and manifests to which services may be pinned (saved_digests.h).
 std::unique_ptr<layers::ByteSource> save_images(const layers::LayerStore& store,
-                                                std::vector<ports::Image> images);
+                                                std::vector<ports::Image> images,
+                                                bool with_digests = false);
 
 }  // namespace es::images

@@ -37,7 +37,7 @@ es_fuzz(json_body
         LIBS es_json es_orchestrator)
 set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp
                   services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp
-                  services/images/variants.cpp)
+                  services/images/saved_digests.cpp services/images/variants.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(layer_delta LIBS es_linux_layers)
 es_fuzz(volume_pass LIBS es_linux_mirrors)
@@ -60,6 +60,8 @@ es_fuzz(settings
         LIBS es_identity es_json es_linux_os)
 es_fuzz(text_template SOURCES services/cli/format/format_template.cpp LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)
+es_fuzz(backup SOURCES services/cli/backup/backup_file.cpp services/cli/backup/sealed_stream.cpp
+        LIBS es_wire es_linux_layers)
 es_fuzz(ssh_url SOURCES services/cli/client/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)

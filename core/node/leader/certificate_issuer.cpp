@@ -203,6 +203,7 @@ void CertificateIssuer::reply_to_join(Step& step, const JoinTicket& ticket,
     reply.membership.managers = replica_.managers();
     reply.membership.gossip_keys = cluster->gossip_keys;
     reply.membership.time_floor = cluster->time_floor;
+    reply.membership.restored_at = cluster->restored_at;
     reply.membership.removed_nodes = cluster->removed_nodes;
     if (node->certificate_role == NodeRole::kManager) reply.unlock_key = cluster->unlock_key;
     reply.certificate = ticket.certificate;

@@ -25,6 +25,12 @@ void Leader::register_node(Step& step, NodeId from, const wire::Register& regist
   registrar_.register_node(from, registration);
   const auto node = replica_.tables().node(from);
   if (!node) return;
+  // Its first assignments would stop all tasks that the backup does not know.
+  if (node->is_unconfirmed && registration.feature_level >= kLifecycleLevel) {
+    const WallTime restored_at = replica_.tables().cluster()->restored_at;
+    return step.send(from, registration.address,
+                     wire::ClusterRestored{restored_at, replica_.managers(), true});
+  }
   if (node->manager) announcer_.repeat_state_hash();  // it may have missed the last check
   if (node->manager && !registration.address.empty())
     replica_.add_address({from, node->manager->raft_id, registration.address});

@@ -50,6 +50,9 @@ class Leader {
     certificates_.renew(step, from, request);
   }
   void register_node(Step& step, NodeId from, const wire::Register& registration);
+  void survivor_report(NodeId from, wire::SurvivorReport report) {
+    registrar_.survivor_report(from, std::move(report));
+  }
 
   // Messages on a session; see SessionServer. Each returns true if the message belongs to the open
   // session with the node. `certificate`: the role in the sender's certificate.

@@ -3,16 +3,24 @@
 #include <utility>
 
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/survivors.h"
+#include "core/state/bounds.h"
 
 namespace es::node {
 
 void NodeRegistrar::register_node(NodeId from, const wire::Register& registration) {
-  if (!replica_.tables().node(from)) {
+  if (!replica_.tables().node(from) &&
+      !orchestrator::may_have_joined_after_backup(*replica_.tables().cluster(), from)) {
     if (unknown_.size() < kMaxUnknownNodes) unknown_.insert(from);
     return;
   }
   const auto held = held_registrations_.find(from);
   (held == held_registrations_.end() ? registrations_[from] : held->second) = registration;
+}
+
+void NodeRegistrar::survivor_report(NodeId from, wire::SurvivorReport report) {
+  const auto node = replica_.tables().node(from);
+  if (node && node->is_unconfirmed) survivor_reports_[from] = std::move(report);
 }
 
 bool NodeRegistrar::leaving(NodeId from, const Leaving& message) {
@@ -30,7 +38,8 @@ void NodeRegistrar::forget(NodeId node) {
 }
 
 bool NodeRegistrar::has_work(Instant now) const {
-  return now >= held_until_ || !registrations_.empty() || !departures_.empty() || !unknown_.empty();
+  return now >= held_until_ || !registrations_.empty() || !departures_.empty() ||
+         !unknown_.empty() || !survivor_reports_.empty();
 }
 
 void NodeRegistrar::process(Step& step, state::Draft& draft, Completions& completions) {
@@ -43,7 +52,36 @@ void NodeRegistrar::process(Step& step, state::Draft& draft, Completions& comple
     completions.push_back({{}, done});
   }
   process_registrations(step, draft, completions);
+  process_survivors(step, draft, completions);
   process_departures(draft, completions);
+}
+
+// As a worker: its certificate proves only that the cluster has admitted it.
+void NodeRegistrar::readmit(Step& step, state::Draft& draft, NodeId id,
+                            const wire::Register& registration) const {
+  if (!orchestrator::may_have_joined_after_backup(*draft.cluster(), id) ||
+      state::is_full<Node>(draft) || registration.address.empty())
+    return;
+  Node node;
+  node.id = id;
+  node.description = registration.description;
+  node.address = registration.address;
+  if (!orchestrator::checked_size(node).ok()) return;
+  step.log("leader").info("admitting a node that the backup does not know",
+                          {{"node", id}, {"reason", "it has a certificate of this cluster"}});
+  orchestrator::add_unconfirmed_node(draft, std::move(node));
+}
+
+void NodeRegistrar::process_survivors(Step& step, state::Draft& draft, Completions& completions) {
+  for (const auto& [from, report] : std::exchange(survivor_reports_, {})) {
+    orchestrator::record_survivor(draft, from, report, step.prng);
+    // The node then registers without waiting for its backoff.
+    const auto done = [this, to = from](Step& later, const Status& written) {
+      const auto self = replica_.address_of(replica_.raft().id());
+      if (written.ok() && self) later.send(to, {}, LeaderHello{replica_.raft().term(), *self});
+    };
+    completions.push_back({{object_id(from)}, done});
+  }
 }
 
 void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
@@ -53,9 +91,11 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     registrations_.merge(std::exchange(held_registrations_, {}));
   }
   for (auto& [id, registration] : std::exchange(registrations_, {})) {
+    if (!draft.node(id)) readmit(step, draft, id, registration);
     const auto known = draft.node(id);
     if (!known) continue;
     Node node = *known;
+    if (registration.feature_level < kLifecycleLevel) node.is_unconfirmed = false;  // no report
     node.description = registration.description;
     node.feature_level = registration.feature_level;
     if (!registration.address.empty()) node.address = registration.address;

@@ -1,6 +1,6 @@
 #pragma once
-// NodeRegistrar: writes what nodes say about themselves to the tables: their descriptions, and that
-// they leave.
+// NodeRegistrar: writes what nodes say about themselves to the tables: their descriptions, what
+// they have after a restore, and that they leave.
 
 #include <map>
 #include <set>
@@ -26,8 +26,11 @@ class NodeRegistrar {
   // `replica` outlives the registrar.
   explicit NodeRegistrar(const Replica& replica) : replica_(replica) {}
 
-  // Queues the registration. A node that is not in the tables gets Removed after the next batch.
+  // Queues the registration. A node that is not in the tables gets Removed after the next batch,
+  // unless it may have joined after the backup from which they were restored.
   void register_node(NodeId from, const wire::Register& registration);
+  // Queues the report of an unconfirmed node. After a refusal, the node registers again.
+  void survivor_report(NodeId from, wire::SurvivorReport report);
   // Queues the demotion of a manager, and the removal of a node that never started. Returns true in
   // the second case, which has_work() does not show.
   bool leaving(NodeId from, const Leaving& message);
@@ -44,6 +47,9 @@ class NodeRegistrar {
 
  private:
   void process_registrations(Step& step, state::Draft& draft, Completions& completions);
+  void readmit(Step& step, state::Draft& draft, NodeId id,
+               const wire::Register& registration) const;
+  void process_survivors(Step& step, state::Draft& draft, Completions& completions);
   void process_departures(state::Draft& draft, Completions& completions);
 
   const Replica& replica_;
@@ -53,6 +59,7 @@ class NodeRegistrar {
   Instant held_until_ = kNever;
   RateLimiter<NodeId> registration_limiter_{kRegistrationBurst, kRegistrationInterval};
   std::set<NodeId> unknown_;  // registered, but are not in the tables
+  std::map<NodeId, wire::SurvivorReport> survivor_reports_;
   std::set<NodeId> departures_;
   std::set<NodeId> never_started_;  // to be removed
 };

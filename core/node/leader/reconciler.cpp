@@ -35,13 +35,18 @@ void Reconciler::resync() {
 std::vector<orchestrator::RestartDecision> Reconciler::run(Step& step, state::Draft& draft,
                                                            const state::Liveness& liveness) {
   if (!has_work(step.now) && draft.empty()) return {};
+  dirty_ = false;
+  // It is not known yet which tasks still run, and where the volumes are.
+  if (draft.cluster()->is_restoring) {
+    allocator_.run(draft, step.prng, step.wall);
+    return {};
+  }
   loop_deadline_ = loop_.run(draft, liveness, step.now, step.wall);
   loop_deadline_ =
       earlier(loop_deadline_, rebalancer_.run(draft, liveness, step.now, step.wall, step.prng));
   scheduler_.run(draft, liveness, step.now, step.wall, loop_.successors());
   loop_deadline_ = earlier(loop_deadline_, scheduler_.next_deadline());
   allocator_.run(draft, step.prng, step.wall);
-  dirty_ = false;
   return loop_.take_restart_decisions();
 }
 

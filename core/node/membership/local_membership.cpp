@@ -77,6 +77,14 @@ void LocalMembership::set_managers(std::vector<wire::ManagerAddress> managers) {
   record_.managers = std::move(managers);
 }
 
+void LocalMembership::set_restored(Instant now, WallTime restored_at,
+                                   std::vector<wire::ManagerAddress> managers) {
+  record_.restored_at = restored_at;
+  set_managers(std::move(managers));
+  // The record of a manager is written by set_role(), together with the end of its log.
+  if (record_.role == NodeRole::kWorker) save(now);
+}
+
 bool LocalMembership::set_address(NodeId node, const SocketAddress& address) {
   const std::string& ip = record_.address.ip;
   const bool is_on_lan = parse_ipv4(ip) && !ip.starts_with("127.");

@@ -49,6 +49,8 @@ class LocalMembership {
   // current addresses. Returns the previous record.
   wire::Membership update(Step& step, const wire::SessionInfo& info,
                           std::vector<wire::ManagerAddress> managers);
+  // The cluster was restored from a backup, and has these managers now.
+  void set_restored(Instant now, WallTime restored_at, std::vector<wire::ManagerAddress> managers);
   // Sets the address of this node or of a manager. Returns true if the record has changed.
   bool set_address(NodeId node, const SocketAddress& address);
   // Writes the new role and deletes Raft's log. `raft_id`: 0 for a worker.

@@ -44,6 +44,8 @@ class PeerDiscovery {
   void start(Instant now, const SocketAddress& address);
   // Takes over the leader's lists of managers and removed nodes.
   void update(Step& step, const wire::SessionInfo& info);
+  // Passes the managers of the membership on to the session, Raft and gossip.
+  void use_managers(Instant now);
   // Other nodes learn the address from the next Register and by gossip.
   void own_address_changed(Step& step, const SocketAddress& address);
   // A manager has sent its own address. Other nodes are ignored.
@@ -70,7 +72,6 @@ class PeerDiscovery {
   };
 
   void set_own_address(const SocketAddress& address);
-  void use_managers(Instant now);
   std::vector<SocketAddress> gossip_seeds() const;
   void member_changed(Step& step, const gossip::MemberRecord& member);
   void contact_unconfirmed_peers(Step& step);

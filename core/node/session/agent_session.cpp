@@ -92,6 +92,11 @@ void AgentSession::reopen(Step& step, std::string_view reason) {
   link_.reopen(step.now);
 }
 
+void AgentSession::start_over(Step& step, std::string_view reason) {
+  closed(step, link_.session_leader(), reason);
+  link_ = LeaderLink(membership_.record().managers);
+}
+
 void AgentSession::peer_lost(Step& step, NodeId node, std::string_view reason) {
   if (link_.lost(step.now, node)) closed(step, node, reason);
 }

@@ -53,6 +53,8 @@ class AgentSession {
   void bulk_lost(Instant now, NodeId node);
   // Schedules a session check at once, because the session may be broken.
   void check_now(Instant now) { link_.check_now(now); }
+  // Closes the session, and forgets its leader and term. `reason` is for the log.
+  void start_over(Step& step, std::string_view reason);
   // Forgets the leader, because this node is fenced.
   void abandon(Instant now);
 

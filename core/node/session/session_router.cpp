@@ -92,6 +92,7 @@ void SessionRouter::route(Step& step) const {
       }
     } else if (!std::holds_alternative<wire::Register>(body) &&
                !std::holds_alternative<LeaderHello>(body) &&
+               !std::holds_alternative<wire::SurvivorReport>(body) &&
                !std::holds_alternative<raft::Message>(body)) {
       send->relay = relay_to(send->to);
     }

@@ -229,15 +229,40 @@ struct RunJob {
   bool operator==(const RunJob&) const = default;
 };
 
+// During a restore: the volume on node `to`, which has the backup's data, takes the place of that on
+// `from`. Errors: kNotFound until `to` has reported it; kConflict if the data is no longer needed.
+struct RestoreVolume {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+  std::string name;
+  NodeId from;
+  NodeId to;
+
+  static constexpr auto fields() {
+    using R = RestoreVolume;
+    return field_list(field(1, "Name", &R::name), field(2, "From", &R::from),
+                      field(3, "To", &R::to));
+  }
+  bool operator==(const RestoreVolume&) const = default;
+};
+
+// Clears Cluster::is_restoring.
+struct FinishRestore {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+
+  static constexpr auto fields() { return field_list(); }
+  bool operator==(const FinishRestore&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
-                                   PromoteVolume, UpdateVolume, CreateSample>;
-#else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
-                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume>;
+                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
+                 RestoreVolume, FinishRestore, CreateSample>;
+#else
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
+                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
+                                   PromoteVolume, UpdateVolume, RestoreVolume, FinishRestore>;
 #endif
 
 using Command =

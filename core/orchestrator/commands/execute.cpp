@@ -14,6 +14,7 @@
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/floating_address_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
+#include "core/orchestrator/commands/restore.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_commands.h"
@@ -504,6 +505,14 @@ Outcome run(const PromoteVolume& command, Draft& draft, const CommandContext& co
 
 Outcome run(const UpdateVolume& command, Draft& draft, const CommandContext&) {
   return update_volume(command, draft);
+}
+
+Outcome run(const RestoreVolume& command, Draft& draft, const CommandContext&) {
+  return restore_volume(command, draft);
+}
+
+Outcome run(const FinishRestore&, Draft& draft, const CommandContext&) {
+  return finish_restore(draft);
 }
 
 // Returns why the tasks of the service do not move; null: they can.

@@ -33,6 +33,8 @@ class LayerStore {
  public:
   // Errors: kIo.
   static Result<LayerStore> open(std::string dir);
+  // Does not touch the directory, which may be on a read-only disk.
+  static LayerStore for_reading(std::string dir) { return LayerStore(std::move(dir)); }
 
   // Creates a directory in temporary/. This and sync() may be called from any thread. Errors: kIo.
   Result<TemporaryDirectory> make_temporary() const {

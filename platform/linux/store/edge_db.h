@@ -29,6 +29,10 @@ class EdgeDb {
   static Result<std::unique_ptr<EdgeDb>> open(Disk& disk, const crypto::Aead& aead,
                                               const Geometry& geometry, ports::Loaded& loaded);
 
+  // Returns the snapshot and the entries that are readable, also of a store that open() refuses.
+  // Writes nothing, and reads no records. Errors: kCorrupt if the root or the snapshot is lost; kIo.
+  static Result<ports::Loaded> salvage_log(Disk& disk, const crypto::Aead& aead);
+
   // Messages for the operator about what open() has found.
   const std::vector<std::string>& notices() const { return notices_; }
 

@@ -46,6 +46,24 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
   return edge;
 }
 
+Result<ports::Loaded> EdgeDb::salvage_log(Disk& disk, const crypto::Aead& aead) {
+  EdgeDb edge(disk, aead, {});
+  ES_CHECK(edge.pages_.recover(edge.corruption_));
+  ES_TRY(const Root root, open_root(aead, edge.pages_.metadata()));
+  ports::Loaded loaded;
+  if (root.snapshot.slot != 0) {
+    ES_TRY(loaded.snapshot, read_snapshot(disk, aead, root.snapshot));
+  }
+  edge.root_ = root;
+  if (const auto schema = Schema::open(edge.pages_, aead); schema.ok())
+    loaded.entries = (*schema)->log().load(edge.root_, edge.corruption_).value_or({});
+  std::erase_if(loaded.entries, [&](const auto& one) { return one.index <= root.snapshot.index; });
+  const uint64_t read = loaded.entries.empty() ? root.snapshot.index : loaded.entries.back().index;
+  const uint64_t written = std::max(root.last_index, root.lost_index);
+  if (read < written) loaded.lost = ports::LostEntries{written, 0};
+  return loaded;
+}
+
 // Without the marker file, nothing was ever acknowledged. Other files are remains of an earlier
 // attempt.
 Status EdgeDb::create() {

@@ -75,6 +75,7 @@ void show_overview(const CallPtr& call) {
   out["FaultTolerance"] = fault_tolerance_warning(*call);
   if (const auto cluster = tables.cluster())
     out["ManagersKept"] = manager_policy_of(cluster->spec.labels).count;
+  if (tables.cluster() && tables.cluster()->is_restoring) out["Restoring"] = true;
   out["Nodes"] = Json::array();
   out["Services"] = Json::array();
   for (const auto& [id, node] : tables.rows<Node>())

@@ -2,6 +2,8 @@
 // (docs/decisions/0051-streams-to-tasks.md). Neither waits for a leader, because a shell is needed
 // most when the cluster is in trouble.
 
+#include "services/api/routes/task_streams.h"
+
 #include <algorithm>
 #include <tuple>
 
@@ -96,7 +98,7 @@ void list_running_tasks(const CallPtr& call) {
 
 Result<wire::StreamTarget> read_stream_target(const Call& call, TaskId task) {
   for (const auto& [purpose, name] : enum_names(wire::StreamPurpose())) {
-    if (name != call.query("purpose") || purpose == wire::StreamPurpose::kVolume) continue;
+    if (name != call.query("purpose") || purpose > wire::StreamPurpose::kPortForward) continue;
     if (purpose != wire::StreamPurpose::kPortForward) return wire::StreamTarget{task, purpose};
     const uint64_t port = parse_count(call.query("port")).value_or(0);
     if (port == 0 || port > UINT16_MAX) return invalid("port: must be a number from 1 to 65535");
@@ -123,14 +125,25 @@ void log_request(const Call& call, const wire::StreamTarget& target, const Task&
                   {{"purpose", purpose}, {"task", name}, {"node", node}});
 }
 
-// The client must wait for status 101 before it sends anything.
 void open_task_stream(const CallPtr& call) {
   ES_REPLY_TRY(const auto task, call, find_stream_task(*call));
   ES_REPLY_TRY(const wire::StreamTarget target, call, read_stream_target(*call, task->id));
   const std::string node = host_name_of(*call, task->node_id);
   if (task->node_id != call->membership.status().node) log_request(*call, target, *task, node);
   const std::string subject = "cannot reach " + task_name(*task) + " on node " + node + ": ";
-  call->cluster.open_stream(task->node_id, target, [call, subject](const Status& answer) {
+  join_stream(call, task->node_id, target, subject);
+}
+
+constexpr std::array kTaskStreamRoutes{
+    Route{"GET", "/edgeswarm/v1/running-tasks/{}", Access::kAnyNode, list_running_tasks},
+    Route{"POST", "/edgeswarm/v1/tasks/{}/stream", Access::kAnyNode, open_task_stream},
+};
+
+}  // namespace
+
+void join_stream(const CallPtr& call, NodeId node, const wire::StreamTarget& target,
+                 const std::string& subject) {
+  call->cluster.open_stream(node, target, [call, subject](const Status& answer) {
     if (!answer.ok()) {
       call->fail({answer.error().code, subject + answer.error().message});
       return os::FileHandle();
@@ -143,13 +156,6 @@ void open_task_stream(const CallPtr& call) {
     return is_open ? std::move(client.socket) : os::FileHandle();
   });
 }
-
-constexpr std::array kTaskStreamRoutes{
-    Route{"GET", "/edgeswarm/v1/running-tasks/{}", Access::kAnyNode, list_running_tasks},
-    Route{"POST", "/edgeswarm/v1/tasks/{}/stream", Access::kAnyNode, open_task_stream},
-};
-
-}  // namespace
 
 std::span<const Route> task_stream_routes() { return kTaskStreamRoutes; }
 

@@ -27,6 +27,7 @@ constexpr Topic kTopics[] = {
     {"", "init join join-token leave", "Create a cluster, and add boards to it"},
     {"", "node device", "List and manage nodes; list their devices"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
+    {"", "backup restore", "Save the cluster; bring it back"},
     {"Applications", "stack service", "Deploy, update and scale; read the logs"},
     {"", "network volume secret config", "Manage what services use"},
     {"", "image bundle login logout", "Bring images to the cluster"},
@@ -158,6 +159,12 @@ std::string command_help(const Command& command, std::vector<FlagHelp> flags,
   if (!command.alias.empty()) out += "\nAlias:\n";
   for (const std::string_view alias : split_nonempty(command.alias, ','))
     out += "  edgeswarm " + std::string(alias) + "\n";
+  std::string subcommands;
+  for (const Command& other : all_commands()) {
+    if (other.name.starts_with(std::string(command.name) + " "))
+      subcommands += two_columns("  " + std::string(other.name), other.summary, 21);
+  }
+  if (!subcommands.empty()) out += "\nCommands:\n" + subcommands;
   out += flag_list("Options", flags);
   out += flag_list("Global options", global_flags(command.is_client));
   if (!examples.empty()) out += "\nExamples:\n";

@@ -105,6 +105,10 @@ Result<int> bundle_create(Call& call);
 Result<int> bundle_inspect(Call& call);
 Result<int> bundle_apply(Call& call);
 
+Result<int> backup_create(Call& call);
+Result<int> backup_inspect(Call& call);
+Result<int> backup_restore(Call& call);
+
 Result<int> context_create(Call& call);
 Result<int> context_update(Call& call);
 Result<int> context_ls(Call& call);

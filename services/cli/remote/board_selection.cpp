@@ -35,7 +35,8 @@ enum class CommandScope {
 CommandScope scope_of(const Command& command) {
   constexpr std::pair<CommandScope, std::string_view> kScopes[] = {
       {CommandScope::kChangesBoard,
-       "init,join,leave,shutdown,doctor,swarm unlock,bundle apply,volume create,volume prune,"
+       "init,join,leave,restore,shutdown,doctor,swarm unlock,bundle apply,volume create,volume "
+       "prune,"
        "volume rm,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
        "info,version,system df,container ls,image ls,image inspect,image history,image save,"

@@ -47,6 +47,7 @@ Result<Json> fetch_overview(EngineClient& engine, bool with_tasks) {
       out["Scope"] = "cluster";
       out["FaultTolerance"] = text_at(known, "/FaultTolerance");
       out["ManagersKept"] = number_at(known, "/ManagersKept");
+      if (flag_at(known, "/Restoring")) out["Restoring"] = true;
       if (const auto age_s = engine.stale_age_s()) out["StaleSeconds"] = *age_s;
     } else {
       out["ClusterError"] = cluster.error().message;

@@ -102,6 +102,9 @@ void check_membership(const Json& overview, std::vector<Problem>& all) {
   }
   if (error.find(kNoLeader) == std::string::npos)
     self.error("node-error", error, quoted_command(error, kJournal));
+  if (flag_at(overview, "/Restoring"))
+    cluster.error("restoring", "a restore has not finished, so no task is started or replaced",
+                  "if it was interrupted: edgeswarm restore FILE");
   cluster.error("floating-address", text_at(overview, "/Self/FloatingAddrError"), "edgeswarm info");
   const std::string tolerance = is_stale ? "" : text_at(overview, "/FaultTolerance");
   cluster.warn("no-fault-tolerance", tolerance, quoted_command(tolerance, "edgeswarm node ls"));

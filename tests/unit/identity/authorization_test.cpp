@@ -51,6 +51,8 @@ constexpr Row kTable[] = {
     {"StateHashCheck", "-", "l", "l"},
     {"IdentityConflict", "-", "wuml", "wuml"},
     {"AssignmentsAck", "-", "-", "wuml"},
+    {"ClusterRestored", "uml", "uml", "uml"},
+    {"SurvivorReport", "-", "-", "wuml"},
     {"LogSubscribe", "ml", "ml", "ml"},
     {"LogCredit", "ml", "ml", "ml"},
     {"LogStop", "ml", "ml", "ml"},
@@ -102,7 +104,7 @@ TEST_CASE("every kind of message, sender and receiver") {
 }
 
 TEST_CASE("no sender may send a kind of message that this version does not know") {
-  for (const int kind : {0, 25, 64, 65, 82, 255}) {
+  for (const int kind : {0, 27, 64, 65, 82, 255}) {
     CAPTURE(kind);
     const auto unknown = static_cast<MessageKind>(kind);
     CHECK(rule_of(unknown) == nullptr);

@@ -1,0 +1,140 @@
+#include "core/orchestrator/commands/restore.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "core/orchestrator/volume_disputes.h"
+#include "core/orchestrator/volume_moves.h"
+#include "core/state/constraint.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::orchestrator {
+namespace {
+
+constexpr size_t kMaxRestoreWarnings = 32;
+
+// Returns the record that the backup's data may replace. Errors: kConflict with the reason.
+Result<state::Ref<VolumeCopy>> lost_copy(const state::Draft& draft, const std::string& name,
+                                         NodeId node) {
+  if (!draft.cluster()->is_restoring) return Error{Errc::kConflict, "no restore is in progress"};
+  const state::Ref<VolumeCopy> copy = state::copy_on(draft, name, node);
+  if (!copy) return Error{Errc::kConflict, "the cluster no longer expects it there"};
+  if (!is_lost(draft, *copy)) return Error{Errc::kConflict, "that board still has it"};
+  for (const state::Ref<VolumeCopy>& other : draft.copies_named(name)) {
+    const bool is_rival =
+        copy->claims.empty() || std::ranges::any_of(copy->claims, [&](const VolumeClaim& claim) {
+          return other->has_claim(claim);
+        });
+    if (other->is_disputed && is_rival) {
+      return Error{Errc::kConflict,
+                   state::hostname_of(draft, *other) + " has a copy that may be newer"};
+    }
+  }
+  for (const VolumeMirror& mirror : copy->mirrors) {
+    const state::Ref<Node> holder = draft.node(mirror.node_id);
+    if (mirror.is_complete && !mirror.is_discarded && holder && !holder->is_unconfirmed) {
+      return Error{Errc::kConflict, holder->description.hostname +
+                                        " has a mirror that may be newer; to use it, run "
+                                        "`edgeswarm volume promote " +
+                                        name + "`"};
+    }
+  }
+  return copy;
+}
+
+bool can_run_users(const state::Draft& draft, const VolumeCopy& copy, const Node& node) {
+  return node.spec.availability == NodeAvailability::kActive &&
+         std::ranges::all_of(copy.claims, [&](const VolumeClaim& claim) {
+           const state::Ref<Service> service = draft.service_by_name(claim.service);
+           return !service ||
+                  state::meets_constraints(service->spec.task->placement.constraints, node);
+         });
+}
+
+// An unbound copy belongs to its board, as that of a global service does. The new manager gets
+// that of the board with its name, or else any.
+bool suits_manager(const state::Draft& draft, const VolumeCopy& copy, const Node& manager) {
+  const std::string& hostname = manager.description.hostname;
+  return std::ranges::none_of(draft.copies_named(copy.name), [&](const auto& other) {
+    const bool is_better = state::hostname_of(draft, *other) == hostname && other->id != copy.id &&
+                           state::hostname_of(draft, copy) != hostname;
+    return other->state == CopyState::kBound || other->node_id == manager.id || is_better;
+  });
+}
+
+// A node sets a mirror aside if the tables cannot tell whose it is.
+bool is_mirror_of_restored(const state::Draft& draft, const VolumeCopy& copy) {
+  const size_t mark = copy.name.rfind(".mirror-");
+  return mark != std::string::npos && copy.replaced_created_at == WallTime{} &&
+         std::ranges::any_of(draft.copies_named(copy.name.substr(0, mark)), [](const auto& one) {
+           return one->replaced_created_at != WallTime{};
+         });
+}
+
+}  // namespace
+
+Result<NodeId> restore_target(const state::Draft& draft, const std::string& name, NodeId from,
+                              NodeId manager) {
+  // A state from a damaged disk may be older than its volumes.
+  if (draft.copies_named(name).empty()) return manager;
+  ES_TRY(const state::Ref<VolumeCopy> copy, lost_copy(draft, name, from));
+  if (copy->state != CopyState::kBound) {
+    const state::Ref<Node> node = draft.node(manager);
+    return node && suits_manager(draft, *copy, *node) ? manager : NodeId();
+  }
+  NodeId best;
+  std::tuple<bool, bool, bool> best_rank;
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    if (node->is_unconfirmed || (node->id != from && state::copy_on(draft, name, node->id)))
+      continue;
+    // The other volumes of its task may still be with an owner that has lost only this one.
+    const std::tuple rank(can_run_users(draft, *copy, *node), node->id == from,
+                          node->id == manager);
+    if (!best.empty() && rank <= best_rank) continue;
+    best = node->id;
+    best_rank = rank;
+  }
+  return best;
+}
+
+Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft& draft) {
+  const state::Ref<VolumeCopy> imported = state::copy_on(draft, command.name, command.to);
+  // An inventory from before the import would delete a record that is bound too early.
+  if (!imported || !imported->exists)
+    return not_found("volume " + command.name + " has not been reported by its new node");
+  VolumeCopy copy = *imported;
+  copy.replaced_created_at = copy.created_at;
+  if (command.to != command.from && state::copy_on(draft, command.name, command.from)) {
+    ES_TRY(const state::Ref<VolumeCopy> lost, lost_copy(draft, command.name, command.from));
+    fence_users(draft, *lost);
+    draft.remove<VolumeCopy>(lost->id);
+    copy.state = lost->state;
+    copy.claims = lost->claims;
+    copy.replaced_created_at = lost->created_at;
+    if (lost->mirror) copy.mirror = lost->mirror;
+  }
+  draft.put(copy);
+  return CommandResult{copy.id.to_string(), {}};
+}
+
+Result<CommandResult> finish_restore(state::Draft& draft) {
+  Cluster cluster = *draft.cluster();
+  CommandResult result{cluster.id.to_string(), {}};
+  cluster.is_restoring = false;
+  draft.put(std::move(cluster));
+  for (const state::Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
+    if (result.warnings.size() == kMaxRestoreWarnings) break;
+    const std::string place = "volume " + copy->name + " on " + state::hostname_of(draft, *copy);
+    if (is_mirror_of_restored(draft, *copy))
+      result.warnings.push_back(place + " was a mirror, and may be newer than the restored data");
+    if (copy->state != CopyState::kBound) continue;
+    if (copy->is_disputed)
+      result.warnings.push_back(place + " is not the copy that the backup knows; its tasks wait");
+    else if (is_lost(draft, *copy))
+      result.warnings.push_back(place + " has not been found or restored; its tasks wait");
+  }
+  return result;
+}
+
+}  // namespace es::orchestrator

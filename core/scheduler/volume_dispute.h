@@ -1,0 +1,16 @@
+#pragma once
+// Why a task waits after a restore, if the boards and the backup disagree about its volume
+// (core/orchestrator/volume_disputes.h).
+
+#include <string>
+
+#include "core/state/draft.h"
+
+namespace es::scheduler {
+
+// Returns the pending reason, with the remedy, for a task with this claim that mounts the volume
+// `name`; empty if its owner is not in doubt.
+std::string dispute_reason(const state::Draft& draft, const std::string& name,
+                           const VolumeClaim& claim);
+
+}  // namespace es::scheduler

@@ -1,0 +1,44 @@
+#pragma once
+// Messages between a cluster that was restored from a backup and the boards that have survived
+// (docs/decisions/0056-backup-and-restore.md).
+
+#include <cstddef>
+#include <vector>
+
+#include "core/wire/session.h"
+
+namespace es::wire {
+
+// Manager to node: these managers replace all earlier ones.
+struct ClusterRestored {
+  WallTime restored_at;  // see Cluster::restored_at
+  std::vector<ManagerAddress> managers;
+  bool wants_report = false;  // the sender leads, and opens no session before a SurvivorReport
+
+  static constexpr auto fields() {
+    using C = ClusterRestored;
+    return field_list(field(1, "RestoredAt", &C::restored_at), field(2, "Managers", &C::managers),
+                      field(3, "WantsReport", &C::wants_report));
+  }
+  bool operator==(const ClusterRestored&) const = default;
+};
+
+// For the encoded SurvivorReport::tasks. With all IDs and volumes of a node, the message must stay
+// below its limit in core/identity/authorization.cpp.
+constexpr size_t kMaxSurvivingTaskBytes = 512 << 10;
+
+// Node to leader: what the node has. The backup may be much older.
+struct SurvivorReport {
+  std::vector<Task> tasks;          // that should run and have not ended, as last observed
+  std::vector<TaskId> other_tasks;  // all others that it knows
+  VolumeInventory inventory;
+
+  static constexpr auto fields() {
+    using S = SurvivorReport;
+    return field_list(field(1, "Tasks", &S::tasks), field(2, "OtherTasks", &S::other_tasks),
+                      field(3, "Inventory", &S::inventory));
+  }
+  bool operator==(const SurvivorReport&) const = default;
+};
+
+}  // namespace es::wire

@@ -1,0 +1,203 @@
+// Makes a backup through the API of a manager.
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/state/image_catalog.h"
+#include "services/cli/backup/backup_source.h"
+#include "services/cli/backup/summary.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/client/upgrade.h"
+#include "services/version/version.h"
+
+namespace es::cli::backup {
+
+namespace {
+
+// Below the limits for the head of a request, and for the images of one archive: a node reports an
+// index once for each of its platforms.
+constexpr size_t kMaxReferencesPerArchive = 32;
+
+class ClusterCopy {
+ public:
+  ClusterCopy(const Console& console, const std::string& endpoint, BackupWriter& out)
+      : console_(console), endpoint_(endpoint), out_(out) {}
+
+  Status copy_state();
+  Status copy_images();
+  Status copy_volumes();
+
+ private:
+  // Writes the body of the response as `part`. Returns the error of the request; empty: none.
+  // Unless `is_required`, a request that fails before its first byte leaves no part.
+  Result<std::string> copy_response(EngineClient engine, const std::string& target, Part part,
+                                    bool is_required);
+  Status copy_volume(const VolumeCopy& copy);
+  // For another node, it allows only the requests of wire::StreamPurpose::kBackup.
+  EngineClient engine_of(NodeId node) const;
+  Status copy_images_of(const Node& node, const state::ImageCatalog& catalog);
+
+  const Console& console_;
+  const std::string& endpoint_;
+  BackupWriter& out_;
+  NodeId self_;
+  state::Tables tables_;
+  std::set<std::string> copied_images_;  // names, and digests with their platforms
+};
+
+std::string image_key(const StoredImage& image) {
+  return image.digest + " " + platform_text(image.platform);
+}
+
+// Returns true if the name means this image in the cluster. If that is open, the last load counts.
+bool owns_name(const state::ImageCatalog& catalog, const StoredImage& image) {
+  if (image.name.empty()) return false;
+  if (const auto* named = catalog.resolve(image.name)) return named->image->digest == image.digest;
+  return std::ranges::none_of(catalog.find(image.name), [&](const auto& other) {
+    return other.image->sequence > image.sequence;
+  });
+}
+
+Status ClusterCopy::copy_state() {
+  std::string snapshot;
+  http::ClientRequest request;
+  request.method = "POST";
+  request.target = "/edgeswarm/v1/backup";
+  request.on_body = [&snapshot](std::string_view chunk) {
+    snapshot += chunk;
+    return snapshot.size() <= kMaxStatePartBytes;
+  };
+  EngineClient engine(endpoint_);
+  ES_CHECK(engine.request(std::move(request)));
+  ES_CHECK(tables_.restore(snapshot));
+  const bool is_stale = engine.stale_age_s().has_value();
+  ES_TRY(const Json info, engine.get("/info"));
+  self_ = NodeId::parse(text_at(info, "/Swarm/NodeID")).value_or(NodeId());
+  ES_CHECK(out_.begin_part({PartKind::kState, std::string(version::kVersion), self_,
+                            text_at(info, "/Name"), console_.now()}));
+  ES_CHECK(out_.write(snapshot));
+  return out_.end_part(is_stale ? "the manager had no leader, so recent changes may be missing"
+                                : "");
+}
+
+Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::string& target,
+                                               Part part, bool is_required) {
+  part.read_at = console_.now();
+  bool has_begun = false;
+  Status written;
+  http::ClientRequest request;
+  request.target = target;
+  request.on_body = [&](std::string_view chunk) {
+    if (!std::exchange(has_begun, true)) written = out_.begin_part(part);
+    if (written.ok()) written = out_.write(chunk);
+    return written.ok();
+  };
+  const auto response = engine.request(std::move(request));
+  ES_CHECK(written);
+  if (!has_begun && is_required) ES_CHECK(out_.begin_part(part));
+  const std::string error = response.ok() ? "" : response.error().message;
+  if (has_begun || is_required) ES_CHECK(out_.end_part(error));
+  return error;
+}
+
+EngineClient ClusterCopy::engine_of(NodeId node) const {
+  if (node == self_) return EngineClient(endpoint_);
+  return EngineClient(http::Client::Connect([this, node] {
+    return upgrade(EngineClient(endpoint_),
+                   "/edgeswarm/v1/nodes/" + node.to_string() + "/backup-stream", "");
+  }));
+}
+
+Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& catalog) {
+  for (auto image = node.images.begin(); image != node.images.end();) {
+    std::vector<std::pair<std::string, std::string>> parameters{{"digests", "1"}};
+    std::vector<std::string> keys;
+    std::vector<std::string> names;
+    for (; image != node.images.end() && parameters.size() <= kMaxReferencesPerArchive; ++image) {
+      const bool has_name = owns_name(catalog, *image) && !copied_images_.contains(image->name);
+      if (image->state == ImageState::kFailed ||
+          (!has_name && copied_images_.contains(image_key(*image))))
+        continue;
+      parameters.emplace_back("names", has_name ? image->name : image->digest);
+      keys.push_back(image_key(*image));
+      if (has_name) names.push_back(image->name);
+    }
+    if (keys.empty()) break;
+    const Part part{PartKind::kImages, names.empty() ? "<none>" : joined_with(names, ", "), node.id,
+                    node.description.hostname};
+    ES_TRY(const std::string error,
+           copy_response(engine_of(node.id), "/images/get" + query(parameters), part, false));
+    if (!error.empty()) {
+      console_.err("Cannot read the images of " + one_line(part.hostname) + ": " + one_line(error) +
+                   "\n");
+      break;
+    }
+    copied_images_.insert(keys.begin(), keys.end());
+    copied_images_.insert(names.begin(), names.end());
+  }
+  return {};
+}
+
+// Each image comes from the first node that can send it, beginning with this one.
+Status ClusterCopy::copy_images() {
+  const state::ImageCatalog catalog(tables_);
+  if (const auto self = tables_.node(self_)) ES_CHECK(copy_images_of(*self, catalog));
+  for (const auto& [id, node] : tables_.rows<Node>()) {
+    if (id != self_) ES_CHECK(copy_images_of(*node, catalog));
+  }
+  for (const auto& [id, node] : tables_.rows<Node>()) {
+    for (const StoredImage& image : node->images) {
+      if (image.state == ImageState::kFailed || !copied_images_.insert(image_key(image)).second)
+        continue;
+      const Part part{PartKind::kImages, image.name.empty() ? image.digest : image.name, id,
+                      node->description.hostname, console_.now()};
+      ES_CHECK(out_.add_failed_part(part, "no node that has it could send it"));
+    }
+  }
+  return {};
+}
+
+Status ClusterCopy::copy_volume(const VolumeCopy& copy) {
+  const auto node = tables_.node(copy.node_id);
+  Part part{PartKind::kVolume, copy.name, copy.node_id,
+            node ? node->description.hostname : copy.hostname, console_.now()};
+  if (copy.has_options) {
+    console_.err(skipped_volume_text(console_, part));
+    return {};
+  }
+  const std::string path = "/volumes/" + path_escape(copy.name);
+  const auto volume = engine_of(copy.node_id).get(path);
+  if (!volume.ok()) return out_.add_failed_part(part, volume.error().message);
+  for (const auto& [key, value] : value_at(*volume, "/Labels").items())
+    part.labels[key] = text_of(value);
+  ES_CHECK(copy_response(EngineClient(endpoint_),
+                         "/edgeswarm/v1" + path + "/export?node=" + copy.node_id.to_string(), part,
+                         true));
+  return {};
+}
+
+// Bound copies come first, so that a restore gives them the first choice of a node.
+Status ClusterCopy::copy_volumes() {
+  for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
+    for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
+      const bool has_had_data = copy->exists || copy->is_missing || !copy->promoted_from.empty();
+      if (copy->state == state && has_had_data) ES_CHECK(copy_volume(*copy));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Status copy_cluster(const Console& console, const std::string& endpoint, Selection selection,
+                    BackupWriter& out) {
+  ClusterCopy copy(console, endpoint, out);
+  ES_CHECK(copy.copy_state());
+  if (selection.has_images) ES_CHECK(copy.copy_images());
+  return selection.has_volumes ? copy.copy_volumes() : Status();
+}
+
+}  // namespace es::cli::backup

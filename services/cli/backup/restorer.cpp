@@ -1,0 +1,227 @@
+#include "services/cli/backup/restorer.h"
+
+#include <poll.h>
+
+#include <utility>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/state/tables.h"
+#include "services/cli/args/cluster_settings.h"
+#include "services/cli/backup/summary.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/client/image_loading.h"
+
+namespace es::cli::backup {
+
+namespace {
+
+constexpr const char* kRestoreTarget = "/edgeswarm/v1/restore";
+constexpr Duration kRestorePollInterval = milliseconds(250);
+// For a node to report to the leader. Above node::kVolumeListTimeout.
+constexpr Duration kReportTimeout = seconds(30);
+
+Error board_is_member() {
+  return {Errc::kPrecondition,
+          "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first"};
+}
+
+// Counts the time in intervals, because the clock of a fresh board may be set at any moment.
+Duration pause_polling() {
+  poll(nullptr, 0, static_cast<int>(kRestorePollInterval.ms()));
+  return kRestorePollInterval;
+}
+
+class Restorer {
+ public:
+  Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
+           BackupReader& reader)
+      : console_(console), endpoint_(endpoint), options_(options), reader_(reader) {}
+
+  Status send_state(const std::string& state) const;
+  // Restores the reader's current part. `listed`: the same part, as it was verified.
+  Status restore_part(const ListedPart& listed);
+  Status finish(const Cluster& cluster);
+
+ private:
+  // Each request has its own connection, because the daemon closes one that is idle.
+  EngineClient engine() const { return EngineClient(endpoint_); }
+  void say(const std::string& text) const { console_.out(paragraph(console_, text)); }
+  void warn(const std::string& text) const {
+    console_.err(paragraph(console_, "WARNING: " + text));
+  }
+  Result<http::Response> upload(http::ClientRequest request);
+  Status await_survivors();
+  Status import_volume(const Part& part, const std::string& name, const std::string& node);
+  Status restore_volume(const ListedPart& listed);
+
+  const Console& console_;
+  const std::string& endpoint_;
+  const RestoreOptions& options_;
+  BackupReader& reader_;
+  Status read_;  // of the file
+  bool has_waited_ = false;
+};
+
+Status Restorer::send_state(const std::string& state) const {
+  say("Checking that no manager of the cluster answers...");
+  layers::StringSource source(state);
+  http::ClientRequest request;
+  request.method = "POST";
+  request.target = kRestoreTarget + query({{"advertise", options_.advertise_address},
+                                           {"listen", options_.listen_address},
+                                           {"data-path", options_.data_path}});
+  request.upload = [&source] { return source.next(); };
+  ES_CHECK(engine().request(std::move(request)));
+  say("This node is now the only manager.");
+  return {};
+}
+
+Result<http::Response> Restorer::upload(http::ClientRequest request) {
+  request.upload = [this] {
+    auto chunk = reader_.next();
+    if (!chunk.ok()) read_ = chunk.error();
+    return chunk;
+  };
+  return engine().request(std::move(request));
+}
+
+// A board that comes later still keeps its volumes, but their tasks then wait for the user.
+Status Restorer::await_survivors() {
+  if (std::exchange(has_waited_, true)) return {};
+  say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
+  for (Duration waited;; waited = waited + pause_polling()) {
+    ES_TRY(const Json status, engine().get(kRestoreTarget));
+    std::vector<std::string> found;
+    std::vector<std::string> lost;
+    for (const Json& name : value_at(status, "/Confirmed")) found.push_back(text_of(name));
+    for (const Json& name : value_at(status, "/Unconfirmed")) lost.push_back(text_of(name));
+    const bool is_ready = flag_at(status, "/SelfConfirmed");
+    if (!is_ready && waited > options_.survivor_timeout + kReportTimeout)
+      return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
+    if (!is_ready || (!lost.empty() && waited < options_.survivor_timeout)) continue;
+    if (!found.empty()) say("Found: " + joined_with(found, ", "));
+    if (!lost.empty()) say("Not found: " + joined_with(lost, ", "));
+    return {};
+  }
+}
+
+Status Restorer::import_volume(const Part& part, const std::string& name, const std::string& node) {
+  Json labels;
+  for (const auto& [key, value] : part.labels) labels[key] = value;
+  const bool has_labels = name == part.name && !part.labels.empty();
+  http::ClientRequest request;
+  request.method = "PUT";
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +
+                   query({{"node", node}, {"labels", has_labels ? json::print(labels) : ""}});
+  ES_CHECK(upload(std::move(request)));
+  return {};
+}
+
+Status Restorer::restore_volume(const ListedPart& listed) {
+  const Part& part = listed.part;
+  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
+                             query({{"from", part.node.to_string()}});
+  const auto plan = engine().get(target);
+  if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
+  if (!plan.ok()) {
+    say("Skipped " + listed.title() + ": " + plan.error().message + ".");
+    return {};
+  }
+  const std::string node = text_at(*plan, "/Node");
+  if (node.empty()) {
+    const std::string name = part.name.substr(0, 200) + ".from-" + short_id(part.node.to_string());
+    const Status imported = import_volume(part, name, "");
+    if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
+    warn("no node can take " + listed.title() + ", because a node has only one volume of a name; " +
+         "its data is on this node as volume " + name);
+    return {};
+  }
+  ES_CHECK(import_volume(part, part.name, node));
+  for (Duration waited;; waited = waited + pause_polling()) {
+    const auto bound = engine().post(target + "&to=" + node);
+    if (bound.ok()) break;
+    if (bound.error().code == Errc::kConflict) {
+      say("The restored copy of " + listed.title() + " is not used: " + bound.error().message +
+          ".");
+      return {};
+    }
+    if (bound.error().code != Errc::kNotFound || waited > kReportTimeout) return bound.error();
+  }
+  say("Restored " + listed.title() + " to " + text_at(*plan, "/Hostname") + ".");
+  return {};
+}
+
+Status Restorer::restore_part(const ListedPart& listed) {
+  if (!listed.error.empty()) warn(incomplete_text(listed));
+  if (!listed.error.empty() || listed.part.kind == PartKind::kState) return {};
+  Status restored;
+  if (listed.part.kind == PartKind::kImages) {
+    const auto response = upload(load_request(true));
+    restored =
+        response.ok() ? print_load_response(console_, response->body, true) : response.error();
+    if (restored.ok()) say("Restored " + listed.title() + ".");
+  } else {
+    ES_CHECK(await_survivors());
+    restored = restore_volume(listed);
+  }
+  ES_CHECK(read_);
+  if (restored.ok()) return {};
+  const std::string failure = "cannot restore " + listed.title() + ": " + restored.error().message;
+  if (!options_.keeps_going) {
+    return Error{restored.error().code,
+                 failure + "; no task starts until you run this command again (see --keep-going)"};
+  }
+  warn(failure);
+  return {};
+}
+
+Status Restorer::finish(const Cluster& cluster) {
+  ES_CHECK(await_survivors());
+  EngineClient client = engine();
+  ES_TRY(const Json finished, client.post(kRestoreTarget + std::string("/finish")));
+  for (const Json& warning : value_at(finished, "/Warnings")) warn(text_of(warning));
+  say("Cluster restored. `edgeswarm status` shows what still needs attention.");
+  warn(
+      "nodes that were removed and join tokens that were rotated since the backup are valid "
+      "again; remove them with `edgeswarm node rm`, and run `edgeswarm join-token --rotate` for "
+      "each role");
+  if (cluster.unlock_key.empty()) return {};
+  console_.out("\n");
+  return print_unlock_key(console_, client, false);
+}
+
+}  // namespace
+
+Result<std::string> check_board(const std::string& endpoint) {
+  EngineClient engine(endpoint);
+  ES_TRY(const Json info, engine.get("/info"));
+  if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return std::string();
+  const Json status = engine.get(kRestoreTarget).value_or({});
+  if (!flag_at(status, "/InProgress")) return board_is_member();
+  return text_at(status, "/Cluster");
+}
+
+Status restore_cluster(const Console& console, const std::string& endpoint,
+                       const RestoreOptions& options, const Contents& contents,
+                       BackupReader& reader) {
+  ES_TRY(const state::Tables tables, tables_of(contents));
+  ES_TRY(const std::string unfinished, check_board(endpoint));
+  Restorer restorer(console, endpoint, options, reader);
+  if (unfinished.empty())
+    ES_CHECK(restorer.send_state(contents.state));
+  else if (unfinished == tables.cluster()->id.to_string())
+    console.out("Continuing the restore that has not finished.\n");
+  else
+    return board_is_member();
+  for (const ListedPart& listed : contents.parts) {
+    ES_TRY(const bool has_part, reader.next_part());
+    if (!has_part || reader.parts().back().part != listed.part)
+      return corrupt("the backup has changed while it was read; run this command again");
+    ES_CHECK(restorer.restore_part(listed));
+  }
+  return restorer.finish(*tables.cluster());
+}
+
+}  // namespace es::cli::backup

@@ -1,0 +1,168 @@
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/base/amount.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/cli/backup/backup_source.h"
+#include "services/cli/backup/passphrase.h"
+#include "services/cli/backup/restorer.h"
+#include "services/cli/backup/summary.h"
+#include "services/cli/client/archive_upload.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
+#include "services/cli/output_file.h"
+
+namespace es::cli {
+
+namespace {
+
+// Returns the number of parts that are incomplete.
+size_t warn_of_incomplete_parts(const Console& console,
+                                const std::vector<backup::ListedPart>& parts) {
+  size_t count = 0;
+  for (const backup::ListedPart& listed : parts) {
+    if (listed.error.empty()) continue;
+    console.err(backup::paragraph(console, "WARNING: " + backup::incomplete_text(listed)));
+    ++count;
+  }
+  return count;
+}
+
+// Returns the file, or standard input for "-". Errors: kInvalid, kNotFound, kIo.
+Result<os::FileHandle> open_backup(const std::string& path, const std::string& key_file) {
+  if (path != "-") return os::open_file(path, O_RDONLY);
+  if (key_file.empty()) return invalid("standard input has the backup, so --key-file is needed");
+  return os::FileHandle(dup(STDIN_FILENO));
+}
+
+// A restore reads the file twice. The copy of a pipe is still encrypted.
+Result<os::FileHandle> make_seekable(os::FileHandle file) {
+  if (lseek(file.get(), 0, SEEK_CUR) == 0) return file;
+  ES_TRY(os::FileHandle copy, open_temporary_file());
+  layers::FilePart pipe(std::move(file));
+  for (;;) {
+    ES_TRY(const std::string_view chunk, pipe.next());
+    if (chunk.empty()) return copy;
+    if (!os::write_all(copy.get(), chunk))
+      return os::os_error("cannot copy the backup (see TMPDIR)");
+  }
+}
+
+Result<backup::Contents> verify_backup(os::FileHandle file, const crypto::Secret& passphrase) {
+  layers::FilePart source(std::move(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  return backup::verify(backup::BackupReader(std::move(records)));
+}
+
+os::FileHandle from_start(const os::FileHandle& file) {
+  lseek(file.get(), 0, SEEK_SET);
+  return os::FileHandle(dup(file.get()));
+}
+
+}  // namespace
+
+Result<int> backup_create(Call& call) {
+  std::string key_file;
+  std::string directory;
+  backup::Selection selection;
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"backup --images --volumes /media/usb/site.backup",
+                       "backup -k site.key - | ssh nas 'cat > site.backup'",
+                       "backup --data-dir /mnt/var/lib/edgeswarm rescued.backup",
+                       "backup inspect /media/usb/site.backup"});
+  backup::declare_key_file(syntax, key_file);
+  syntax.flag(selection.has_images, "images", "Add the loaded images of all nodes");
+  syntax.flag(selection.has_volumes, "volumes", "Add the data of the named volumes of all nodes");
+  syntax.text(directory, "data-dir", "DIR",
+              "Read the data directory of a manager whose daemon does not start");
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  const bool is_standard_output = paths[0] == "-";
+  if (is_standard_output && call.console.is_terminal)
+    return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
+
+  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, true));
+  std::vector<backup::ListedPart> parts;
+  uint64_t size_bytes = 0;
+  const auto write = [&](int file) -> Status {
+    const auto sink = [&](std::string_view bytes) {
+      size_bytes += bytes.size();
+      return os::write_all(file, bytes) ? Status() : os::os_error("cannot write the backup");
+    };
+    ES_TRY(auto records, backup::SealedWriter::open(sink, passphrase.view()));
+    backup::BackupWriter out(std::move(records));
+    ES_CHECK(directory.empty() ? copy_cluster(call.console, call.endpoint, selection, out)
+                               : copy_data_directory(call.console, directory, selection, out));
+    parts = out.parts();
+    return out.finish();
+  };
+  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(paths[0], write));
+
+  const std::string written =
+      (is_standard_output ? "the backup" : paths[0]) + " (" + human_size(size_bytes) + ")";
+  if (warn_of_incomplete_parts(call.console, parts) > 0)
+    return Error{Errc::kUnavailable, "wrote " + written + ", but it is incomplete"};
+  const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
+                            : selection.has_images ? ", without volumes"
+                                                   : ", without images and volumes";
+  call.console.err(backup::paragraph(call.console, "Wrote " + written + scope + "."));
+  return kExitSuccess;
+}
+
+Result<int> backup_inspect(Call& call) {
+  std::string key_file;
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"backup inspect /media/usb/site.backup"});
+  backup::declare_key_file(syntax, key_file);
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
+  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const backup::Contents contents, verify_backup(std::move(file), passphrase));
+  ES_TRY(const state::Tables tables, backup::tables_of(contents));
+  call.console.out(backup::summary_text(call.console, contents, tables));
+  if (warn_of_incomplete_parts(call.console, contents.parts) == 0) return kExitSuccess;
+  return Error{Errc::kUnavailable, "the backup is intact and can be restored, but is incomplete"};
+}
+
+Result<int> backup_restore(Call& call) {
+  std::string key_file;
+  backup::RestoreOptions options;
+  std::vector<std::string> paths;
+  Syntax syntax(
+      call, {"restore /media/usb/site.backup", "-H ssh://pi-4 restore -k site.key site.backup"});
+  backup::declare_key_file(syntax, key_file);
+  syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
+              "Address at which other nodes reach this one (default: detected)");
+  syntax.text(options.listen_address, "listen-addr", "IP[:PORT]",
+              "Address to listen on (default: the daemon's --listen-addr)");
+  syntax.text(options.data_path, "data-path-addr", "IP",
+              "Address or interface for overlay traffic (default: the advertise address)");
+  syntax.value("wait", "DURATION",
+               "How long to wait for surviving boards before volumes are restored (default 30s)",
+               [&options](const std::string& text) -> Status {
+                 ES_TRY(options.survivor_timeout, parse_duration(text));
+                 return options.survivor_timeout.ns < 0 ? invalid("must not be negative")
+                                                        : Status();
+               });
+  syntax.flag(options.keeps_going, "keep-going",
+              "Finish even if an image or a volume cannot be restored");
+  syntax.arguments(paths, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(os::FileHandle given, open_backup(paths[0], key_file));
+  ES_CHECK(backup::check_board(call.endpoint));  // before the time that a large file takes
+  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  ES_TRY(const backup::Contents contents, verify_backup(from_start(file), passphrase));
+  layers::FilePart source(from_start(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  backup::BackupReader reader(std::move(records));
+  ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, contents, reader));
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

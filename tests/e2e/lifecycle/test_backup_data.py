@@ -1,0 +1,145 @@
+"""Images and volumes in a backup: they come back when their boards are lost, and never replace those of a board that survives."""
+import os
+
+import pytest
+
+from lib.backups import back_up, destroy, inspect, key_flags, restore
+from lib.outages import placing_on, set_failover
+from lib.programs import shell
+from lib.volume_copies import copies_of, mount, wait_for_copies, wait_for_pending
+from lib.waiting import wait_for
+
+# Each start adds a word, so a log that begins with another one is that of a volume that was created empty.
+WRITER = shell("trap exit TERM; [ -s /data/log ] && echo again >>/data/log || echo first >/data/log; sleep 1d & wait", "app:1")
+SMALL_WAIT_S = 15  # for boards that are up, and at their old addresses
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    first = lab.form(("m1",), ("w1", "w2"), with_image=False)
+    set_failover(first, startup_grace=3)
+    # With two platforms, services are pinned to an index, which `image save` would lose.
+    lab.load_everywhere(lab.image("app:1", "arm64=" + lab.write("arm64", "not a program") + ",amd64"), ["m1"])
+    lab.load_everywhere(lab.image("tool:1"), ["w2"])
+    for volume, board in (("db", "w1"), ("files", "w2")):
+        with placing_on(lab, board):
+            first.es("service", "create", "-d", "--name", volume, *mount(volume, "volume-label=kind=test"), *WRITER)
+            first.wait_running(volume, 1)
+    wait_for_copies(lab, "db", w1="first")
+    wait_for_copies(lab, "files", w2="first")
+    lab.backup = back_up(first, "--images", "--volumes")
+    return lab
+
+
+def note(lab, board, volume, word):
+    with open(f"{lab[board].data_dir}/volumes/{volume}/_data/log", "a") as log:
+        print(word, file=log)
+
+
+def test_contents(lab):
+    """The backup has the images and volumes of all boards."""
+    rows = [line.split() for line in inspect(lab, lab.backup)]
+    for row in (["images", "app:1", "m1"], ["images", "tool:1", "w2"], ["volume", "db", "w1"], ["volume", "files", "w2"]):
+        assert row in [one[:3] for one in rows], rows
+
+
+def test_owner_survives_or_is_lost(lab):
+    """A board that survives keeps its volume and its task. The volume of one that is away comes from the backup."""
+    note(lab, "w1", "db", "newer")
+    note(lab, "w2", "files", "newer")
+    lab["w2"].power_off()
+    lab["m1"].expect_refusal("lacks volume files of w2", "backup", *key_flags(lab), "--volumes", f"{lab.directory}/partial.backup")
+    destroy(lab["m1"])
+    shims = lab["w1"].shims()
+    output = restore(lab.board("n1"), lab.backup, wait_s=SMALL_WAIT_S)
+    assert "Skipped volume db of w1: that board still has it" in output and "Restored volume files of w2 to n1" in output, output
+    wait_for_copies(lab, "files", w2="first newer", n1="first again")
+    assert copies_of(lab, "db") == {"w1": ["first", "newer"]} and lab["w1"].shims() == shims
+
+
+def test_owner_returns(lab):
+    """Its data is newer than that of the backup, so the task waits until the user has chosen."""
+    manager = lab["n1"]
+    lab["w2"].power_on()
+    wait_for_pending(manager, "files", "restored from the backup to n1", "w2 has a copy that may be newer")
+    wait_for("the end of both tasks", lambda: not manager.running("files") and not manager.shims() and not lab["w2"].shims())
+    manager.es("volume", "release", "files", "--node", "n1")
+    wait_for("the task on w2", lambda: manager.placement("files") == {"w2": 1}, 60)
+    assert copies_of(lab, "files")["w2"][:2] == ["first", "newer"]
+
+
+def test_move_after_the_backup(lab):
+    """The old owner no longer has the volume, and gets neither an empty one nor that of the backup."""
+    lab["n1"].es("node", "rm", "--force", "m1")
+    lab.backup = back_up(lab["n1"], "--images", "--volumes")
+    lab["n1"].es("volume", "move", "db", "w2", timeout=120)
+    wait_for_copies(lab, "db", w2="first newer again")
+    destroy(lab["n1"])
+    manager = lab.board("n2")
+    assert "Skipped volume db of w1: w2 has a copy that may be newer" in restore(manager, lab.backup, wait_s=SMALL_WAIT_S)
+    wait_for_pending(manager, "db", "is on w1 according to the backup, but is no longer there", "w2 has a copy")
+    wait_for_copies(lab, "db", w2="first newer again")
+    manager.es("volume", "release", "db", "--node", "w1")
+    wait_for_copies(lab, "db", w2="first newer again again")
+
+
+def test_mirror_after_the_backup(lab):
+    """A surviving mirror is newer than the backup, and is offered instead."""
+    manager = lab["n2"]
+    manager.es("node", "rm", "--force", "n1")
+    lab.backup = back_up(manager, "--images", "--volumes")
+    note(lab, "w2", "db", "mirrored")
+    manager.es("node", "update", "--availability", "drain", "n2")
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=1m", "db")
+    wait_for("a complete mirror", lambda: "db w1, " in (listed := manager.es("volume", "ls", "--format", "{{.Name}} {{.Mirror}}"))
+             and "s old" in listed, 60)
+    destroy(manager, lab["w2"])
+    manager = lab.board("n3")
+    assert "w1 has a mirror that may be newer" in restore(manager, lab.backup, wait_s=SMALL_WAIT_S)
+    wait_for_pending(manager, "db", "volume promote db")
+    manager.es("volume", "promote", "db")
+    wait_for_copies(lab, "db", w1="first newer again again mirrored again")
+
+
+def test_all_boards_are_lost(lab):
+    """One fresh board runs all services with their data and images, although its first attempt is interrupted."""
+    manager = lab["n3"]
+    manager.wait_running("files", 1, 60)
+    for name in ("n2", "w2"):
+        manager.es("node", "rm", "--force", name)
+    lab.backup = back_up(manager, "--images", "--volumes")
+    before = {volume: copies_of(lab, volume) for volume in ("db", "files")}
+    destroy(manager, lab["w1"])
+
+    manager = lab.board("n4")
+    with pytest.raises(AssertionError, match="has not ended"):
+        manager.call("restore", *key_flags(lab), "--wait", "1h", lab.backup, timeout=40)
+    manager.power_off()
+    manager.power_on()
+    wait_for("a leader", manager.has_leader)
+    assert "a restore has not finished" in manager.call("status").stdout and manager.shims() == []
+    assert "Continuing" in restore(manager, lab.backup, wait_s=0)
+    for volume, copies in before.items():
+        (words,) = copies.values()
+        wait_for_copies(lab, volume, n4=" ".join([*words, "again"]))
+        assert manager.get(f"/volumes/{volume}")["Labels"]["kind"] == "test"
+    assert manager.es("image", "ls", "-q", "tool:1")
+
+
+def test_only_manager_is_rescued_in_place(lab):
+    """Its store is damaged. The backup from its directory restores it, with the volumes that it still has, or another board."""
+    board = lab["n4"]
+    words = copies_of(lab, "db")["n4"]
+    board.power_off()
+    os.remove(f"{board.data_dir}/store/edge.made")
+    path = f"{lab.directory}/rescued.backup"
+    board.es("backup", *key_flags(lab), "--data-dir", board.data_dir, "--images", "--volumes", path)
+    for name in ("store", "node.pem"):
+        os.rename(f"{board.data_dir}/{name}", f"{lab.directory}/old-{name}")
+    note(lab, "n4", "db", "later")
+    assert "Restored volume db" not in restore(board.power_on(), path, wait_s=0)
+    wait_for_copies(lab, "db", n4=" ".join([*words, "later", "again"]))
+
+    destroy(board)
+    restore(lab.board("n5"), path, wait_s=0)
+    wait_for_copies(lab, "db", n5=" ".join([*words, "again"]))

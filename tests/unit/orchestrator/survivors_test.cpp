@@ -1,0 +1,266 @@
+// What the leader of a restored cluster makes of the reports of surviving boards.
+
+#include "core/orchestrator/survivors.h"
+
+#include <doctest.h>
+
+#include "core/allocator/address_pool.h"
+#include "core/model/removed_nodes.h"
+#include "core/orchestrator/commands/restore.h"
+#include "core/orchestrator/volume_inventory.h"
+#include "core/scheduler/volume_constraint.h"
+#include "core/state/new_task.h"
+#include "core/state/volume_bindings.h"
+#include "tests/unit/orchestrator/small_cluster.h"
+
+namespace es::orchestrator {
+namespace {
+
+// In the backup, slot 1 of `db` runs on `old`, with the volume `data`. `fresh` is the new manager.
+struct RestoredTables {
+  static constexpr NodeId kOld{{1, 1}}, kOther{{1, 2}}, kFresh{{1, 3}};
+  static constexpr WallTime kCreated{100};
+
+  explicit RestoredTables(bool has_volume, uint64_t replicas = 1) {
+    Cluster cluster;
+    cluster.id = ClusterId{{2, 1}};
+    cluster.feature_level = kLifecycleLevel;
+    cluster.restored_at = WallTime{1'000};
+    cluster.is_restoring = true;
+    REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);
+    ingress.id = NetworkId{{3, 1}};
+    ingress.spec.name = kIngressName;
+    ingress.spec.ingress = true;
+    ingress.subnet = {10u << 24, 16};
+    draft.put(ingress);
+    for (const auto& [id, name] : {std::pair(kOld, "old"), {kOther, "other"}, {kFresh, "fresh"}}) {
+      Node node;
+      node.id = id;
+      node.description.hostname = name;
+      if (id == kFresh) node.manager = ManagerInfo{7};
+      add_unconfirmed_node(draft, node);
+    }
+    service.id = ServiceId{{4, 1}};
+    service.spec = spec_of("db", replicas);
+    if (has_volume) {
+      Mount& mount = service.spec.task.own().container.mounts.emplace_back();
+      mount.type = MountType::kVolume;
+      mount.source = "data";
+      mount.target = "/data";
+    }
+    draft.put(service);
+    stale = task(1, 5);
+    stale.node_id = kOld;
+    draft.put(stale);
+    if (!has_volume) return;
+    state::bind_volumes(draft, service, stale);
+    record_inventory(draft, kOld, {{"data", kCreated}}, prng);
+  }
+
+  Task task(uint64_t number, uint32_t host, uint64_t slot = 1) const {
+    Task made = state::new_task_of(service, TaskId{{5, number}}, {});
+    made.slot = slot;
+    made.status.state = made.desired_state = TaskState::kRunning;
+    made.addresses = {allocator::address_in(ingress, ingress.subnet.address + host)};
+    return made;
+  }
+  void report(NodeId node, std::vector<Task> tasks, std::vector<VolumeSummary> volumes = {}) {
+    record_survivor(draft, node, {std::move(tasks), {}, {std::move(volumes)}}, prng);
+  }
+  bool should_run(const Task& one) const {
+    return draft.task(one.id) && draft.task(one.id)->desired_state == TaskState::kRunning;
+  }
+  // The hosts on which a new task of slot 1 may run, or why it waits.
+  std::string placement() const {
+    const auto constraint = scheduler::volume_constraint_of(draft, task(99, 99));
+    std::string text = constraint.conflict;
+    for (const auto& node : draft.nodes())
+      text += constraint.allows(node->id) ? node->description.hostname : "";
+    return text;
+  }
+  void restore_data_to_fresh() {
+    report(kFresh, {});
+    REQUIRE((restore_target(draft, "data", kOld, kFresh).value_or({}) == kFresh));
+    CHECK(restore_volume({"data", kOld, kFresh}, draft).error().code == Errc::kNotFound);
+    record_inventory(draft, kFresh, {{"data", WallTime{900}}}, prng);
+    REQUIRE(restore_volume({"data", kOld, kFresh}, draft).ok());
+  }
+  void release(const char* node) {
+    size_t state_bytes = 0;
+    REQUIRE(execute(ReleaseVolume{"data", node}, draft, {{}, {}, prng, state_bytes}).ok());
+  }
+
+  state::Tables tables;
+  state::Draft draft{tables};
+  Prng prng{1};
+  Network ingress;
+  Service service;
+  Task stale;
+};
+using RT = RestoredTables;
+
+TEST_CASE("a task from after the backup is adopted if it fits its service") {
+  const struct {
+    const char* name;
+    std::function<void(RT&, Task&)> change;
+    bool is_adopted;
+  } cases[] = {
+      {"the same specification", [](RT&, Task&) {}, true},
+      {"the address of a task that has ended since",
+       [](RT& restored, Task& task) { task.addresses = restored.stale.addresses; }, true},
+      {"a later specification", [](RT&, Task& task) { task.spec.own().container.image = "other"; },
+       false},
+      {"a later service", [](RT&, Task& task) { task.service_id = ServiceId{{4, 2}}; }, false},
+      {"no slot", [](RT&, Task& task) { task.slot = 0; }, false},
+      {"an address outside the network", [](RT&, Task& task) { task.addresses[0].address = 1; },
+       false},
+      {"another network", [](RT&, Task& task) { task.addresses[0].network = NetworkId{{3, 2}}; },
+       false},
+      {"the address of a node",
+       [](RT& restored, Task& task) {
+         task.addresses = {restored.draft.node(RT::kFresh)->network_address};
+       },
+       false},
+      {"the address of a task that still runs",
+       [](RT& restored, Task& task) {
+         restored.report(RT::kOld, {restored.stale});
+         task.addresses = restored.stale.addresses;
+       },
+       false},
+      {"a second report", [](RT& restored, Task&) { restored.report(RT::kOther, {}); }, false}};
+  for (const auto& one : cases) {
+    CAPTURE(one.name);
+    RT restored(false);
+    Task later = restored.task(2, 6);
+    one.change(restored, later);
+    restored.report(RT::kOther, {later});
+    CHECK_FALSE(restored.draft.node(RT::kOther)->is_unconfirmed);
+    CHECK(restored.should_run(later) == one.is_adopted);
+    CHECK(restored.should_run(restored.stale) != one.is_adopted);
+  }
+}
+
+TEST_CASE("a task of the backup stays only if its node still has it") {
+  for (const bool has_it : {true, false}) {
+    RT restored(false);
+    restored.report(RT::kOld, has_it ? std::vector{restored.stale} : std::vector<Task>());
+    CHECK(restored.should_run(restored.stale) == has_it);
+  }
+}
+
+TEST_CASE("a volume that is where the backup has it keeps its task, and is not restored") {
+  RT restored(true);
+  const Task later = restored.task(2, 6);
+  restored.report(RT::kOld, {later}, {{"data", RT::kCreated}});
+  CHECK(restored.should_run(later));
+  CHECK(restored.placement() == "old");
+  CHECK(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).error().message ==
+        "that board still has it");
+}
+
+TEST_CASE("a volume that has another owner than in the backup makes its task wait") {
+  enum class Old { kLost, kHasNone, kHasOne };
+  for (const Old old : {Old::kLost, Old::kHasNone, Old::kHasOne}) {
+    for (const bool is_old_first : {true, false}) {
+      CAPTURE(static_cast<int>(old));
+      CAPTURE(is_old_first);
+      RT restored(true);
+      const auto report_old = [&] {
+        if (old == Old::kHasNone) restored.report(RT::kOld, {});
+        if (old == Old::kHasOne)
+          restored.report(RT::kOld, {restored.stale}, {{"data", RT::kCreated}});
+      };
+      const Task later = restored.task(2, 6);
+      if (is_old_first) report_old();
+      restored.report(RT::kOther, {later}, {{"data", WallTime{200}}});
+      if (!is_old_first) report_old();
+      if (old == Old::kHasNone) record_inventory(restored.draft, RT::kOld, {}, restored.prng);
+
+      CHECK_FALSE(restored.should_run(later));
+      CHECK_FALSE(restored.should_run(restored.stale));
+      CHECK(restored.placement() ==
+            "volume data is on old according to the backup" +
+                std::string(old == Old::kHasNone ? ", but is no longer there" : "") +
+                "; other has a copy that may be newer; to use that one, run `edgeswarm volume "
+                "release data --node old`");
+      CHECK_FALSE(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).ok());
+      const bool keeps_old = old == Old::kHasOne && is_old_first;
+      restored.release(keeps_old ? "other" : "old");
+      CHECK(restored.placement() == (keeps_old ? "old" : "other"));
+    }
+  }
+}
+
+TEST_CASE("a volume that its owner no longer has is not created empty") {
+  RT restored(true);
+  restored.report(RT::kOld, {});
+  record_inventory(restored.draft, RT::kOld, {}, restored.prng);
+  CHECK(restored.placement().find("no longer there; to start without its data") !=
+        std::string::npos);
+  CHECK(finish_restore(restored.draft)->warnings.size() == 1);
+}
+
+TEST_CASE("a mirror on a surviving board goes before the data in the backup") {
+  for (const bool is_complete : {true, false}) {
+    RT restored(true);
+    restored.report(RT::kFresh, {});
+    const wire::VolumeInventory inventory{
+        {}, {{VolumeMirrorId{{6, 1}}, "data", is_complete}}, {}, true};
+    record_survivor(restored.draft, RT::kOther, {{}, {}, inventory}, restored.prng);
+    const auto target = restore_target(restored.draft, "data", RT::kOld, RT::kFresh);
+    CHECK(target.ok() != is_complete);
+    if (is_complete)
+      CHECK(target.error().message.starts_with("other has a mirror that may be newer"));
+  }
+}
+
+TEST_CASE("the copy of another replica is no dispute") {
+  RT restored(true, 2);
+  const Task second = restored.task(2, 6, 2);
+  restored.report(RT::kOther, {second}, {{"data", WallTime{200}}});
+  CHECK(restored.should_run(second));
+  CHECK(restored.placement() == "old");
+}
+
+TEST_CASE("restored data is used until the board with the original returns") {
+  for (const bool has_joined_again : {false, true}) {
+    RT restored(true);
+    restored.restore_data_to_fresh();
+    CHECK(restored.placement() == "fresh");
+    CHECK(finish_restore(restored.draft)->warnings.empty());
+    Task running = restored.task(2, 6);
+    running.node_id = RT::kFresh;
+    restored.draft.put(running);
+
+    if (has_joined_again)
+      record_inventory(restored.draft, RT::kOther, {{"data", RT::kCreated}}, restored.prng);
+    else
+      restored.report(RT::kOld, {restored.stale}, {{"data", RT::kCreated}});
+    CHECK_FALSE(restored.should_run(running));
+    CHECK_FALSE(restored.should_run(restored.stale));
+    CHECK(restored.placement().starts_with("volume data was restored from the backup to fresh; "));
+    restored.release("fresh");
+    CHECK(restored.placement() == (has_joined_again ? "other" : "old"));
+  }
+}
+
+TEST_CASE("a restore on the board that had a volume uses that volume") {
+  RT restored(true);
+  restored.report(RT::kFresh, {}, {{"data", RT::kCreated}});
+  CHECK(restored.placement() == "fresh");
+  CHECK_FALSE(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).ok());
+}
+
+TEST_CASE("only a restored cluster admits an unknown node, and never a removed one") {
+  Cluster cluster;
+  CHECK_FALSE(may_have_joined_after_backup(cluster, RT::kOld));
+  cluster.restored_at = WallTime{1};
+  cluster.removed_nodes = {RT::kOther};
+  CHECK(may_have_joined_after_backup(cluster, RT::kOld));
+  CHECK_FALSE(may_have_joined_after_backup(cluster, RT::kOther));
+  cluster.removed_nodes.resize(kMaxRemovedNodes);
+  CHECK_FALSE(may_have_joined_after_backup(cluster, RT::kOld));
+}
+
+}  // namespace
+}  // namespace es::orchestrator
