@@ -165,6 +165,9 @@ foreach(file ${files})
   endif()
 endforeach()
 es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli ${native} --docker-client=oldest QUICK NEEDS build.daemon)
+es_fixture(build.previous USES builds COMMAND nice -n 10 tests/tools/build_previous.sh)
+es_e2e_test(e2e.board.upgrade_from_previous board.upgrade ${native} -k under_traffic NEEDS build.daemon build.previous
+            ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/edgeswarm)
 foreach(file tasks.containers tasks.runtimes) # with the crun that is shipped
   es_e2e_test(products.e2e.${file} ${file} x86_64 NEEDS build.x86_64)
 endforeach()

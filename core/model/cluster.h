@@ -14,6 +14,7 @@
 #include "core/model/ipv4.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
+#include "core/model/upgrade.h"
 
 namespace es {
 
@@ -127,6 +128,7 @@ struct Cluster {
   // Of the last restore from a backup; 0: none. The managers of the later one replace the others.
   WallTime restored_at;
   bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
+  Upgrade upgrade = {};
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -149,6 +151,7 @@ struct Cluster {
         field(25, "UnlockKey", &C::unlock_key, since(4)),
         field(26, "OtherCA", &C::other_ca, since(4)),
         field(27, "IsRotatingCA", &C::is_rotating_ca, since(4)),
+        field(30, "Upgrade", &C::upgrade, since(kLifecycleLevel)),
         field(40, "RestoredAt", &C::restored_at, since(kLifecycleLevel)),
         field(41, "IsRestoring", &C::is_restoring, since(kLifecycleLevel)));
   }

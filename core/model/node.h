@@ -19,6 +19,7 @@
 #include "core/model/platform.h"
 #include "core/model/resources.h"
 #include "core/model/stored_image.h"
+#include "core/model/upgrade.h"
 
 namespace es {
 
@@ -86,6 +87,7 @@ struct NodeDescription {
   std::vector<std::string> own_addresses;
   BoardDescription board;
   PathReport paths = {};  // set by the node's core, not by its host
+  UpgradeReport upgrade = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -106,7 +108,8 @@ struct NodeDescription {
                       field(16, "TrustMark", &NodeDescription::trust_bundle_hash, since(4)),
                       field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)),
                       field(18, "Board", &NodeDescription::board, since(5)),
-                      field(19, "DataPaths", &NodeDescription::paths, since(7)));
+                      field(19, "DataPaths", &NodeDescription::paths, since(7)),
+                      field(20, "Upgrade", &NodeDescription::upgrade, since(kLifecycleLevel)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

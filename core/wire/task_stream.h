@@ -11,6 +11,8 @@
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
+#include "core/model/feature_level.h"
+#include "core/model/upgrade.h"
 #include "core/model/volume_mirror.h"
 
 namespace es::wire {
@@ -35,12 +37,15 @@ struct StreamTarget {
   uint16_t port = 0;           // for kPortForward: a TCP port of the task
   std::string volume = {};     // for kVolume, which exports or imports it, and has no task
   VolumeMirrorId mirror = {};  // the only field that a PassStream uses
+  // If set, the stream reaches no task, but carries a bundle (docs/formats/upgrade.md).
+  std::optional<UpgradeOrder> upgrade = {};
 
   static constexpr auto fields() {
     using S = StreamTarget;
     return field_list(field(1, "Task", &S::task), field(2, "Purpose", &S::purpose),
                       field(3, "Port", &S::port), field(4, "Volume", &S::volume),
-                      field(5, "Mirror", &S::mirror));
+                      field(5, "Mirror", &S::mirror),
+                      field(6, "Upgrade", &S::upgrade, since(kLifecycleLevel)));
   }
   bool operator==(const StreamTarget&) const = default;
 };

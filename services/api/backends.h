@@ -155,6 +155,9 @@ class HostBackend {
   virtual NodeDescription description() const = 0;
   // Adds the metrics of the daemon's components and of the board.
   virtual void add_metrics(MetricList& all) const = 0;
+  // Restarts the daemon soon, with the program that `bundle apply` has staged. Errors: kPrecondition
+  // if there is none; kIo.
+  virtual Status begin_trial() = 0;
 };
 
 // The tasks of this node, on workers and managers.

@@ -92,6 +92,8 @@ constexpr std::array kCommands{
             bundle_inspect, false},
     Command{"bundle apply", "", "[OPTIONS] FILE",
             "Install a bundle on this node, and deploy or replace its stacks", bundle_apply},
+    Command{"upgrade", "", "[OPTIONS] [FILE]",
+            "Upgrade edgeswarm on all nodes from a bundle, one at a time", upgrade_cluster},
     Command{"network create", "", "[OPTIONS] NAME", "Create a network for tasks", network_create},
     Command{"network ls", "network list", "[OPTIONS]", "List networks", network_ls},
     Command{"network inspect", "", "[OPTIONS] NETWORK [NETWORK...]",

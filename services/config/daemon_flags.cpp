@@ -68,6 +68,13 @@ Status set_store_alignment(const std::string& text, Settings& to) {
   return {};
 }
 
+Status set_upgrade_trial(const std::string& text, Settings& to) {
+  const Duration period = parse_duration(text).value_or({});
+  if (period < seconds(1) || period > hours(1)) return invalid("must be a time from 1s to 1h");
+  to.upgrade_trial = period;
+  return {};
+}
+
 Status set_log_level(const std::string& text, Settings& to) {
   const auto level = parse_log_level(text);
   if (!level) return invalid("must be debug, info, warn or error");
@@ -138,6 +145,8 @@ constexpr std::array kDaemonFlags{
             },
             "yes|no",
             "Let managers use exec, cp and port-forward on this node's tasks (default yes)"},
+    Setting{"upgrade-trial", set_upgrade_trial, "DURATION",
+            "How long a new program must run before it replaces this one (default 1m)"},
     Setting{"node-generic-resource",
             [](const std::string& text, Settings& to) {
               return add_offered_resource(text, to.generic_resources);

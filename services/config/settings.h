@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "core/base/log.h"
+#include "core/base/time.h"
 #include "core/model/address.h"
 #include "core/model/meta.h"
 #include "services/registry/settings.h"
@@ -54,7 +55,8 @@ struct Settings {
   uint16_t gossip_port = 7946;
   SocketAddress metrics_address;  // empty: only the API's socket has /metrics
   LogLevel log_level = LogLevel::kInfo;
-  bool allows_remote_exec = true;  // exec, cp and port-forward from other nodes
+  bool allows_remote_exec = true;       // exec, cp and port-forward from other nodes
+  Duration upgrade_trial = minutes(1);  // how long a new program must run before it is kept
   Labels engine_labels;
   // Allocatable resources; if not set, the board's total minus a reserve for the system.
   std::optional<int64_t> offered_memory_bytes;

@@ -28,6 +28,13 @@ class Logs final : public api::LogStream {
 
 }  // namespace
 
+bool CurrentMember::has_leader() const {
+  if (member_ == nullptr) return false;
+  const node::LocalNode& node = member_->node();
+  return node.leader() && liveness(*node.leader()) != NodeState::kDown && !node.service_error() &&
+         !node.fence_reason();
+}
+
 const state::Tables* CurrentMember::tables() const {
   return member_ == nullptr ? nullptr : member_->node().tables();
 }

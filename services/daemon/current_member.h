@@ -20,6 +20,9 @@ class CurrentMember final : public api::ClusterBackend {
   void set(std::unique_ptr<Member> member) { member_ = std::move(member); }
   void notify(const api::Notification& notification) const { watchers_.notify(notification); }
 
+  // True if this node is in service, and knows a leader that is not down.
+  bool has_leader() const;
+
   const state::Tables* tables() const override;
   NodeState liveness(NodeId node) const override;
   std::string liveness_message(NodeId node) const override;

@@ -16,10 +16,10 @@ constexpr size_t kMailboxCapacity = 65'536;
 }  // namespace
 
 Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, config::Settings settings,
-                                              std::string_view shim, const Logger& log) {
+                                              const Process& process, const Logger& log) {
   auto daemon = std::unique_ptr<Daemon>(new Daemon(loop, std::move(settings), log));
-  ES_CHECK(daemon->open_resources(loop, shim, log));
-  ES_CHECK(daemon->open_services());
+  ES_CHECK(daemon->open_resources(loop, process, log));
+  ES_CHECK(daemon->open_services(process.unlock_key));
   return daemon;
 }
 
@@ -33,7 +33,7 @@ Daemon::Daemon(loop::Loop& loop, config::Settings settings, const Logger& log)
         post_([this, self, envelope] { image_distribution_->exchange().receive(self, envelope); });
       }) {}
 
-Status Daemon::open_resources(loop::Loop& loop, std::string_view shim, const Logger& log) {
+Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Logger& log) {
   ES_CHECK(data_.acquire());
   host_.emplace(settings_, board::make_board(), dataplane::try_networks(), post_,
                 log.with_component("host"));
@@ -49,14 +49,17 @@ Status Daemon::open_resources(loop::Loop& loop, std::string_view shim, const Log
       loop, post_, link_, *images_,
       distribution::DistributionOptions{settings_.registries, settings_.share_bytes_per_second},
       log.with_component("images"));
-  containers_.emplace(loop, settings_, shim, *host_, *images_, member_,
+  containers_.emplace(loop, settings_, process.shim, *host_, *images_, member_,
                       log.with_component("runtime"));
+  upgrader_.emplace(Upgrader::Ports{loop, settings_, post_, *host_, member_, data_.vault(), log,
+                                    process.restart});
   resources_.emplace(Resources{loop, settings_, post_, log, data_, *host_, member_, *images_,
-                               *image_distribution_, *containers_});
+                               *image_distribution_, *containers_, *upgrader_});
+  upgrade_sender_.emplace(*resources_);
   return {};
 }
 
-Status Daemon::open_services() {
+Status Daemon::open_services(std::string_view unlock_key) {
   loop::Loop& loop = resources_->loop;
   const Logger& log = resources_->log;
   membership_.emplace(
@@ -68,6 +71,12 @@ Status Daemon::open_services() {
   // The loop runs only after the API is open.
   containers_->set_api_listener([this](const auto& listener) { api_->accept_from_task(listener); });
   ES_CHECK(membership_->start(data_.has_leave_marker(), data_.vault().is_locked()));
+  if (data_.vault().is_locked() && !unlock_key.empty()) {
+    membership_->unlock(std::string(unlock_key), [log](const Status& unlocked) {
+      if (!unlocked.ok())
+        log.error("cannot unlock after an upgrade", {{"error", unlocked.error()}});
+    });
+  }
   if (membership_->status().state == api::SwarmState::kLocked) containers_->serve_while_locked();
   host_->query_runtime_version(settings_.runtime);
   api_.emplace(*resources_, *membership_);

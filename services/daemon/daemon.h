@@ -10,16 +10,22 @@
 #include "services/daemon/api_server.h"
 #include "services/daemon/enrollment.h"
 #include "services/daemon/membership_steps.h"
+#include "services/daemon/upgrade_sender.h"
 #include "services/daemon/watchdog.h"
 
 namespace es::daemon {
 
 class Daemon {
  public:
-  // `shim` has the bytes of the shim's executable file. Errors: kIo, kCorrupt, kPrecondition; one
-  // sentence for the operator.
+  struct Process {
+    std::string_view shim;        // the bytes of the shim's executable file
+    std::string_view unlock_key;  // from the daemon before an upgrade; may be empty
+    std::function<void(std::string_view unlock_key)> restart;  // see Upgrader::Ports
+  };
+
+  // Errors: kIo, kCorrupt, kPrecondition; one sentence for the operator.
   static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings settings,
-                                               std::string_view shim, const Logger& log);
+                                               const Process& process, const Logger& log);
 
   // Closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
   // turn of the loop; the daemon may be destroyed after it.
@@ -28,8 +34,8 @@ class Daemon {
  private:
   Daemon(loop::Loop& loop, config::Settings settings, const Logger& log);
 
-  Status open_resources(loop::Loop& loop, std::string_view shim, const Logger& log);
-  Status open_services();
+  Status open_resources(loop::Loop& loop, const Process& process, const Logger& log);
+  Status open_services(std::string_view unlock_key);
 
   // Each one uses only those above it, except in calls from the loop. The loop does not run during
   // the destruction, and functions that are still in the mailbox are dropped.
@@ -43,7 +49,9 @@ class Daemon {
   std::unique_ptr<images::LocalImages> images_;
   std::optional<distribution::ImageDistribution> image_distribution_;
   std::optional<Containers> containers_;
+  std::optional<Upgrader> upgrader_;
   std::optional<Resources> resources_;
+  std::optional<UpgradeSender> upgrade_sender_;
   std::optional<MembershipController> membership_;
   std::optional<ApiServer> api_;
   // Its destructor stops the member, which fails the API's waiting requests; these use `api_`

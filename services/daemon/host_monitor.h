@@ -25,6 +25,7 @@ class HostMonitor {
 
   const ports::HostInfo& info() const { return info_; }
   const NodeDescription& description() const { return description_; }
+  void set_upgrade_report(const UpgradeReport& report) { description_.upgrade = report; }
   // Reads the board's sensors, and adds undervoltage and throttling to the description.
   BoardReadings read_board();
 

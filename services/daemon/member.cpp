@@ -114,6 +114,11 @@ void Member::report_board(const BoardDescription& board) {
   driver_->describe(reported);
 }
 
+void Member::report_upgrade(const UpgradeReport& upgrade) {
+  options_.node.description.upgrade = upgrade;
+  driver_->describe(options_.node.description);
+}
+
 void Member::request_shutdown(bool is_requested) {
   if (std::exchange(is_shutting_down_, is_requested) == is_requested) return;
   driver_->handle(node::ShutdownChanged{is_requested});

@@ -72,6 +72,7 @@ class Member final : private driver::Host {
                       std::vector<std::string> connected_ranges,
                       std::vector<std::string> own_addresses, std::string data_ip);
   void report_board(const BoardDescription& board);
+  void report_upgrade(const UpgradeReport& upgrade);
 
   // Tells the node that the board shuts down, or stays on after all, if that is a change.
   void request_shutdown(bool is_requested);

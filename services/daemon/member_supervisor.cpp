@@ -7,6 +7,7 @@
 #include "services/daemon/network_address.h"
 #include "services/daemon/new_membership.h"
 #include "services/daemon/node_readings.h"
+#include "services/daemon/successor.h"
 
 namespace es::daemon {
 
@@ -15,6 +16,18 @@ namespace {
 // How often addresses, sensors and the lock are checked. Each check wakes an idle board, and a new
 // address goes unnoticed for this long.
 constexpr Duration kHostPollInterval = seconds(10);
+
+MemberOptions options_for(const Resources& resources, const wire::Membership& membership) {
+  MemberOptions options;
+  options.listen = listen_address(resources.settings, membership.listen);
+  options.node.gossip_port = resources.settings.gossip_port;
+  options.node.bounds.feature_level = trial_feature_level().value_or(kFeatureLevel);
+  options.node.description = resources.host.description();
+  options.node.description.data_ip = data_ip_of(membership.data_path).value_or("");
+  options.node.description.own_addresses = own_addresses();
+  options.node.address = current_address(membership, options.listen);
+  return options;
+}
 
 }  // namespace
 
@@ -29,13 +42,7 @@ MemberSupervisor::MemberSupervisor(const Resources& resources,
 Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                const std::vector<ports::AdoptedContainer>& containers) {
   ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
-  MemberOptions options;
-  options.listen = listen_address(node_.settings, membership->listen);
-  options.node.gossip_port = node_.settings.gossip_port;
-  options.node.description = node_.host.description();
-  options.node.description.data_ip = data_ip_of(membership->data_path).value_or("");
-  options.node.description.own_addresses = own_addresses();
-  options.node.address = current_address(*membership, options.listen);
+  MemberOptions options = options_for(node_, *membership);
   route_to_managers(membership->managers, options.node.address.ip);  // before the first dial
   if (options.node.address != membership->address) {
     node_.log.info("the address of this node changed",

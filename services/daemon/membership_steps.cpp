@@ -5,6 +5,7 @@
 #include "core/base/printable.h"
 #include "platform/linux/os/systemd.h"
 #include "platform/linux/os/wall_clock.h"
+#include "services/daemon/successor.h"
 
 namespace es::daemon {
 
@@ -31,6 +32,12 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
       before.records.erase(name);
   }
   return before;
+}
+
+// A new membership would have this program's feature level.
+Status check_not_on_trial() {
+  if (trial_feature_level().value_or(kFeatureLevel) == kFeatureLevel) return {};
+  return unavailable("a new program is on trial on this node; try again in a minute");
 }
 
 }  // namespace
@@ -173,6 +180,7 @@ Status MembershipSteps::start_member() {
 }
 
 Status MembershipSteps::create(const api::InitOptions& options) {
+  ES_CHECK(check_not_on_trial());
   ES_TRY(entering_, create_cluster(options, node_.settings, node_.host.description()));
   return {};
 }
@@ -192,6 +200,8 @@ void MembershipSteps::restore(const api::InitOptions& options) {
 
 void MembershipSteps::request_admission(const api::JoinOptions& options) {
   constexpr auto kStep = membership::Step::kRequestAdmission;
+  if (const Status free = check_not_on_trial(); !free.ok())
+    return end(kStep, free, membership::Outcome::kRefused);
   auto plan = plan_join(options, node_.settings, node_.host.description());
   if (!plan.ok()) return end(kStep, plan.error(), membership::Outcome::kRefused);
   admission_.incarnation = plan->request.incarnation;

@@ -4,6 +4,7 @@
 
 #include "services/daemon/containers.h"
 #include "services/daemon/data_directory.h"
+#include "services/daemon/upgrader.h"
 
 namespace es::daemon {
 
@@ -18,6 +19,7 @@ struct Resources {
   images::LocalImages& images;
   distribution::ImageDistribution& image_distribution;
   Containers& containers;
+  Upgrader& upgrader;
 };
 
 }  // namespace es::daemon

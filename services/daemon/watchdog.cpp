@@ -5,6 +5,7 @@
 #include "core/base/printable.h"
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/current_member.h"
+#include "services/daemon/trial.h"
 
 namespace es::daemon {
 
@@ -39,7 +40,8 @@ void Watchdog::check() {
   if (is_stuck(before, then, progress_))
     log_.error("Raft is stuck; systemd will restart the daemon");
   else
-    os::notify_systemd("WATCHDOG=1\nSTATUS=" + one_line(status_line()));
+    os::notify_systemd("WATCHDOG=1\nSTATUS=" + one_line(status_line()) + "\n" +
+                       std::string(member_.has_leader() ? kHasLeaderLine : ""));
   timer_.after(*timeout_ / kChecksPerTimeout);
 }
 

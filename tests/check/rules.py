@@ -42,7 +42,8 @@ SERVICES = {
     "api": {"json", "http", "logs", "images"},
     "container_api": {"json", "http", "logs", "images", "api"},
     "cdi": {"json"},
-    "cli": {"json", "http", "version", "images", "registry", "config"},
+    "bundle": {"json", "images", "version"},
+    "cli": {"json", "http", "version", "images", "registry", "config", "bundle"},
 }
 SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
 MAIN = "services/daemon/main.cpp"  # joins the daemon and the command line into one program

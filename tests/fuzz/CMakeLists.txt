@@ -59,7 +59,7 @@ es_fuzz(settings
                 services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
 es_fuzz(text_template SOURCES services/cli/format/format_template.cpp LIBS es_json es_text_template)
-es_fuzz(bundle SOURCES services/cli/bundle/manifest.cpp LIBS es_json es_linux_layers)
+es_fuzz(bundle SOURCES services/bundle/manifest.cpp LIBS es_json es_linux_layers)
 es_fuzz(backup SOURCES services/cli/backup/backup_file.cpp services/cli/backup/sealed_stream.cpp
         LIBS es_wire es_linux_layers)
 es_fuzz(ssh_url SOURCES services/cli/client/ssh_url.cpp LIBS es_base)

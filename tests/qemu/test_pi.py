@@ -181,7 +181,8 @@ def test_bundle(lab):
     task = pi.wait_processes(SERVER, 1)
     pi.sh("cd /run && edgeswarm bundle key key >trusted.conf && { cat /usr/bin/edgeswarm; echo; } >program && "
           "edgeswarm bundle create -k key -p program a.bundle")
-    assert "Installed /usr/local/bin/edgeswarm, and restarted" in pi.sh("edgeswarm bundle apply --config /run/trusted.conf /run/a.bundle")
+    assert "Installed /usr/local/bin/edgeswarm, and restarted" in pi.sh(
+        "edgeswarm bundle apply --config /run/trusted.conf /run/a.bundle", timeout=240)
     assert pi.wait_processes(SERVER, 1) == task
 
 

@@ -17,7 +17,7 @@ Leader::Leader(Step& step, Replica& replica, NodeLiveness liveness, uint16_t gos
       reconciler_(step.prng.next()),
       decisions_(replica.tables(), liveness_, gossip_port),
       managers_(replica.raft().id(), liveness_) {
-  managers_.mark_dirty(*replica.tables().cluster());
+  nodes_changed();
   announcer_.send_hellos(step);
 }
 
@@ -60,8 +60,7 @@ void Leader::applied(Step& step, const ReplicaOutput& output) {
     reconciler_.on_event(event);
     sessions_.on_event(step, event);
     const auto* node = std::get_if<state::Altered<Node>>(&event);
-    if (node != nullptr || std::holds_alternative<state::Altered<Cluster>>(event))
-      managers_.mark_dirty(*replica_.tables().cluster());
+    if (node != nullptr || std::holds_alternative<state::Altered<Cluster>>(event)) nodes_changed();
     if (node == nullptr) continue;
     const NodeId id = node->object().id;
     if (node->removed()) {
@@ -86,7 +85,18 @@ void Leader::advance(Step& step) {
   if (proposer_.can_begin() && has_work(step.now)) begin_batch(step);
   if (proposer_.advance(step, certificates_.last_issued())) reconciler_.resync();
   if (roles_.change_members(step)) reconciler_.mark_dirty();
+  // Spares the cluster an election at each restart, and keeps an untried program from leading.
+  if (liveness_.is_self_on_trial()) roles_.hand_over(step, "this node restarts for an upgrade");
   sessions_.flush(step);
+}
+
+void Leader::nodes_changed() {
+  const auto cluster = replica_.tables().cluster();
+  managers_.mark_dirty(*cluster);
+  upgrades_.mark_dirty(*cluster);
+  const auto turn = replica_.tables().node(cluster->upgrade.node);
+  const bool is_on_trial = turn && turn->description.upgrade.state == UpgradeState::kRunning;
+  liveness_.set_on_trial(is_on_trial ? turn->id : NodeId());
 }
 
 void Leader::update_liveness(Step& step) {
@@ -94,7 +104,7 @@ void Leader::update_liveness(Step& step) {
   liveness_.set_heartbeat(cluster->spec.heartbeat);
   liveness_.set_startup_grace(failover_policy_of(cluster->spec.labels).startup_grace);
   if (liveness_.refresh(step.now)) {
-    managers_.mark_dirty(*cluster);
+    nodes_changed();
     reconciler_.mark_dirty();
     announcer_.reset_hello_backoff(step.now);
   }
@@ -109,7 +119,7 @@ void Leader::update_liveness(Step& step) {
 bool Leader::has_work(Instant now) const {
   return reconciler_.has_work(now) || commands_.has_work() || sessions_.has_work() ||
          registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
-         now >= gossip_keys_.next_deadline();
+         upgrades_.has_work() || now >= gossip_keys_.next_deadline();
 }
 
 void Leader::begin_batch(Step& step) {
@@ -128,6 +138,7 @@ void Leader::begin_batch(Step& step) {
   advance_rotation(draft);
   const auto role_reasons = managers_.process(step.now, draft, completions);
   roles_.appoint_managers(draft);
+  upgrades_.process(draft, liveness_.states(), liveness_.self(), completions);
   raise_feature_level(draft, replica_.feature_level());
   const auto restarts = reconciler_.run(step, draft, liveness_.states());
 

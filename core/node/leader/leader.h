@@ -28,6 +28,7 @@
 #include "core/node/leader/reconciler.h"
 #include "core/node/leader/role_manager.h"
 #include "core/node/leader/session_server.h"
+#include "core/node/leader/upgrade_controller.h"
 
 namespace es::node {
 
@@ -96,6 +97,7 @@ class Leader {
   Instant next_deadline() const;
 
  private:
+  void nodes_changed();
   void update_liveness(Step& step);
   bool has_work(Instant now) const;
   void begin_batch(Step& step);
@@ -107,6 +109,7 @@ class Leader {
   Reconciler reconciler_;
   DecisionLog decisions_;
   ManagerReconciler managers_;
+  UpgradeController upgrades_;
   RoleManager roles_{replica_};
   CommandQueue commands_{replica_, liveness_.states(), roles_};
   SessionServer sessions_{replica_, liveness_};

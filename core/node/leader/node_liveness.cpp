@@ -190,6 +190,8 @@ NodeState NodeLiveness::postpone_down(Instant now, NodeId node, const LivenessIn
   if (heartbeat_ > kDefaultHeartbeatInterval && waits_until(last_heard + heartbeat_ * 3))
     return NodeState::kDisconnected;
   if (states_.of(node) == NodeState::kDown) return NodeState::kDown;
+  if (node == on_trial_ && waits_until(last_heard + kTrialGracePeriod))
+    return NodeState::kDisconnected;
 
   // The silence of the others says nothing about them. When the link returns, their ports of the
   // switch may follow later.

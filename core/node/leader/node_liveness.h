@@ -64,6 +64,10 @@ constexpr Duration kHelloGracePeriod = seconds(3);
 // tasks. It adds to the time until the tasks of a dead node move.
 constexpr Duration kDownGracePeriod = milliseconds(1'500);
 
+// How long a node whose new program is on trial may be silent and keep its tasks. Must leave the
+// previous program the time to start, after the new one has hung.
+constexpr Duration kTrialGracePeriod = kMaxTrialSilence + seconds(15);
+
 // How long a node that gossip declares dead stays ready while its session is probed, so that a
 // false report does not steer new tasks to other nodes. Must exceed a round trip, and stay far
 // below kDownGracePeriod.
@@ -137,6 +141,8 @@ class NodeLiveness {
   }
   // The node accepts connections, but they make no progress. This only changes the reason.
   void record_stall(NodeId node);
+  // The node to which an upgrade has given a new program; empty: none.
+  void set_on_trial(NodeId node) { dirty_ = std::exchange(on_trial_, node) != node || dirty_; }
   // As in ClusterSpec.
   void set_heartbeat(Duration period) {
     dirty_ = std::exchange(heartbeat_, period) != period || dirty_;
@@ -148,6 +154,8 @@ class NodeLiveness {
   bool refresh(Instant now);
   Instant next_deadline() const { return next_deadline_; }
 
+  NodeId self() const { return self_; }
+  bool is_self_on_trial() const { return on_trial_ == self_; }
   const state::Liveness& states() const { return states_; }
   // The inputs for the node; defaults for the leader itself.
   LivenessInfo info_of(NodeId node) const;
@@ -173,6 +181,7 @@ class NodeLiveness {
   NodeState postpone_down(Instant now, NodeId node, const LivenessInfo& info);
 
   NodeId self_;
+  NodeId on_trial_;
   bool is_self_shutting_down_ = false;
   LinkState link_;
   std::optional<Startup> startup_;

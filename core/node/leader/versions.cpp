@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/model/label_registry.h"
+#include "core/orchestrator/upgrade.h"
 #include "core/wire/codec.h"
 
 namespace es::node {
@@ -52,11 +53,16 @@ std::optional<Error> version_error(const state::Tables& tables, uint32_t own_lev
     if (node && node->feature_level < cluster->feature_level)
       return needs_update(*node, "before you promote it");
   }
-  if (cluster->feature_level >= own_level || level_of(command) <= cluster->feature_level)
+  // A program on trial knows more commands than its level allows.
+  if (cluster->feature_level >= std::max(own_level, kFeatureLevel) ||
+      level_of(command) <= cluster->feature_level)
     return std::nullopt;
   const auto oldest = oldest_manager(state::Draft(tables));
-  return oldest ? std::optional(needs_update(*oldest, "before you use this feature"))
-                : std::nullopt;
+  if (!oldest) return std::nullopt;
+  if (cluster->upgrade.state != UpgradeState::kCompleted)
+    return Error{Errc::kPrecondition,
+                 "this feature needs the upgrade to be complete; see `edgeswarm status`"};
+  return needs_update(*oldest, "before you use this feature");
 }
 
 void raise_feature_level(state::Draft& draft, uint32_t own_level) {
@@ -65,7 +71,7 @@ void raise_feature_level(state::Draft& draft, uint32_t own_level) {
   const auto oldest = oldest_manager(draft);
   if (!oldest) return;
   const uint32_t level = oldest->feature_level;
-  if (level <= before->feature_level) return;
+  if (level <= before->feature_level || orchestrator::holds_feature_level(draft, level)) return;
   Cluster cluster = *before;
   cluster.feature_level = level;
   draft.put(std::move(cluster));

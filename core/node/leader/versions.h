@@ -23,7 +23,8 @@ constexpr const char* kTooOldToJoin =
 std::optional<Error> version_error(const state::Tables& tables, uint32_t own_level,
                                    const orchestrator::Command& command);
 
-// Raises the cluster's feature level to the lowest level of its managers. It never decreases.
+// Raises the cluster's feature level to the lowest level of its managers, unless an upgrade is
+// incomplete. It never decreases.
 void raise_feature_level(state::Draft& draft, uint32_t own_level);
 
 }  // namespace es::node

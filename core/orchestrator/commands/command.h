@@ -253,16 +253,33 @@ struct FinishRestore {
   bool operator==(const FinishRestore&) const = default;
 };
 
+// Begins to roll out the programs of a bundle, or to undo the last roll-out
+// (core/orchestrator/upgrade.h).
+struct StartUpgrade {
+  static constexpr uint32_t kSince = kLifecycleLevel;
+  std::string bundle;        // its digest
+  std::string name;          // for messages
+  bool is_rollback = false;  // the other members are then ignored
+
+  static constexpr auto fields() {
+    using S = StartUpgrade;
+    return field_list(field(1, "Bundle", &S::bundle), field(2, "Name", &S::name),
+                      field(3, "Rollback", &S::is_rollback));
+  }
+  bool operator==(const StartUpgrade&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, CreateSample>;
+                 RestoreVolume, FinishRestore, StartUpgrade, CreateSample>;
 #else
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
-                                   PromoteVolume, UpdateVolume, RestoreVolume, FinishRestore>;
+using LaterCommands =
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
+                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
+                 RestoreVolume, FinishRestore, StartUpgrade>;
 #endif
 
 using Command =

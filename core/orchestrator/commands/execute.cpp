@@ -23,6 +23,7 @@
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
 #include "core/state/growth.h"
 #include "core/wire/codec.h"
@@ -286,6 +287,11 @@ Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(start_run_now(draft, command.id, context.wall));
   return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const StartUpgrade& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(start_upgrade(command, draft, context));
+  return CommandResult{std::to_string(draft.cluster()->upgrade.order.id), {}};
 }
 
 size_t count_managers(const Draft& draft) {

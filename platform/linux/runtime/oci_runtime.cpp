@@ -34,9 +34,9 @@ bool executable(const std::string& path) {
 }
 
 // Empty if another user owns it: in a directory such as /tmp, anybody can put a file there.
-std::string crun_beside_program() {
+std::string own_crun() {
   const std::string program = os::program_path();
-  std::string crun = program.substr(0, program.rfind('/')) + "/crun";
+  std::string crun = crun_path_for(program);
   struct stat ours = {};
   struct stat theirs = {};
   if (stat(program.c_str(), &ours) != 0 || lstat(crun.c_str(), &theirs) != 0) return {};
@@ -45,7 +45,7 @@ std::string crun_beside_program() {
 
 std::optional<OciRuntime> find_installed(OciRuntime::Kind kind) {
   std::vector<std::string> paths;
-  if (kind == OciRuntime::Kind::kCrun) paths = {kPackagedCrun, crun_beside_program()};
+  if (kind == OciRuntime::Kind::kCrun) paths = {own_crun(), kPackagedCrun};
   for (const std::string directory : kDirectories)
     paths.push_back(directory + "/" + std::string(name_of(kind)));
   const auto found = std::ranges::find_if(paths, executable);
@@ -62,6 +62,11 @@ std::vector<std::string> base_command(const OciRuntime& oci_runtime,
 }
 
 }  // namespace
+
+std::string crun_path_for(const std::string& program) {
+  const std::string directory = program.substr(0, program.rfind('/'));
+  return directory == "/usr/bin" ? kPackagedCrun : directory + "/crun";
+}
 
 Result<OciRuntime> find_oci_runtime(const std::string& configured) {
   if (!configured.empty()) {

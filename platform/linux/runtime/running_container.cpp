@@ -113,7 +113,7 @@ void RunningContainer::on_start_timeout() {
 void RunningContainer::on_shim_end() {
   if (state_ == State::kEnded) return;
   siginfo_t reaped{};
-  // Fails for an adopted shim, which is not a child of this process.
+  // Fails for an adopted shim, unless the daemon has kept its process ID in an upgrade.
   waitid(P_PID, static_cast<id_t>(shim_pid_), &reaped, WEXITED | WNOHANG);
   if (state_ == State::kStarting && !timed_out_) check_started();
   if (state_ == State::kEnded) return;

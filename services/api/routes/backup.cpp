@@ -7,7 +7,7 @@
 #include "services/api/access.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
-#include "services/api/routes/task_streams.h"
+#include "services/api/streams/socket_stream.h"
 
 namespace es::api {
 
@@ -57,7 +57,7 @@ void open_backup_stream(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
   if (call->cluster.liveness(node->id) == NodeState::kDown)
     return call->fail(unavailable("it is down"));
-  join_stream(call, node->id, {{}, wire::StreamPurpose::kBackup}, "");
+  reply_with_stream(call, node->id, {{}, wire::StreamPurpose::kBackup}, "");
 }
 
 class StateUpload final : public http::BodySink {

@@ -10,6 +10,7 @@
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
 #include "services/api/routes/routes.h"
+#include "services/api/routes/upgrade.h"
 #include "services/api/views.h"
 
 namespace es::api {
@@ -76,6 +77,7 @@ void show_overview(const CallPtr& call) {
   if (const auto cluster = tables.cluster())
     out["ManagersKept"] = manager_policy_of(cluster->spec.labels).count;
   if (tables.cluster() && tables.cluster()->is_restoring) out["Restoring"] = true;
+  out["Upgrade"] = upgrade_summary(*call);
   out["Nodes"] = Json::array();
   out["Services"] = Json::array();
   for (const auto& [id, node] : tables.rows<Node>())

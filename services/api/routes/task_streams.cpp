@@ -2,19 +2,17 @@
 // (docs/decisions/0051-streams-to-tasks.md). Neither waits for a leader, because a shell is needed
 // most when the cluster is in trouble.
 
-#include "services/api/routes/task_streams.h"
-
 #include <algorithm>
 #include <tuple>
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
-#include "platform/linux/os/file.h"
 #include "services/api/access.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/containers.h"
 #include "services/api/routes/routes.h"
+#include "services/api/streams/socket_stream.h"
 
 namespace es::api {
 
@@ -131,7 +129,7 @@ void open_task_stream(const CallPtr& call) {
   const std::string node = host_name_of(*call, task->node_id);
   if (task->node_id != call->membership.status().node) log_request(*call, target, *task, node);
   const std::string subject = "cannot reach " + task_name(*task) + " on node " + node + ": ";
-  join_stream(call, task->node_id, target, subject);
+  reply_with_stream(call, task->node_id, target, subject);
 }
 
 constexpr std::array kTaskStreamRoutes{
@@ -140,22 +138,6 @@ constexpr std::array kTaskStreamRoutes{
 };
 
 }  // namespace
-
-void join_stream(const CallPtr& call, NodeId node, const wire::StreamTarget& target,
-                 const std::string& subject) {
-  call->cluster.open_stream(node, target, [call, subject](const Status& answer) {
-    if (!answer.ok()) {
-      call->fail({answer.error().code, subject + answer.error().message});
-      return os::FileHandle();
-    }
-    http::Hijacked client = call->responder.hijack();
-    const bool is_open =
-        client.socket && client.input.empty() &&
-        os::write_all(client.socket.get(),
-                      "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
-    return is_open ? std::move(client.socket) : os::FileHandle();
-  });
-}
 
 std::span<const Route> task_stream_routes() { return kTaskStreamRoutes; }
 

@@ -27,7 +27,7 @@ constexpr Topic kTopics[] = {
     {"", "init join join-token leave", "Create a cluster, and add boards to it"},
     {"", "node device", "List and manage nodes; list their devices"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
-    {"", "backup restore", "Save the cluster; bring it back"},
+    {"", "backup restore upgrade", "Save and restore it; upgrade edgeswarm"},
     {"Applications", "stack service", "Deploy, update and scale; read the logs"},
     {"", "network volume secret config", "Manage what services use"},
     {"", "image bundle login logout", "Bring images to the cluster"},

@@ -1,19 +1,13 @@
 #include "services/cli/bundle/installer.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-
 #include <algorithm>
 #include <map>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/board/board.h"
-#include "platform/linux/layers/layer_store.h"
-#include "platform/linux/os/atomic_file.h"
-#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/os_error.h"
+#include "services/bundle/series.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
@@ -47,10 +41,7 @@ class Installer {
  private:
   enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
 
-  // "SEQUENCE DIGEST"
-  std::string record() const {
-    return std::to_string(manifest_.sequence) + " " + bundle_.header().digest;
-  }
+  std::string record() const { return series_record(bundle_.header()); }
   std::string label() const { return "edgeswarm.bundle." + manifest_.name; }
   Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
@@ -61,7 +52,6 @@ class Installer {
   Status check_stacks(const std::vector<const Part*>& stacks);
   Status deploy(const Part& part);
   Status deploy_all(const std::vector<const Part*>& stacks);
-  Status replace_program(const Part& part, const std::string& path);
   Result<Outcome> load_and_deploy(const std::vector<const Part*>& archives, bool node_needs_apply);
 
   const Console& console_;
@@ -74,14 +64,8 @@ class Installer {
 };
 
 Result<bool> Installer::needs_apply(const std::string& last_record, const char* owner) const {
-  if (last_record.empty()) return true;
-  if (last_record == record()) return options_.reapply;
-  const uint64_t last = parse_count(cut_at(last_record, ' ').first).value_or(0);
-  if (manifest_.sequence > last) return true;
-  return Error{Errc::kPrecondition,
-               bundle_.path() + " has sequence " + std::to_string(manifest_.sequence) + ", but " +
-                   owner + " already has sequence " + std::to_string(last) + " of bundle \"" +
-                   manifest_.name + "\"; to go back to older stacks, put them into a new bundle"};
+  ES_CHECK(check_sequence(bundle_.header(), last_record, bundle_.path(), owner));
+  return last_record != record() || options_.reapply;
 }
 
 // Returns the parts of this kind that can run on this node. The best platform match comes last, so
@@ -93,9 +77,7 @@ Result<std::vector<const Part*>> Installer::matching_parts(PartKind kind) const 
     if (part.kind != kind) continue;
     std::optional<int> fit = kind == PartKind::kStack ? std::optional(0) : std::nullopt;
     for (const Platform& platform : part.platforms) {
-      // A 32-bit program would turn this into a 32-bit node.
-      if (kind != PartKind::kProgram || runs_natively(platform_, platform))
-        fit = std::max(fit, images::match_platform(platform_, platform));
+      fit = std::max(fit, images::match_platform(platform_, platform));
       if (std::ranges::count(others, platform_text(platform)) == 0)
         others.push_back(platform_text(platform));
     }
@@ -176,25 +158,12 @@ Status Installer::deploy_all(const std::vector<const Part*>& stacks) {
   return update_cluster(engine_, set_label, "");
 }
 
-// An older program may be unable to read the store of this node.
-Status Installer::replace_program(const Part& part, const std::string& path) {
-  const std::string installed = os::read_file(path, kMaxProgramBytes).value_or("");
-  if (part.commit_time < commit_time_of(installed)) {
-    console_.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
-    return {};
-  }
-  if (layers::digest_of(installed) == part.digest) return {};
-  ES_TRY(const std::string program, read_part(part, kMaxProgramBytes));
-  return update_program(console_, path, program, options_.may_restart);
-}
-
 // Asks the daemon anew, because it may be that of the bundle by now.
 Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Part*>& archives,
                                                       bool node_needs_apply) {
   ES_TRY(const auto stacks, matching_parts(PartKind::kStack));
   if (archives.empty() && stacks.empty()) return Outcome::kNothingToDeploy;
   ES_TRY(const Json info, engine_.get("/info"));
-  // With autolock, the restart for the bundle's program has just locked this manager.
   if (!stacks.empty() && text_at(info, "/Swarm/LocalNodeState") == "locked")
     return unavailable(
         "this manager is locked, so the bundle's stacks are not deployed; run `edgeswarm swarm "
@@ -218,41 +187,30 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   return Outcome::kDeployed;
 }
 
-// Serializes concurrent installations, which could otherwise both pass the sequence check. Empty
-// if no daemon has made the directory yet.
-Result<os::FileHandle> lock_data_directory(const std::string& path) {
-  if (!os::exists(path)) return os::FileHandle();
-  ES_TRY(os::FileHandle lock, os::open_file(path, O_RDONLY | O_DIRECTORY));
-  while (flock(lock.get(), LOCK_EX) != 0) {
-    if (errno != EINTR) return os::os_error("cannot lock " + path);
-  }
-  return lock;
-}
-
 Status Installer::run() {
   ES_TRY(const auto archives, matching_parts(PartKind::kImages));
-  ES_TRY(const auto programs, matching_parts(PartKind::kProgram));
+  const auto programs = programs_for(manifest_, platform_);
+  if (!programs.ok()) return invalid(bundle_.path() + " " + programs.error().message);
   const Result<Json> info = engine_.get("/info");
-  if (!info.ok() && programs.empty()) return info.error();
+  if (!info.ok() && programs->edgeswarm == nullptr) return info.error();
   const std::string data = info.ok() ? text_at(*info, "/DockerRootDir") : options_.data_directory;
-  ES_TRY(const os::FileHandle lock, lock_data_directory(data));
-  const std::string record_file = data + "/bundles/" + manifest_.name;
-  const auto last_record = os::read_small_file(record_file);
-  if (!last_record.ok() && last_record.error().code != Errc::kNotFound) return last_record.error();
-  ES_TRY(const bool node_needs_apply,
-         needs_apply(last_record.ok() ? *last_record : "", "this node"));
+  // No daemon may have made the directory yet.
+  ES_TRY(const os::FileHandle lock,
+         os::exists(data) ? lock_installation(data, true) : os::FileHandle());
+  ES_TRY(const std::string last_record, read_series_record(data, manifest_.name));
+  ES_TRY(const bool node_needs_apply, needs_apply(last_record, "this node"));
   ES_CHECK(bundle_.verify());
 
-  // First, because the rest may fail for the very reason that the program is meant to remove.
-  if (node_needs_apply && !programs.empty())
-    ES_CHECK(replace_program(*programs.back(), info.ok()
-                                                   ? text_at(*info, "/Program")
-                                                   : installed_program(options_.may_restart)));
-  ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
-  if (node_needs_apply && lock) {
-    ES_CHECK(os::make_directories(data + "/bundles", 0700));
-    ES_CHECK(os::write_file_atomically(record_file, record(), 0600));
+  // First, because the rest may fail for the very reason that the program is meant to remove. Also
+  // if the bundle counts as applied: its program may have failed its trial since.
+  if (programs->edgeswarm != nullptr) {
+    const std::string installed =
+        info.ok() ? text_at(*info, "/Program") : installed_program(options_.is_system_daemon);
+    ES_CHECK(update_program(console_, info.ok() ? &engine_ : nullptr, bundle_, *programs, installed,
+                            data));
   }
+  ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
+  if (node_needs_apply && lock) ES_CHECK(write_series_record(data, manifest_.name, record()));
   const std::string title = manifest_.title();
   console_.out(node_needs_apply || outcome == Outcome::kDeployed
                    ? "Applied bundle " + title + ".\n"

@@ -3,21 +3,23 @@
 // cluster. The node and the cluster each record the last bundle of every name, but only when their
 // part is complete. So after a power cut, the same command finishes the work.
 
-#include "services/cli/bundle/bundle_file.h"
+#include "services/bundle/bundle_file.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/console.h"
 
 namespace es::cli::bundle {
 
+using namespace es::bundle;
+
 struct InstallOptions {
-  bool reapply = false;        // apply the bundle even if it is already applied
-  bool may_restart = false;    // see update_program()
-  std::string data_directory;  // used if the daemon does not answer
+  bool reapply = false;           // apply the bundle even if it is already applied
+  bool is_system_daemon = false;  // see installed_program()
+  std::string data_directory;     // used if the daemon does not answer
 };
 
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
 // node's last one (kPrecondition), or for other processors (kInvalid). Then installs the program,
-// which needs no daemon, so that a bundle can repair a board. Later errors: kPrecondition (without
+// which needs no daemon, so that a bundle can repair a board. Later errors: those of update_program(); kPrecondition (without
 // its base, or older than the cluster's last one), kIo, those of the daemon.
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options);

@@ -11,13 +11,12 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/bundle/programs.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/image_config.h"
 #include "services/json/json.h"
-#include "services/json/time_text.h"
-#include "services/version/version.h"
 
 namespace es::cli::bundle {
 
@@ -65,18 +64,6 @@ Status write_and_sync(const std::string& path, const std::string& header,
 
 }  // namespace
 
-// The executable contains the marker twice: before the time, and as this function's constant.
-std::optional<WallTime> commit_time_of(std::string_view program) {
-  constexpr std::string_view kMarker = ES_COMMIT_TIME_MARK;
-  std::optional<WallTime> found;
-  for (size_t at = program.find(kMarker); at != program.npos; at = program.find(kMarker, at + 1)) {
-    const std::string_view rest = program.substr(at + kMarker.size());
-    found = std::max(found.value_or(WallTime()),
-                     json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
-  }
-  return found;
-}
-
 Result<Content> pack_images(const std::string& path) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
   layers::FilePart bytes(std::move(file));
@@ -110,6 +97,18 @@ Result<Content> pack_program(const std::string& path) {
   content.part.platforms = {*platform};
   content.part.commit_time = *commit_time;
   return content;
+}
+
+Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents) {
+  ES_TRY(std::string program, os::read_file(path, kMaxProgramBytes));
+  const auto platform = platform_of_program(program);
+  for (const Content& other : contents) {
+    if (other.part.kind != PartKind::kProgram || other.part.platforms.front() != platform) continue;
+    Content content = in_memory(PartKind::kCrun, file_name(path), std::move(program));
+    content.part.platforms = other.part.platforms;
+    return content;
+  }
+  return invalid(path + " is not a program for the processor of any --program");
 }
 
 Result<Content> pack_stack(const Console& console, const std::string& name,

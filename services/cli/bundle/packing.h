@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "services/cli/bundle/manifest.h"
+#include "services/bundle/manifest.h"
 #include "services/cli/console.h"
 
 namespace es::cli::bundle {
 
-// Programs and stacks are held in memory. The first limit must fit a build with debug information,
-// the second a stack with its configs in base64.
-constexpr size_t kMaxProgramBytes = 256 << 20;
+using namespace es::bundle;
+
+// A stack is held in memory. This must fit one with its configs in base64.
 constexpr size_t kMaxStackBytes = 4 << 20;
 
 struct Content {
@@ -20,14 +20,12 @@ struct Content {
   std::string bytes;
 };
 
-// Returns the time of the commit that an edgeswarm executable was built from; nothing for any other
-// bytes.
-std::optional<WallTime> commit_time_of(std::string_view program);
-
 // Packs an image archive in a format that `edgeswarm image load` accepts.
 Result<Content> pack_images(const std::string& path);
 // Packs an edgeswarm executable for any supported architecture.
 Result<Content> pack_program(const std::string& path);
+// Packs crun. Errors: kInvalid unless `contents` has an edgeswarm for the same architecture.
+Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents);
 // Packs the compose files of a stack. Resolves variables and reads configs now, so that a board
 // needs no other file. Prints warnings.
 Result<Content> pack_stack(const Console& console, const std::string& name,

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/runtime/oci_runtime.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
@@ -39,6 +40,23 @@ Result<config::Settings> settings_in(const Console& console, const std::string& 
   for (const config::ConfigError& problem : problems)
     console.err("WARNING: " + one_line(path + ": " + problem.message) + "\n");
   return settings;
+}
+
+// A release has its crun beside edgeswarm.
+Status add_programs(const std::vector<std::string>& programs, const std::vector<std::string>& cruns,
+                    std::vector<bundle::Content>& contents) {
+  for (const std::string& path : programs) {
+    ES_TRY(contents.emplace_back(), bundle::pack_program(path));
+    if (!cruns.empty()) continue;
+    auto crun = bundle::pack_crun(
+        runtime::crun_path_for(path.find('/') == path.npos ? "./" + path : path), contents);
+    if (crun.ok()) contents.push_back(std::move(*crun));
+  }
+  for (const std::string& path : cruns) {
+    ES_TRY(bundle::Content crun, bundle::pack_crun(path, contents));
+    contents.push_back(std::move(crun));
+  }
+  return {};
 }
 
 std::string bundle_text(const bundle::Header& header, size_t columns) {
@@ -89,6 +107,7 @@ Result<int> bundle_create(Call& call) {
   std::string base_file;
   std::vector<std::string> archives;
   std::vector<std::string> programs;
+  std::vector<std::string> cruns;
   std::map<std::string, std::vector<std::string>> stacks;
   std::vector<std::string> paths;
   Syntax syntax(call, {"bundle create -k field.key -i app.tar -s shop=compose.yaml a.bundle",
@@ -98,6 +117,8 @@ Result<int> bundle_create(Call& call) {
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.texts(programs, "p,program", "FILE",
                "Add an edgeswarm executable; repeat for each architecture");
+  syntax.texts(cruns, "crun", "FILE",
+               "Add this crun, instead of those beside the executables; can be repeated");
   syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
                [&stacks](const std::string& text) -> Status {
                  const KeyValue stack = split_key_value(text);
@@ -130,9 +151,7 @@ Result<int> bundle_create(Call& call) {
   for (const auto& [name, files] : stacks) {
     ES_TRY(contents.emplace_back(), bundle::pack_stack(call.console, name, files));
   }
-  for (const std::string& path : programs) {
-    ES_TRY(contents.emplace_back(), bundle::pack_program(path));
-  }
+  ES_CHECK(add_programs(programs, cruns, contents));
   for (const std::string& path : archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
   }
@@ -185,7 +204,7 @@ Result<int> bundle_apply(Call& call) {
   ES_TRY(const config::Settings settings, settings_in(call.console, config));
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
-  options.may_restart = call.endpoint == kDefaultSocket;
+  options.is_system_daemon = call.endpoint == kDefaultSocket;
   options.data_directory = settings.data_dir;
   use_configured_socket(call, settings);
   EngineClient engine(call.endpoint);

@@ -12,7 +12,7 @@ Result<int> volume_update(Call& call) {
   std::vector<std::string> removed;
   std::vector<std::string> names;
   Syntax syntax(call, {"volume update --label-add edgeswarm.volume.mirror=5m shop_db",
-                       "volume update --label-add edgeswarm.volume.freeze-timeout=20s shop_db",
+                       "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
                        "volume update --label-rm edgeswarm.volume.mirror shop_db"});
   syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
   syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");

@@ -48,6 +48,7 @@ Result<Json> fetch_overview(EngineClient& engine, bool with_tasks) {
       out["FaultTolerance"] = text_at(known, "/FaultTolerance");
       out["ManagersKept"] = number_at(known, "/ManagersKept");
       if (flag_at(known, "/Restoring")) out["Restoring"] = true;
+      out["Upgrade"] = value_at(known, "/Upgrade");
       if (const auto age_s = engine.stale_age_s()) out["StaleSeconds"] = *age_s;
     } else {
       out["ClusterError"] = cluster.error().message;

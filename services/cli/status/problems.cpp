@@ -120,6 +120,22 @@ void check_membership(const Json& overview, std::vector<Problem>& all) {
                  "edgeswarm join-token manager");
 }
 
+void check_upgrade(const Json& upgrade, std::vector<Problem>& all) {
+  const Findings cluster(all, "cluster", "");
+  const bool is_rollback = flag_at(upgrade, "/Rollback");
+  const std::string what = (is_rollback ? "the rollback of bundle " : "the upgrade to bundle ") +
+                           text_at(upgrade, "/Name");
+  const std::string state = text_at(upgrade, "/State");
+  if (state == "failed")
+    cluster.error("upgrade-stopped", what + " has stopped: " + text_at(upgrade, "/Error"),
+                  "edgeswarm upgrade FILE, or edgeswarm upgrade --rollback");
+  const std::string activity = text_at(upgrade, "/Activity");
+  if (state == "running")
+    cluster.warn("upgrade-running",
+                 what + " is not complete" + (activity.empty() ? "" : ": " + activity),
+                 "edgeswarm node ls");
+}
+
 // Returns false if the node is not ready.
 bool check_liveness(const Json& node, const Findings& found) {
   const std::string state = text_at(node, "/State");
@@ -303,6 +319,7 @@ void check_volume_copy(const Json& copy, std::vector<Problem>& all) {
 std::vector<Problem> find_problems(const Json& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
+  check_upgrade(value_at(overview, "/Upgrade"), all);
   for (const Json& node : value_at(overview, "/Nodes")) check_node(overview, node, all);
   for (const Json& service : value_at(overview, "/Services")) check_service(service, all);
   for (const Json& copy : value_at(overview, "/Volumes")) check_volume_copy(copy, all);

@@ -45,6 +45,7 @@ class LocalHost final : public api::HostBackend {
   api::DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return node_.host.description(); }
   void add_metrics(api::MetricList& all) const override;
+  Status begin_trial() override { return node_.upgrader.begin_trial(); }
 
  private:
   const Resources& node_;

@@ -26,7 +26,7 @@ OTHER_ARCH = "arm/v7"  # than the machine that runs the tests
 
 @pytest.fixture(scope="module")
 def lab(lab):
-    lab.form(("m1", "m2"), ("w1",), with_image=False)
+    lab.form(("m1", "m2"), ("w1",), flags=("--upgrade-trial", "1s"), with_image=False)
     lab.key = os.path.join(lab.directory, "field.key")
     lab.config = lab.write("edgeswarm.conf", run_bundle(lab, "key", lab.key).stdout)
     lab.write("greeting", "hello")
@@ -169,10 +169,8 @@ def test_program_upgrade(lab):
     expect_refused(board, with_program("1", newer[:16] + b"\0" + newer[17:]), "does not run on this board")
     expect_applied(board, with_program("2", earlier), "Keeping edgeswarm, which is newer")
     assert pathlib.Path(board.binary).read_bytes() == ours
-    expect_applied(board, with_program("3", newer), "Restart the daemon")
     processes = board.shims()
-    board.stop_daemon()
-    board.start_daemon()
+    expect_applied(board, with_program("3", newer), "restarted the daemon")
     assert (board.get("/version")["BuildTime"][:2], board.shims()) == ("21", processes)
 
 

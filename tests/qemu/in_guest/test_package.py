@@ -92,7 +92,7 @@ def test_bundle(lab):
         newer = file.read() + b"newer"
     assert "restarted the daemon" in apply_program(1, newer).stdout
     assert "the old one was restored" in apply_program(2, newer.replace(b"/var/lib/edgeswarm", b"/proc/no/edgeswarm")).stderr
-    assert sh(f"tail -c 5 /proc/{unit('MainPID')}/exe; ls /usr/bin/edgeswarm*") == "newer/usr/bin/edgeswarm"
+    assert sh(f"tail -c 5 /proc/{unit('MainPID')}/exe; echo /usr/bin/edgeswarm*") == "newer/usr/bin/edgeswarm /usr/bin/edgeswarm.previous"
     expect_adopted(lab)
 
 

@@ -55,6 +55,7 @@ struct FakeHost final : HostBackend {
   DaemonInfo daemon_info() const override;
   NodeDescription description() const override { return described; }
   void add_metrics(MetricList&) const override {}
+  Status begin_trial() override { return {}; }
 };
 
 struct FakeTasks final : TaskBackend {

@@ -5,7 +5,7 @@
 #include "doctest/doctest.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/bundle/bundle_file.h"
+#include "services/bundle/bundle_file.h"
 #include "services/cli/bundle/packing.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 

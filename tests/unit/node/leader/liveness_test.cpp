@@ -97,6 +97,18 @@ TEST_CASE("with a heartbeat above the default, a dead node keeps its tasks for t
   CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
 }
 
+TEST_CASE("a node whose new program is on trial keeps its tasks until the old one can be back") {
+  NodeLiveness liveness(node_id(1));
+  liveness.set_on_trial(node_id(2));
+  liveness.admit(kTermBegan, node_id(2));
+  liveness.record_contact(at(10), node_id(2));
+  liveness.set_gossip_state(node_id(2), GossipState::kDead, at(12));
+  liveness.refresh(at(54.9));
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDisconnected);
+  liveness.refresh(at(55));
+  CHECK(liveness.states().of(node_id(2)) == NodeState::kDown);
+}
+
 TEST_CASE("without messages every node is down in the end, whatever its state was") {
   for (const GossipState gossip :
        {GossipState::kNotSeen, GossipState::kAlive, GossipState::kDead, GossipState::kLeft}) {

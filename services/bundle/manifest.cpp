@@ -1,4 +1,4 @@
-#include "services/cli/bundle/manifest.h"
+#include "services/bundle/manifest.h"
 
 #include <algorithm>
 
@@ -8,7 +8,7 @@
 #include "services/json/read.h"
 #include "services/json/write.h"
 
-namespace es::cli::bundle {
+namespace es::bundle {
 
 namespace {
 
@@ -72,4 +72,4 @@ Result<Header> parse_header(std::string_view start, const std::vector<std::strin
   return header;
 }
 
-}  // namespace es::cli::bundle
+}  // namespace es::bundle

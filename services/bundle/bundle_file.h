@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "platform/linux/layers/byte_source.h"
-#include "services/cli/bundle/manifest.h"
+#include "services/bundle/manifest.h"
 
-namespace es::cli::bundle {
+namespace es::bundle {
 
 class BundleFile {
  public:
@@ -37,4 +37,4 @@ class BundleFile {
   Header header_;
 };
 
-}  // namespace es::cli::bundle
+}  // namespace es::bundle

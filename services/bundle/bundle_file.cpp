@@ -1,4 +1,4 @@
-#include "services/cli/bundle/bundle_file.h"
+#include "services/bundle/bundle_file.h"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
-namespace es::cli::bundle {
+namespace es::bundle {
 
 Result<BundleFile> BundleFile::open(const std::string& path,
                                     const std::vector<std::string>* trusted) {
@@ -44,4 +44,4 @@ Result<std::unique_ptr<layers::ByteSource>> BundleFile::read(const Part& part) c
       corrupt(path_ + " is damaged or was changed: " + part.name + " does not match its digest")));
 }
 
-}  // namespace es::cli::bundle
+}  // namespace es::bundle

@@ -13,17 +13,17 @@
 #include "core/model/platform.h"
 #include "platform/linux/crypto/private_key.h"
 
-namespace es::cli::bundle {
+namespace es::bundle {
 
 // Both limits are part of the file format. The header is read into memory before it is verified; it
 // has 1 KiB for each of kMaxParts parts.
 constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
-enum class PartKind : uint8_t { kImages, kStack, kProgram };
+enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun };
 constexpr auto enum_names(PartKind) {
   return std::array{EnumName{PartKind::kImages, "images"}, EnumName{PartKind::kStack, "stack"},
-                    EnumName{PartKind::kProgram, "program"}};
+                    EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"}};
 }
 
 struct Part {
@@ -85,4 +85,4 @@ std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey&
 Result<Header> parse_header(std::string_view start,
                             const std::vector<std::string>* trusted = nullptr);
 
-}  // namespace es::cli::bundle
+}  // namespace es::bundle

@@ -1,0 +1,78 @@
+#pragma once
+// The upgrade of edgeswarm itself: what the cluster rolls out, and what each node reports about it
+// (docs/decisions/0057-upgrades.md).
+
+#include <array>
+#include <cstdint>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/base/time.h"
+
+namespace es {
+
+// A program on trial that gives no sign of life for this long is replaced by the previous one. As
+// long as systemd's WatchdogSec.
+constexpr Duration kMaxTrialSilence = seconds(30);
+
+// What each node is asked to do.
+struct UpgradeOrder {
+  uint64_t id = 0;     // random, and new for each roll-out; 0: there is none
+  std::string bundle;  // the digest of the bundle
+  // Go back to the previous program, if the current one is from this bundle.
+  bool is_rollback = false;
+
+  static constexpr auto fields() {
+    using O = UpgradeOrder;
+    return field_list(field(1, "ID", &O::id), field(2, "Bundle", &O::bundle),
+                      field(3, "Rollback", &O::is_rollback));
+  }
+  bool operator==(const UpgradeOrder&) const = default;
+};
+
+// Of a roll-out, and of one node's part in it.
+enum class UpgradeState : uint8_t { kCompleted = 0, kRunning = 1, kFailed = 2 };
+constexpr auto enum_names(UpgradeState) {
+  using enum UpgradeState;
+  return std::array{EnumName{kCompleted, "completed"}, EnumName{kRunning, "running"},
+                    EnumName{kFailed, "failed"}};
+}
+
+// The last roll-out. A completed one runs again when a node appears that it has not reached.
+struct Upgrade {
+  UpgradeOrder order;
+  std::string name;            // of the bundle, for messages
+  uint32_t feature_level = 0;  // of the cluster, before any node had this bundle
+  UpgradeState state = UpgradeState::kCompleted;
+  NodeId node;        // whose turn it is, or was when it failed; may be empty
+  NodeId source;      // the manager that must send the order to `node` now; may be empty
+  std::string error;  // why it has failed
+
+  static constexpr auto fields() {
+    using U = Upgrade;
+    return field_list(field(1, "Order", &U::order), field(2, "Name", &U::name),
+                      field(3, "FeatureLevel", &U::feature_level), field(4, "State", &U::state),
+                      field(5, "Node", &U::node), field(6, "Source", &U::source),
+                      field(7, "Error", &U::error));
+  }
+  bool operator==(const Upgrade&) const = default;
+};
+
+// The outcome of the last order to a node. The state is kRunning while a new program is on trial,
+// also one from `bundle apply`.
+struct UpgradeReport {
+  uint64_t order = 0;  // UpgradeOrder::id; 0: none
+  UpgradeState state = UpgradeState::kCompleted;
+  std::string error;   // why it has failed: one line of at most identity::kMaxStatusBytes
+  std::string bundle;  // the digest of the bundle that the node can pass on; may be empty
+
+  static constexpr auto fields() {
+    using R = UpgradeReport;
+    return field_list(field(1, "Order", &R::order), field(2, "State", &R::state),
+                      field(3, "Error", &R::error), field(4, "Bundle", &R::bundle));
+  }
+  bool operator==(const UpgradeReport&) const = default;
+};
+
+}  // namespace es

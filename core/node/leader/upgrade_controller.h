@@ -1,0 +1,24 @@
+#pragma once
+// UpgradeController: runs the roll-out of a new program (core/orchestrator/upgrade.h) in the
+// leader's batches, and logs its steps.
+
+#include "core/node/leader/completion.h"
+#include "core/state/draft.h"
+#include "core/state/liveness.h"
+
+namespace es::node {
+
+class UpgradeController {
+ public:
+  // A node or the cluster has changed in the tables, or the state of a node has.
+  void mark_dirty(const Cluster& cluster) { is_dirty_ = cluster.upgrade.order.id != 0; }
+  bool has_work() const { return is_dirty_; }
+
+  void process(state::Draft& draft, const state::Liveness& liveness, NodeId leader,
+               Completions& completions);
+
+ private:
+  bool is_dirty_ = false;
+};
+
+}  // namespace es::node

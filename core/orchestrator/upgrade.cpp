@@ -1,0 +1,173 @@
+#include "core/orchestrator/upgrade.h"
+
+#include <utility>
+
+#include "core/model/image_reference.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+constexpr size_t kMaxUpgradeNameBytes = 128;
+// Fewer managers lose their quorum whenever one of them restarts.
+constexpr size_t kMinManagersForQuorum = 3;
+
+bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node) {
+  if (liveness.of(node.id) != NodeState::kReady) return false;
+  if (!node.manager) return true;
+  const auto managers = draft.managers();
+  size_t others = 0;
+  for (const auto& one : managers)
+    others += one->id != node.id && liveness.of(one->id) == NodeState::kReady;
+  return managers.size() < kMinManagersForQuorum || others > managers.size() / 2;
+}
+
+// Only managers count: nodes accept orders from no one else.
+bool can_send(const Node& manager, const UpgradeOrder& order) {
+  return order.is_rollback || manager.description.upgrade.bundle == order.bundle;
+}
+
+bool has_sender(const state::Draft& draft, const UpgradeOrder& order) {
+  for (const auto& one : draft.managers()) {
+    if (can_send(*one, order)) return true;
+  }
+  return false;
+}
+
+// Prefers `current`, so that a transfer is not begun twice. Empty if no sender is ready.
+NodeId choose_source(const state::Draft& draft, const state::Liveness& liveness,
+                     const UpgradeOrder& order, NodeId current) {
+  NodeId source;
+  for (const auto& one : draft.managers()) {
+    if (can_send(*one, order) && liveness.of(one->id) == NodeState::kReady &&
+        (source.empty() || one->id == current))
+      source = one->id;
+  }
+  return source;
+}
+
+// Null if the roll-out has reached all nodes that are not down. A node that is still on trial
+// for an earlier order comes first, so that no other one restarts meanwhile.
+state::Ref<Node> next_node(const state::Draft& draft, const state::Liveness& liveness,
+                           const UpgradeOrder& order, NodeId leader) {
+  const auto rank = [leader](const Node& node) {
+    if (node.description.upgrade.state == UpgradeState::kRunning) return 0;
+    return !node.manager ? 3 : node.id == leader ? 2 : 1;
+  };
+  state::Ref<Node> next;
+  for (const auto& node : draft.nodes()) {
+    if (is_upgraded(*node, order) || liveness.of(node->id) == NodeState::kDown) continue;
+    if (!next || rank(*node) < rank(*next)) next = node;
+  }
+  return next;
+}
+
+std::string too_old_text(const Node& node) {
+  return "node " + node.description.hostname +
+         " runs a version without `edgeswarm upgrade`; use `edgeswarm bundle apply` on it";
+}
+
+Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Liveness& liveness,
+                 NodeId leader) {
+  const UpgradeOrder& order = upgrade.order;
+  const NodeId source = std::exchange(upgrade.source, {});
+  const auto fail = [&upgrade](std::string error) {
+    upgrade.state = UpgradeState::kFailed;
+    upgrade.error = std::move(error);
+    return upgrade;
+  };
+  state::Ref<Node> node = draft.node(upgrade.node);
+  if (!node || is_upgraded(*node, order) ||
+      (node->description.upgrade.order != order.id && liveness.of(node->id) == NodeState::kDown))
+    node = next_node(draft, liveness, order, leader);
+  // After a restore from a backup, for example, the bundle of a completed roll-out is gone.
+  if (upgrade.state == UpgradeState::kCompleted && !has_sender(draft, order)) node = nullptr;
+  upgrade.node = node ? node->id : NodeId();
+  upgrade.state = node ? UpgradeState::kRunning : UpgradeState::kCompleted;
+  if (!node) return upgrade;
+
+  const UpgradeReport& report = node->description.upgrade;
+  if (report.order == order.id) {
+    if (report.state != UpgradeState::kFailed) return upgrade;
+    return fail("node " + node->description.hostname + ": " + report.error);
+  }
+  if (node->feature_level < kLifecycleLevel) return fail(too_old_text(*node));
+  if (!has_sender(draft, order)) return fail("no manager has the bundle any more");
+  if (report.state != UpgradeState::kRunning && may_restart(draft, liveness, *node))
+    upgrade.source = choose_source(draft, liveness, order, source);
+  return upgrade;
+}
+
+Status check_nodes_for_upgrade(const state::Draft& draft, const state::Liveness& liveness) {
+  for (const auto& node : draft.nodes()) {
+    if (liveness.of(node->id) != NodeState::kReady) continue;
+    if (node->feature_level < kLifecycleLevel)
+      return Error{Errc::kPrecondition, too_old_text(*node)};
+    if (!may_restart(draft, liveness, *node))
+      return Error{Errc::kPrecondition,
+                   "the cluster would lose its quorum while " + node->description.hostname +
+                       " restarts; start or replace the managers that are not ready"};
+  }
+  return {};
+}
+
+}  // namespace
+
+bool is_upgraded(const Node& node, const UpgradeOrder& order) {
+  const UpgradeReport& report = node.description.upgrade;
+  return report.order == order.id && report.state == UpgradeState::kCompleted;
+}
+
+Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
+                     const CommandContext& context) {
+  if (!draft.cluster()) return not_found("this node is not part of a cluster");
+  Cluster cluster = *draft.cluster();
+  Upgrade& upgrade = cluster.upgrade;
+  if (command.is_rollback) {
+    if (upgrade.order.id == 0)
+      return Error{Errc::kPrecondition, "there is no upgrade to roll back"};
+    if (cluster.feature_level > upgrade.feature_level)
+      return Error{Errc::kPrecondition,
+                   "the upgrade has raised the cluster's feature level, so the previous version "
+                   "cannot read its data; upgrade to a corrected version instead"};
+  } else {
+    if (!is_digest(command.bundle) || command.name.size() > kMaxUpgradeNameBytes)
+      return invalid("an upgrade needs the digest and the name of a bundle");
+    if (command.bundle != upgrade.order.bundle || upgrade.order.is_rollback)
+      upgrade.feature_level = cluster.feature_level;
+    upgrade.order.bundle = command.bundle;
+    upgrade.name = command.name;
+  }
+  upgrade.order.is_rollback = command.is_rollback;
+  if (!has_sender(draft, upgrade.order)) return unavailable("no manager has this bundle");
+  ES_CHECK(check_nodes_for_upgrade(draft, context.liveness));
+  // A node whose turn it is keeps it, because the last order may be on its way.
+  if (upgrade.state != UpgradeState::kRunning) upgrade.node = {};
+  upgrade.order.id = context.prng.next() | 1;
+  upgrade.state = UpgradeState::kRunning;
+  upgrade.source = {};
+  upgrade.error.clear();
+  draft.put(std::move(cluster));
+  return {};
+}
+
+void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeId leader) {
+  const auto before = draft.cluster();
+  if (before->upgrade.order.id == 0 || before->upgrade.state == UpgradeState::kFailed) return;
+  Upgrade upgrade = advanced(before->upgrade, draft, liveness, leader);
+  if (upgrade == before->upgrade) return;
+  Cluster cluster = *before;
+  cluster.upgrade = std::move(upgrade);
+  draft.put(std::move(cluster));
+}
+
+// After a failure, the level is free again when the operator has upgraded or removed that node.
+bool holds_feature_level(const state::Draft& draft, uint32_t level) {
+  const auto cluster = draft.cluster();
+  if (cluster->upgrade.state != UpgradeState::kFailed)
+    return cluster->upgrade.state == UpgradeState::kRunning;
+  const auto node = draft.node(cluster->upgrade.node);
+  return node && node->feature_level < level;
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,31 @@
+#pragma once
+// The roll-out of a new program: whose turn it is, and when it stops. All of its state is in the
+// tables, so any leader continues it.
+//
+// One node at a time: first the followers, then the leader, then the workers. A node that is down
+// is left out, and gets its turn when it returns. But one that goes down during its trial keeps the
+// turn, because the program may be the cause. The first failure stops the roll-out for good.
+
+#include <string>
+
+#include "core/orchestrator/commands/command.h"
+
+namespace es::orchestrator {
+
+// True if the node has done what the roll-out asks.
+bool is_upgraded(const Node& node, const UpgradeOrder& order);
+
+// Replaces the last roll-out. Errors: kInvalid; kPrecondition if a node is too old for it, if the
+// quorum could not be kept, or if there is no way back; kUnavailable until a manager has reported
+// the bundle.
+Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
+                     const CommandContext& context);
+
+// Takes the next step, if one is due. Call it after each change of a node, of its liveness, or of
+// the cluster.
+void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeId leader);
+
+// True if the cluster must stay below feature level `level`, so that the roll-out can be undone.
+bool holds_feature_level(const state::Draft& draft, uint32_t level);
+
+}  // namespace es::orchestrator

@@ -1,0 +1,44 @@
+#pragma once
+// Sends a bundle over a stream socket, from the command line to a manager, and from there to each
+// node (docs/formats/upgrade.md). The header goes first, so the receiver stores no byte of a bundle
+// that it does not trust, or has already. All functions block. If the other side is gone or silent,
+// they fail with kUnavailable.
+
+#include <string>
+
+#include "platform/linux/os/cancellation.h"
+#include "services/bundle/bundle_file.h"
+
+namespace es::bundle {
+
+class Transfer {
+ public:
+  // Both outlive this object.
+  Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation)
+      : socket_(socket.get()), cancellation_(cancellation) {}
+
+  // The sender calls one of these. Errors: kPrecondition with the receiver's reason; kIo.
+  Status send(const BundleFile& bundle) const;
+  Status await_outcome() const;
+
+  // The receiver calls these in this order, and may skip the first two. The header is not verified.
+  Result<std::string> receive_header() const;
+  // Writes the whole bundle to `path`, once it has verified it. `header` is parsed from `text`.
+  // Errors: kCorrupt, kIo.
+  Status receive_parts(const Header& header, const std::string& text,
+                       const std::string& path) const;
+  void send_outcome(const Status& outcome) const;
+
+ private:
+  Result<std::string> read_some(size_t max_bytes) const;
+  Result<std::string> read_lines(size_t count, size_t max_bytes) const;
+  Status write(std::string_view bytes) const;
+  // Returns true if the receiver wants the parts.
+  Result<bool> read_reply() const;
+  Status write_copy(const Header& header, const std::string& text, const std::string& path) const;
+
+  const int socket_;
+  const os::Cancellation& cancellation_;
+};
+
+}  // namespace es::bundle

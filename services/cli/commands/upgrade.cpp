@@ -1,0 +1,101 @@
+#include "services/cli/client/upgrade.h"
+
+#include "core/base/text.h"
+#include "services/bundle/programs.h"
+#include "services/bundle/transfer.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/client/document.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/progress/upgrade_progress.h"
+#include "services/cli/progress/wait.h"
+#include "services/cli/terminal.h"
+
+namespace es::cli {
+
+namespace {
+
+// Until the manager's report of the bundle is in the tables. A node may report once in 5 s.
+constexpr Duration kBundleReportTimeout = seconds(30);
+
+Error about_file(const es::bundle::BundleFile& file, const Error& error) {
+  return {error.code, file.path() + " " + error.message};
+}
+
+Status check_bundle_fits(const es::bundle::BundleFile& file, const Json& nodes) {
+  const es::bundle::Manifest& manifest = file.header().manifest;
+  if (const Status fits = check_only_programs(manifest); !fits.ok())
+    return about_file(file, fits.error());
+  for (const Json& node : nodes) {
+    const Platform platform{text_at(node, "/Architecture"), "linux", text_at(node, "/Variant")};
+    if (const auto found = programs_for(manifest, platform); !found.ok())
+      return invalid(about_file(file, found.error()).message + "; node " + text_at(node, "/Name") +
+                     " needs one");
+  }
+  return file.verify();
+}
+
+// Each manager hands the key to its next daemon by itself. But after a power cut in the middle,
+// only the operator can unlock it.
+Status confirm_unlock_key(const Console& console, EngineClient& engine) {
+  ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
+  const std::string key = text_at(response, "/UnlockKey");
+  if (key.empty() || trimmed(prompt(console, "Enter the unlock key: ", true)) == key) return {};
+  return Error{Errc::kUnauthorized,
+               "the managers are locked when they restart, and this is not the unlock key; enter "
+               "it, or pass it on standard input"};
+}
+
+Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
+  ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
+  const os::Cancellation never;
+  ES_CHECK(es::bundle::Transfer(socket, never).send(file));
+  const Instant deadline = os::steady_now() + kBundleReportTimeout;
+  for (; os::steady_now() < deadline; sleep_for(milliseconds(100))) {
+    ES_TRY(const Json state, engine.get(kUpgradePath));
+    for (const Json& node : value_at(state, "/Nodes")) {
+      if (flag_at(node, "/Manager") && text_at(node, "/Bundle") == file.header().digest) return {};
+    }
+  }
+  return {};  // the start of the upgrade then says what is missing
+}
+
+}  // namespace
+
+Result<int> upgrade_cluster(Call& call) {
+  bool is_rollback = false;
+  bool detaches = false;
+  std::vector<std::string> paths;
+  Syntax syntax(call, {"upgrade edgeswarm-1.2.bundle",
+                       "upgrade edgeswarm-1.2.bundle < unlock-key.txt", "upgrade --rollback"});
+  syntax.flag(is_rollback, "rollback", "Go back to the programs from before the last upgrade");
+  syntax.flag(detaches, "d,detach", "Do not wait for the nodes; `edgeswarm status` shows the rest");
+  syntax.arguments(paths, 0, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (paths.empty() != is_rollback)
+    return syntax.usage_error("give either a bundle from `edgeswarm bundle create`, or --rollback");
+
+  EngineClient engine(call.endpoint);
+  ES_TRY(const Json before, engine.get(kUpgradePath));
+  Json request;
+  request["Rollback"] = is_rollback;
+  if (is_rollback) {
+    ES_CHECK(confirm_unlock_key(call.console, engine));
+  } else {
+    ES_TRY(const auto file, es::bundle::BundleFile::open(paths[0]));
+    ES_CHECK(check_bundle_fits(file, value_at(before, "/Nodes")));
+    ES_CHECK(confirm_unlock_key(call.console, engine));
+    ES_CHECK(upload_bundle(engine, file));
+    request["Bundle"] = file.header().digest;
+    request["Name"] = file.header().manifest.title();
+  }
+  ES_TRY(const Json started, engine.post(kUpgradePath, request));
+  size_t managers = 0;
+  for (const Json& node : value_at(before, "/Nodes")) managers += flag_at(node, "/Manager");
+  call.console.out("One node at a time; tasks keep running. It goes on if you end this command.\n");
+  if (managers < 3)
+    call.console.out("With fewer than three managers, commands pause briefly when one restarts.\n");
+  if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, text_at(started, "/ID")));
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,31 @@
+#pragma once
+// UpgradeSender: while the leader names this manager as the source of a roll-out, it sends the order
+// and the bundle to the node whose turn it is, again and again.
+
+#include <memory>
+
+#include "services/daemon/resources.h"
+
+namespace es::daemon {
+
+class UpgradeSender {
+ public:
+  // Destroy the member before this object: it may hold a call to it.
+  explicit UpgradeSender(const Resources& resources);
+
+ private:
+  // Null unless this node is the source.
+  state::Ref<Cluster> assignment() const;
+  void check();
+  void open(const Status& current);
+  os::FileHandle begin_transfer(const UpgradeOrder& order);
+  void end(const Status& sent);
+
+  const Resources& node_;
+  bool is_sending_ = false;
+  loop::Timer timer_{node_.loop, [this] { check(); }};
+  loop::Jobs jobs_{node_.post, 1};
+  std::unique_ptr<api::Subscription> watch_;
+};
+
+}  // namespace es::daemon

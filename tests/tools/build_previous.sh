@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# usage: tests/tools/build_previous.sh
+#
+# Builds the previous release as build/previous/edgeswarm, for ES_PREVIOUS (docs/TESTING.md). Until there is a release, it
+# builds the first commit that has `edgeswarm upgrade`. A second run does nothing. It needs the history of the repository.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+previous=$(git describe --tags --abbrev=0 --match 'v[0-9]*' HEAD^ 2>/dev/null ||
+  git log --diff-filter=A --format=%H -- services/cli/commands/upgrade.cpp | tail -n 1)
+commit=$(git rev-parse "$previous^{commit}")
+directory=build/previous
+[[ ! -x $directory/edgeswarm || $(cat $directory/commit) != "$commit" ]] || exit 0
+
+rm -rf $directory
+git clone --quiet --shared --no-checkout . $directory/source
+git -C $directory/source checkout --quiet --detach "$commit"
+(cd $directory/source && ./dev setup && ./dev build test edgeswarm)
+echo "$commit" >$directory/commit
+strip -o $directory/edgeswarm $directory/source/build/test/edgeswarm
+rm -rf $directory/source
