@@ -30,7 +30,7 @@ IMAGES = {
                                {"WorkingDir": "/data", "Volumes": {"/data": {}}}),
     "library/postgres:15-alpine": (
         [*(f"{POSTGRES}/{name}" for name in ("bin/postgres", "bin/initdb", "bin/pg_isready", "bin/pg_dump",
-                                             "lib/plpgsql.so", "lib/dict_snowball.so")),
+                                             "lib/plpgsql.so", "lib/dict_snowball.so", "lib/amcheck.so")),
          f"/usr/share/postgresql/{POSTGRES_VERSION}"],
         ["/var/lib/postgresql/data", "/dumps", "/usr/share/zoneinfo"],
         {"Cmd": ["sh", "-ec", START_POSTGRES], "User": "nobody", "StopSignal": "SIGINT",

@@ -3,7 +3,7 @@
 A block marked `console` has commands after a prompt, such as `pi-1$ `. The lines below a command are a part of its output; a
 command must fail if they begin with "edgeswarm: " or a number of problems, and otherwise succeed. A block marked `yaml` whose
 first line is a comment with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command
-has printed.
+has printed. /media/usb is one directory on all machines.
 """
 import fcntl
 import os
@@ -98,7 +98,7 @@ class Reader:
         return printed[-1]
 
     def _run(self, host, command, shown, typed):
-        line = re.sub(r"([\w.-]+)…", self._completed, command)
+        line = re.sub(r"([\w.-]+)…", self._completed, command).replace("/media/usb", str(self.home("usb")))
         environment = {"PATH": f"{self.lab.directory}/bin:{os.environ['PATH']}", "HOME": str(self.home(host)), "TERM": "xterm",
                        **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}}
         machine = self.lab.lan.machine

@@ -13,14 +13,14 @@ VOLUME = "db"
 INSERT_INTERVAL_S = 0.2
 
 
-def start_database(lab):
+def start_database(lab, volume=VOLUME):
     """Starts the service `db` at port 5432 of each board, with an empty table. Only its volume ties it to a board."""
-    manager = lab["m1"]
+    manager = lab.manager()
     lab.load_everywhere(make_image(lab, "library/postgres:15-alpine"))
     manager.es("secret", "create", "password", "-", input=PASSWORD)
     manager.es("service", "create", "-d", "--name", "db", "--no-resolve-image", "--publish", "5432:5432",
                "--secret", "password", "--env", "POSTGRES_PASSWORD_FILE=/run/secrets/password",
-               "--mount", f"src={VOLUME},dst=/var/lib/postgresql/data", "--health-cmd", "pg_isready -h 127.0.0.1 -U postgres",
+               "--mount", f"src={volume},dst=/var/lib/postgresql/data", "--health-cmd", "pg_isready -h 127.0.0.1 -U postgres",
                "--health-interval", "5s", "--health-start-period", "2m", "--health-start-interval", "1s", "postgres:15-alpine")
     manager.wait_running("db", 1, 120)
     wait_for("the table", lambda: query(manager, "CREATE TABLE IF NOT EXISTS readings (number integer PRIMARY KEY)") == [], 30, 0.5)
@@ -28,26 +28,35 @@ def start_database(lab):
 
 def query(board, statement):
     """Runs a statement through the published port of a board, and returns the words of its result. Raises Failed."""
-    command = board.lab.lan.machine.inside(f"{CACHE}/examples{POSTGRES}/bin/psql", "-XAtq", "-h", board.ip, "-U", "postgres",
-                                           "-c", statement, new_process_tree=False)
+    return _run_client(board, "psql", "-XAtq", "-c", statement)
+
+
+def check_integrity(board):
+    """Raises Failed if pg_amcheck finds a damaged table or index, or a row that its index lacks."""
+    assert _run_client(board, "pg_amcheck", "--all", "--install-missing", "--heapallindexed", "--parent-check", timeout=120) == []
+
+
+def _run_client(board, program, *args, timeout=10):
+    command = board.lab.lan.machine.inside(f"{CACHE}/examples{POSTGRES}/bin/{program}", "-h", board.ip, "-U", "postgres", *args,
+                                           new_process_tree=False)
     environment = {"PATH": os.environ["PATH"], "LD_LIBRARY_PATH": library_path(), "PGPASSWORD": PASSWORD, "PGCONNECT_TIMEOUT": "3"}
     try:
         result = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                timeout=10 * TIMEOUT_SCALE, check=False)
+                                timeout=timeout * TIMEOUT_SCALE, check=False)
     except subprocess.TimeoutExpired:
         raise Failed(f"no response from the database through {board.name}") from None
     if result.returncode != 0:
-        raise Failed(f"through {board.name}: {result.stderr.strip()}")
+        raise Failed(f"through {board.name}: {(result.stderr or result.stdout).strip()}")
     return result.stdout.split()
 
 
 class RowWriter:
     """Use it in a `with` statement. Inserts rows through each board, each with a new number."""
 
-    def __init__(self, boards):
+    def __init__(self, boards, first_number=0):
         self.committed = {board.name: [] for board in boards}  # the numbers whose commit the database has confirmed
         self._last_errors = {}  # by board
-        self._numbers = itertools.count()
+        self._numbers = itertools.count(first_number)
         self._stopping = threading.Event()
         self._threads = [threading.Thread(target=self._write, args=(board,)) for board in boards]
 
