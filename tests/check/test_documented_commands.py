@@ -15,7 +15,7 @@ def read_commands():
     for name, body in re.findall(r"^\$ edgeswarm (.*?) ?--help\n((?:(?!\$ ).*\n)*)", text, re.M):
         flags = {flag: bool(value) for short, long, value in OPTION.findall(body) for flag in (short, long) if flag}
         aliases = re.findall(r"edgeswarm (.*)", "".join(re.findall(r"^Alias:\n((?:.+\n)+)", body, re.M)))
-        if not name or "\nCommands:\n" not in body:
+        if not name or "\nCommands:\n" not in body or "\nOptions:\n" in body:  # `backup` is both
             commands.update(dict.fromkeys([name, *aliases], (body.split("\n\n")[0], {**flags, "--help": False})))
     keys = re.findall(r"^#([a-z-]+) = ", (ROOT / "config/edgeswarm.conf").read_text(encoding="utf-8"), re.M)
     commands["daemon"] = ("", {"--config": True, "--help": False, **{f"--{key}": True for key in keys}})
@@ -23,7 +23,7 @@ def read_commands():
 
 
 COMMANDS = read_commands()
-NOUNS = {name.split()[0] for name in COMMANDS if " " in name}
+NOUNS = {name.split()[0] for name in COMMANDS if " " in name} - set(COMMANDS)
 
 
 def take_flags(words, name, stops_at_argument):
