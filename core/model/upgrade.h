@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "core/base/fields.h"
@@ -39,6 +40,20 @@ constexpr auto enum_names(UpgradeState) {
                     EnumName{kFailed, "failed"}};
 }
 
+// A roll-out that a rollback undoes.
+struct EarlierUpgrade {
+  std::string bundle;
+  std::string name;
+  uint32_t feature_level = 0;  // as in Upgrade
+
+  static constexpr auto fields() {
+    using E = EarlierUpgrade;
+    return field_list(field(1, "Bundle", &E::bundle), field(2, "Name", &E::name),
+                      field(3, "FeatureLevel", &E::feature_level));
+  }
+  bool operator==(const EarlierUpgrade&) const = default;
+};
+
 // The last roll-out. A completed one runs again when a node appears that it has not reached.
 struct Upgrade {
   UpgradeOrder order;
@@ -48,13 +63,15 @@ struct Upgrade {
   NodeId node;        // whose turn it is, or was when it failed; may be empty
   NodeId source;      // the manager that must send the order to `node` now; may be empty
   std::string error;  // why it has failed
+  // The roll-out before this one, until a node has completed this one.
+  std::optional<EarlierUpgrade> earlier = {};
 
   static constexpr auto fields() {
     using U = Upgrade;
     return field_list(field(1, "Order", &U::order), field(2, "Name", &U::name),
                       field(3, "FeatureLevel", &U::feature_level), field(4, "State", &U::state),
                       field(5, "Node", &U::node), field(6, "Source", &U::source),
-                      field(7, "Error", &U::error));
+                      field(7, "Error", &U::error), field(8, "Earlier", &U::earlier));
   }
   bool operator==(const Upgrade&) const = default;
 };

@@ -101,6 +101,10 @@ struct VolumeCopy {
   bool has_options = false;  // as in VolumeSummary
 
   bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
+  // It was a mirror, and no task has mounted it since.
+  bool is_former_mirror() const {
+    return state == CopyState::kUnbound && name.find(".mirror-") != name.npos;
+  }
   bool stops_tasks() const { return move && move->phase >= MovePhase::kStopping; }
   // Null if the node has none that is still wanted.
   const VolumeMirror* mirror_on(NodeId node) const {

@@ -56,13 +56,16 @@ struct VolumeMirror {
   // Its age when the owner was found to be lost. Only set while that lasts: passes write nothing
   // to the log.
   std::optional<Duration> age_at_loss = {};
+  // It was found after a restore, and may be of a later owner. So it can be promoted, but no pass
+  // may overwrite it.
+  bool is_adopted = false;
 
   static constexpr auto fields() {
     using M = VolumeMirror;
     return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
                       field(3, "Complete", &M::is_complete),
                       field(4, "Discarded", &M::is_discarded),
-                      field(5, "AgeAtLoss", &M::age_at_loss));
+                      field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted));
   }
   bool operator==(const VolumeMirror&) const = default;
 };

@@ -77,6 +77,7 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
     return upgrade;
   };
   state::Ref<Node> node = draft.node(upgrade.node);
+  if (node && is_upgraded(*node, order)) upgrade.earlier.reset();
   if (!node || is_upgraded(*node, order) ||
       (node->description.upgrade.order != order.id && liveness.of(node->id) == NodeState::kDown))
     node = next_node(draft, liveness, order, leader);
@@ -126,6 +127,13 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   if (command.is_rollback) {
     if (upgrade.order.id == 0)
       return Error{Errc::kPrecondition, "there is no upgrade to roll back"};
+    // A fix that has failed on the first node must not stand in the way.
+    if (const auto earlier = std::exchange(upgrade.earlier, {});
+        earlier && upgrade.state == UpgradeState::kFailed) {
+      upgrade.order.bundle = earlier->bundle;
+      upgrade.name = earlier->name;
+      upgrade.feature_level = earlier->feature_level;
+    }
     if (cluster.feature_level > upgrade.feature_level)
       return Error{Errc::kPrecondition,
                    "the upgrade has raised the cluster's feature level, so the previous version "
@@ -133,6 +141,9 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   } else {
     if (!is_digest(command.bundle) || command.name.size() > kMaxUpgradeNameBytes)
       return invalid("an upgrade needs the digest and the name of a bundle");
+    if (command.bundle != upgrade.order.bundle && upgrade.order.id != 0 &&
+        !upgrade.order.is_rollback && !upgrade.earlier)
+      upgrade.earlier = EarlierUpgrade{upgrade.order.bundle, upgrade.name, upgrade.feature_level};
     if (command.bundle != upgrade.order.bundle || upgrade.order.is_rollback)
       upgrade.feature_level = cluster.feature_level;
     upgrade.order.bundle = command.bundle;

@@ -73,8 +73,19 @@ void adopt_mirrors(state::Draft& draft, NodeId node, const std::vector<MirrorSum
         copy.mirror_on(node) != nullptr ||
         std::ranges::count(copy.mirrors, mirror.id, &VolumeMirror::id) > 0)
       continue;
-    copy.mirrors.push_back({mirror.id, node, true});
+    copy.mirrors.push_back(
+        {.id = mirror.id, .node_id = node, .is_complete = true, .is_adopted = true});
     draft.put(std::move(copy));
+  }
+}
+
+// The owner has returned. A node sets a mirror aside that the tables do not have.
+void forget_adopted_mirrors(state::Draft& draft, NodeId owner) {
+  for (const Ref<VolumeCopy>& known : draft.copies_on(owner)) {
+    VolumeCopy copy = *known;
+    if (!copy.is_missing &&
+        std::erase_if(copy.mirrors, [](const auto& one) { return one.is_adopted; }) > 0)
+      draft.put(std::move(copy));
   }
 }
 
@@ -103,6 +114,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
   record_inventory(draft, node.id, volumes, prng);
   record_mirrors(draft, node.id, report.inventory);
   adopt_mirrors(draft, node.id, report.inventory.mirrors);
+  forget_adopted_mirrors(draft, node.id);
 
   for (const Ref<VolumeCopy>& copy : draft.copies_on(node.id)) {
     if (copy->state != CopyState::kUnbound) continue;
@@ -135,6 +147,7 @@ void dispute_if_replaced(state::Draft& draft, VolumeCopyId id) {
 bool mounts_disputed_volume(const state::Draft& draft, const Node& node, const Task& task) {
   for (const std::string& name : state::bindable_volumes(draft, task, node.id, node.description)) {
     for (const Ref<VolumeCopy>& copy : draft.copies_named(name)) {
+      if (copy->state == CopyState::kReleased && copy->node_id == node.id) return true;
       const bool is_its_own =
           copy->node_id == node.id || copy->has_claim({task.service_name, task.slot});
       if (copy->state == CopyState::kBound && (copy->is_disputed || copy->is_missing) && is_its_own)

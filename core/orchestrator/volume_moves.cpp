@@ -30,6 +30,19 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
   return claims;
 }
 
+// The tasks of a job claim no volumes, but its next run needs all of them on one node.
+bool job_mounts_both(const state::Draft& draft, const std::string& first,
+                     const std::string& second) {
+  return std::ranges::any_of(draft.services(), [&](const Ref<Service>& service) {
+    const auto mounts = [&](const std::string& name) {
+      return std::ranges::any_of(service->spec.task->container.mounts, [&](const Mount& one) {
+        return one.is_volume() && one.source == name;
+      });
+    };
+    return service->spec.mode.replicated_job && mounts(first) && mounts(second);
+  });
+}
+
 // What the node's tasks reserve, and those that follow other volumes to it.
 Resources promised_resources(const state::Draft& draft, const Node& node) {
   Resources taken = draft.base().usage_of(node.id).reserved;
@@ -67,7 +80,9 @@ VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& 
     for (const Ref<VolumeCopy>& other : others) {
       if (other->state == CopyState::kBound &&
           std::ranges::none_of(group, [&](const auto& one) { return one->id == other->id; }) &&
-          std::ranges::any_of(claims, [&](const auto& claim) { return other->has_claim(claim); }))
+          (std::ranges::any_of(claims,
+                               [&](const auto& claim) { return other->has_claim(claim); }) ||
+           (!other->has_options && job_mounts_both(draft, group[i]->name, other->name))))
         group.push_back(other);
     }
   }
@@ -229,7 +244,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.mirror = copy.mirror;
   promoted.promoted_from = mirror.id;
   for (const VolumeMirror& other : copy.mirrors) {
-    if (other.id != mirror.id) promoted.mirrors.push_back(other);
+    if (other.id != mirror.id && !other.is_adopted) promoted.mirrors.push_back(other);
   }
   if (copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id)
     promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});

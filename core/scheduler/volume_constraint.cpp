@@ -126,10 +126,10 @@ void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& con
   Copies common = filtered(constraint.copies,
                            [&](const VolumeCopy& copy) { return has_node(copies, copy.node_id); });
   if (common.empty()) {
-    constraint.conflict = location_of(draft, constraint.copies) + ", but " +
-                          location_of(draft, copies) +
-                          "; to start without the data of one, run `edgeswarm volume release` "
-                          "with its name";
+    constraint.conflict =
+        location_of(draft, constraint.copies) + ", but " + location_of(draft, copies) +
+        "; bring them together with `edgeswarm volume move`, or start without the "
+        "data of one with `edgeswarm volume release`";
   } else {
     constraint.copies = std::move(common);
   }

@@ -187,6 +187,8 @@ Status MembershipSteps::create(const api::InitOptions& options) {
 
 void MembershipSteps::restore(const api::InitOptions& options) {
   constexpr auto kStep = membership::Step::kCreateCluster;
+  if (const Status free = check_not_on_trial(); !free.ok())
+    return end(kStep, free, membership::Outcome::kRefused);
   auto restored = restore_cluster(options, node_.settings, node_.host.description());
   if (!restored.ok()) return end(kStep, restored.error(), membership::Outcome::kRefused);
   entering_ = std::move(restored->membership);

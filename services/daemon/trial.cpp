@@ -130,7 +130,7 @@ Status TrialDaemon::watch(bool needs_leader) {
   const Duration period = settings_.upgrade_trial;
   const Duration max_silence = std::clamp(period, kMinTrialSilence, kMaxTrialSilence);
   const Instant began = os::steady_now();
-  for (Instant heard = began;;) {
+  for (Instant heard = began, well = began;;) {
     const std::string report = wait();
     const Instant now = os::steady_now();
     if (is_stop_requested_) return unavailable(kTrialInterrupted);
@@ -143,9 +143,11 @@ Status TrialDaemon::watch(bool needs_leader) {
     if (report.starts_with("WATCHDOG=1")) {
       heard = now;
       const bool is_well = !needs_leader || report.find(kHasLeaderLine) != report.npos;
+      if (is_well) well = now;
       if (now - began >= period && is_well) return {};
-      if (now - began >= period + max_silence)
-        return unavailable("the new program had no leader after " + seconds_text(now - began));
+      // Not only at the end of the period: the leader would have replaced this node's tasks by then.
+      if (now - well >= max_silence)
+        return unavailable("the new program had no leader for " + seconds_text(max_silence));
     } else if (now - heard >= max_silence) {
       kill(pid_, SIGKILL);
       return unavailable("the new program did not respond for " + seconds_text(max_silence));

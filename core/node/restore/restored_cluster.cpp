@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
 #include "core/node/manager/replica.h"
 #include "core/node/membership/local_membership.h"
@@ -22,6 +23,8 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
   cluster.restored_at = restored_at;
   cluster.is_restoring = true;
   cluster.feature_level = kFeatureLevel;
+  cluster.upgrade = {};  // the boards may have carried out later orders
+  const bool keeps_managers = manager_policy_of(cluster.spec.labels).count > 0;
   cluster.next_raft_id += kSkippedRaftIds;
   self.manager = ManagerInfo{cluster.next_raft_id++};
   draft.put(std::move(cluster));
@@ -30,6 +33,8 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
     if (known->description.hostname == self.description.hostname)
       self.spec.labels = known->spec.labels;
     es::Node node = *known;
+    if (keeps_managers && node.spec.role == NodeRole::kManager)
+      node.spec.labels.emplace(kManagerCandidateLabel, "true");
     node.spec.role = NodeRole::kWorker;
     node.manager.reset();
     node.is_unconfirmed = true;

@@ -83,6 +83,12 @@ Result<NodeId> restore_target(const state::Draft& draft, const std::string& name
     const state::Ref<Node> node = draft.node(manager);
     return node && suits_manager(draft, *copy, *node) ? manager : NodeId();
   }
+  // An interrupted restore has imported it there. A copy that the node had before is in the backup's
+  // tables, or disputed.
+  const state::Ref<VolumeCopy> imported = state::copy_on(draft, name, manager);
+  if (imported && imported->state == CopyState::kUnbound && draft.node(manager) &&
+      imported->meta.created_index >= draft.node(manager)->meta.created_index)
+    return manager;
   NodeId best;
   std::tuple<bool, bool, bool> best_rank;
   for (const state::Ref<Node>& node : draft.nodes()) {

@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/model/label_registry.h"
+#include "core/model/stack.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/volume_moves.h"
@@ -69,6 +70,24 @@ void set_mirror_settings(state::Draft& draft, const VolumeCopy& known, MirrorSet
   if (copy != known) draft.put(std::move(copy));
 }
 
+// A label that was removed has its default. One that is as before must not undo `volume update`.
+Labels changed_mirror_labels(const Labels& before, const Labels& after) {
+  Labels changed;
+  for (const auto& [name, fallback] :
+       {std::pair(kMirrorLabel, std::string("off")),
+        std::pair(kFreezeTimeoutLabel, std::to_string(kDefaultFreezeTimeout.ms()) + "ms")}) {
+    if (label_value(before, name) != label_value(after, name))
+      changed[name] = after.contains(name) ? after.at(name) : fallback;
+  }
+  return changed;
+}
+
+// Its card may be full or read-only, or no node may be able to run its tasks.
+bool cannot_move(const VolumeCopy& copy, const Node& owner) {
+  return !copy.move &&
+         (!copy.move_error.empty() || owner.spec.availability == NodeAvailability::kDrain);
+}
+
 }  // namespace
 
 Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft,
@@ -121,7 +140,8 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
   if (mirror == nullptr)
     return refuse("has its mirror on " + holder + ", which is not ready; bring it back first");
   const Ref<Node> owner = draft.node(copy->node_id);
-  if (owner && context.liveness.of(owner->id) == NodeState::kReady && copy->exists) {
+  if (owner && context.liveness.of(owner->id) == NodeState::kReady && copy->exists &&
+      !cannot_move(*copy, *owner)) {
     return refuse("is on " + owner->description.hostname +
                   ", which is ready, and a promotion would "
                   "lose its latest changes; use `edgeswarm volume move " +
@@ -137,6 +157,10 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       (mirror->age_at_loss ? "at most the last " + age_text(*mirror->age_at_loss) : "the time") +
       (mirror->age_at_loss ? " before its node was lost" : " since its last pass"));
   warn_about_release(draft, context.liveness, *copy, result.warnings);
+  if (const std::string fault =
+          fault_as_owner(draft, context.liveness, {copy}, *draft.node(mirror->node_id));
+      !fault.empty())
+    result.warnings.push_back(holder + " " + fault + "; tasks wait until you change that");
   promote_mirror(draft, *copy, *mirror, context.wall, context.prng);
   return result;
 }
@@ -184,10 +208,13 @@ void apply_mirror_labels(state::Draft& draft, const Service* before, const Servi
     const std::vector<Volume> earlier = volumes_of(before);
     for (const Volume& volume : volumes_of(&after)) {
       const auto same = std::ranges::find(earlier, volume.name, &Volume::name);
-      const auto settings = mirror_settings_of(volume.labels);
-      if (settings == mirror_settings_of(same == earlier.end() ? Labels() : same->labels)) continue;
-      for (const Ref<VolumeCopy>& copy : current_copies(draft, volume.name).value_or({}))
-        set_mirror_settings(draft, *copy, settings.value_or(MirrorSettings()));
+      const Labels changed =
+          changed_mirror_labels(same == earlier.end() ? Labels() : same->labels, volume.labels);
+      for (const Ref<VolumeCopy>& copy : current_copies(draft, volume.name).value_or({})) {
+        if (const auto settings =
+                mirror_settings_of(changed, copy->mirror.value_or(MirrorSettings())))
+          set_mirror_settings(draft, *copy, *settings);
+      }
     }
   }
 }

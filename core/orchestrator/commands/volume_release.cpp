@@ -88,6 +88,11 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
   for (const state::Ref<VolumeCopy>& copy : copies) {
     release_copy(draft, *copy);
     warn_about_release(draft, liveness, *copy, result.warnings);
+    if (copy->is_mirrored()) {
+      result.warnings.push_back(
+          "a new volume " + copy->name +
+          " has a mirror only if its labels or `edgeswarm volume update` ask for one");
+    }
     for (const VolumeMirror& mirror : copy->mirrors) {
       if (!mirror.is_complete || mirror.is_discarded) continue;
       result.warnings.push_back("the mirror on " + state::hostname_of(draft, mirror.node_id) +

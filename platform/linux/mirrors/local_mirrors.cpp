@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "core/model/volume_copy.h"
+#include "platform/linux/crypto/random.h"
 #include "platform/linux/mirrors/mirror_changes.h"
 #include "platform/linux/mirrors/pass_receiver.h"
 #include "platform/linux/os/directory.h"
@@ -156,6 +158,14 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     if (!status.ok()) {
       ports_.log.warn("pass to a mirror abandoned",
                       {{"mirror", mirror}, {"node", from}, {"error", status.error()}});
+    }
+    // Otherwise a move or a new mirror would destroy what may be the last copy of the data.
+    const std::optional<MirrorState>& state = slots_[mirror].state;
+    if (!status.ok() && status.error().code == Errc::kConflict && state) {
+      crypto::OsRandom random;
+      const auto suffix = VolumeMirrorId::draw(random);  // the mirror's ID stays in use
+      change({ports::MirrorChange::Kind::kSetAside, mirror,
+              set_aside_name(state->origin.volume.name, suffix)});
     }
     end_job(mirror);
     os::release_free_memory();

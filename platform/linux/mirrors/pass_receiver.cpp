@@ -41,8 +41,8 @@ Status check_same_data(const Origin& old, const Origin& now) {
       old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
     return {};
   return Error{Errc::kConflict,
-               "the directory of the volume was replaced, so the mirror keeps the earlier data; "
-               "promote the mirror, or remove the label edgeswarm.volume.mirror and set it again"};
+               "the directory of the volume was replaced, so the mirror keeps the earlier data, "
+               "and is set aside"};
 }
 
 class PassReceiver {

@@ -12,6 +12,7 @@ json::Json volume_copy_document(const state::Tables& tables, const VolumeCopy& c
   out["Node"] = state::hostname_of(draft, copy);
   out["State"] = std::string(to_string(copy.state));
   out["Exists"] = copy.exists;
+  if (copy.is_former_mirror()) out["FormerMirror"] = true;
   if (copy.is_mirrored()) {
     out["MaxAgeSeconds"] = copy.mirror->max_age.ns / seconds(1).ns;
     out["FreezeTimeoutSeconds"] = static_cast<double>(copy.mirror->freeze_timeout.ns) / 1e9;

@@ -4,6 +4,7 @@
 #include "core/model/volume.h"
 #include "core/orchestrator/commands/restore.h"
 #include "core/state/bounds.h"
+#include "core/state/volume_bindings.h"
 #include "services/api/access.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
@@ -118,7 +119,9 @@ void plan_restored_volume(const CallPtr& call) {
       orchestrator::restore_target(state::Draft(tables), call->argument(0),
                                    node_parameter(*call, "from"), call->membership.status().node));
   const auto node = tables.node(target);
+  const auto copy = state::copy_on(state::Draft(tables), call->argument(0), target);
   call->reply({{"Node", node ? target.to_string() : ""},
+               {"Imported", copy && copy->state == CopyState::kUnbound && copy->exists},
                {"Hostname", node ? node->description.hostname : ""}});
 }
 

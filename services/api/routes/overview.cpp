@@ -86,7 +86,8 @@ void show_overview(const CallPtr& call) {
     out["Services"].push_back(service_summary(*call, *service));
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kReleased &&
-        (copy->is_mirrored() || copy->move || !copy->move_error.empty()))
+        (copy->is_mirrored() || copy->move || !copy->move_error.empty() ||
+         copy->is_former_mirror()))
       out["Volumes"].push_back(volume_copy_document(tables, *copy));
   }
   call->reply(out);

@@ -138,7 +138,7 @@ Status Restorer::restore_volume(const ListedPart& listed) {
          "its data is on this node as volume " + name);
     return {};
   }
-  ES_CHECK(import_volume(part, part.name, node));
+  if (!flag_at(*plan, "/Imported")) ES_CHECK(import_volume(part, part.name, node));
   for (Duration waited;; waited = waited + pause_polling()) {
     const auto bound = engine().post(target + "&to=" + node);
     if (bound.ok()) break;
@@ -186,7 +186,7 @@ Status Restorer::finish(const Cluster& cluster) {
   warn(
       "nodes that were removed and join tokens that were rotated since the backup are valid "
       "again; remove them with `edgeswarm node rm`, and run `edgeswarm join-token --rotate` for "
-      "each role");
+      "each role; `edgeswarm swarm ca --rotate` shuts out those that `node ls` does not list");
   if (cluster.unlock_key.empty()) return {};
   console_.out("\n");
   return print_unlock_key(console_, client, false);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "core/base/amount.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/backup/backup_source.h"
@@ -98,16 +99,24 @@ Result<int> backup_create(Call& call) {
     parts = out.parts();
     return out.finish();
   };
-  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(paths[0], write));
+  // The earlier file may have the only copy of what this one lacks.
+  struct stat earlier{};
+  const bool replaces =
+      !is_standard_output && lstat(paths[0].c_str(), &earlier) == 0 && S_ISREG(earlier.st_mode);
+  const std::string path = replaces ? paths[0] + ".incomplete" : paths[0];
+  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(path, write));
 
-  const std::string written =
-      (is_standard_output ? "the backup" : paths[0]) + " (" + human_size(size_bytes) + ")";
+  const auto named = [&](const std::string& file) {
+    return (is_standard_output ? "the backup" : file) + " (" + human_size(size_bytes) + ")";
+  };
   if (warn_of_incomplete_parts(call.console, parts) > 0)
-    return Error{Errc::kUnavailable, "wrote " + written + ", but it is incomplete"};
+    return Error{Errc::kUnavailable, "wrote " + named(path) + ", but it is incomplete"};
+  if (replaces)
+    ES_CHECK(os::rename_durably(path, path.starts_with('/') ? paths[0] : "./" + paths[0]));
   const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
                             : selection.has_images ? ", without volumes"
                                                    : ", without images and volumes";
-  call.console.err(backup::paragraph(call.console, "Wrote " + written + scope + "."));
+  call.console.err(backup::paragraph(call.console, "Wrote " + named(paths[0]) + scope + "."));
   return kExitSuccess;
 }
 

@@ -294,6 +294,12 @@ void check_volume_copy(const Json& copy, std::vector<Problem>& all) {
   const Findings found(all, "volume", text_at(copy, "/Name"));
   found.warn("move-failed", text_at(copy, "/MoveError"),
              "edgeswarm volume move {} NODE; to leave it there, name " + text_at(copy, "/Node"));
+  if (flag_at(copy, "/FormerMirror")) {
+    found.warn(
+        "mirror-set-aside",
+        "it was a mirror, and may have data that its volume has lost; mount it, or remove it",
+        "on " + text_at(copy, "/Node") + ": edgeswarm volume rm {}");
+  }
   const int64_t max_age_s = number_at(copy, "/MaxAgeSeconds");
   if (max_age_s == 0) return;
   const std::string error = text_at(copy, "/MirrorError");

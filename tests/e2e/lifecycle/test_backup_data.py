@@ -48,7 +48,8 @@ def test_owner_survives_or_is_lost(lab):
     note(lab, "w1", "db", "newer")
     note(lab, "w2", "files", "newer")
     lab["w2"].power_off()
-    lab["m1"].expect_refusal("lacks volume files of w2", "backup", *key_flags(lab), "--volumes", f"{lab.directory}/partial.backup")
+    lab["m1"].expect_refusal("lacks volume files of w2", "backup", *key_flags(lab), "--volumes", lab.backup)
+    assert os.path.exists(f"{lab.backup}.incomplete")  # the restore below shows that the complete one has stayed
     destroy(lab["m1"])
     shims = lab["w1"].shims()
     output = restore(lab.board("n1"), lab.backup, wait_s=SMALL_WAIT_S)

@@ -140,7 +140,9 @@ def test_restored_backup(lab):
     lab.rows.check("pi-1")
 
     this = manager.get("/info")["Swarm"]["NodeID"]
-    manager.es("node", "rm", *(node for node in manager.node_names() if node != this))
+    old_nodes = [node for node in manager.get("/nodes") if node["ID"] != this]
+    assert [node["Spec"]["Labels"] for node in old_nodes] == [{"edgeswarm.manager-candidate": "true"}] * 3
+    manager.es("node", "rm", *(node["ID"] for node in old_nodes))
     for name in THREE[1:]:
         lab[name].power_on().es("join", manager.es("join-token", "-q", "manager"))
     lab.wait_ready(THREE, 3)

@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -195,3 +196,60 @@ def test_label_in_a_deploy(lab):
     (name,) = re.findall(r"s_files\.mirror-\w+", holder.es("volume", "ls", "-q"))
     holder.es("volume", "prune", "-af")
     assert copies_of(lab, name) == {holder.name: ["precious"]}
+    assert "mirror-set-aside" in problems(manager, name)
+
+
+def test_deploy_changes_only_its_own_label(lab):
+    """A deploy that sets the freeze timeout leaves the mirror that `volume update` has asked for."""
+    manager = lab["m1"]
+    text = ("services:\n  app:\n    image: busybox\n    command: sleep 1d\n    stop_grace_period: 0s\n    volumes: [files:/data]\n"
+            "volumes:\n  files:\n")
+    manager.es("stack", "deploy", "-c", lab.write("plain.yaml", text), "t")
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=3s", "t_files")
+    wait_for_mirror(lab, "t_files")
+    manager.es("stack", "deploy", "-c", lab.write("slow.yaml", text + "    labels: {edgeswarm.volume.freeze-timeout: 20s}\n"), "t")
+    (copy,) = manager.get("/edgeswarm/v1/volumes/t_files/copies")
+    assert (copy["MaxAgeSeconds"], copy["FreezeTimeoutSeconds"]) == (3, 20)
+    manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "t_files")
+
+
+def test_lost_directory(lab):
+    """The task starts with an empty directory. The mirror is set aside, so that a later move cannot overwrite it."""
+    manager = lab["m1"]
+    files = start_on(lab, "w1", "emptied", MIRRORED)
+    (files / "precious").write_text("x")
+    holder = lab[wait_for_mirror(lab, "emptied")]
+    wait_for("the file in the mirror", lambda: mirrors_with(lab, "precious"))
+    shutil.rmtree(files)
+    manager.es("service", "update", "--force", "emptied")
+    (name,) = wait_for("the former mirror", lambda: re.findall(r"emptied\.mirror-\w+", holder.es("volume", "ls", "-q")), 30)
+    wait_for("a warning", lambda: "mirror-set-aside" in problems(manager, name))
+    wait_for_mirror(lab, "emptied")
+    manager.es("volume", "move", "emptied", "m1" if holder.name == "w2" else "w2")
+    assert (files_of(holder, name) / "precious").exists()
+    manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "emptied")
+
+
+def test_volumes_of_a_job_move_together(lab):
+    """The job that dumps a database can still run afterwards."""
+    manager = lab["m1"]
+    start_on(lab, "w1", "base")
+    manager.es("service", "create", "--name", "dump", "--mode", "replicated-job", *mount("base"), *mount("dumps", target="/dumps"),
+               *shell("echo dumped >>/dumps/log"))
+    wait_for("both volumes", lambda: manager.get("/edgeswarm/v1/volumes/dumps/copies")[0]["Exists"])
+    assert "volume dumps moves, too" in manager.call("volume", "move", "base", "w2").stderr
+    manager.es("service", "update", "-d", "--force", "dump")
+    wait_for_copies(lab, "dumps", w2="dumped dumped")
+
+
+def test_promotion_from_a_board_that_is_up(lab):
+    """No other board may run the task, so a drain moves nothing. A promotion is possible, and says why the task still waits."""
+    manager = lab["m1"]
+    start_on(lab, "w1", "pinned", MIRRORED, program=("--constraint", "node.hostname==w1", *RECORDER))
+    holder = wait_for_mirror(lab, "pinned")
+    assert "volume promote pinned" in manager.call("node", "update", "--availability", "drain", "w1").stderr
+    result = manager.call("volume", "promote", "pinned")
+    assert result.returncode == 0 and f"{holder} does not meet the constraints of service pinned" in result.stderr, result
+    manager.es("service", "update", "--constraint-rm", "node.hostname==w1", "pinned")
+    assert manager.placement("pinned") == {holder: 1}
+    manager.es("node", "update", "--availability", "active", "w1")

@@ -72,6 +72,8 @@ TEST_CASE("status finds each kind of problem") {
        "!mirror-stale", "at most 60s old"},
       {R"({"/Volumes/0": {"MaxAgeSeconds": 60, "Mirrors": [{}], "MirrorComplete": true}})",
        "!mirror-stale"},
+      {R"({"/Volumes/0": {"Name": "db.mirror-1", "FormerMirror": true}})", "mirror-set-aside",
+       "may have data"},
       {R"({"/Volumes/0": {"Name": "db", "MoveError": "disk full"}})", "move-failed", "disk full",
        "volume move db"},
 

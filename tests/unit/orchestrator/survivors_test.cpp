@@ -214,6 +214,30 @@ TEST_CASE("a mirror on a surviving board goes before the data in the backup") {
   }
 }
 
+TEST_CASE("a mirror from after the backup is left to be set aside when the old owner returns") {
+  RT restored(true);
+  const wire::VolumeInventory inventory{{}, {{VolumeMirrorId{{6, 1}}, "data", true}}, {}, true};
+  record_survivor(restored.draft, RT::kOther, {{}, {}, inventory}, restored.prng);
+  REQUIRE(state::copy_on(restored.draft, "data", RT::kOld)->mirrors.size() == 1);
+  restored.report(RT::kOld, {}, {{"data", RT::kCreated}});
+  CHECK(state::copy_on(restored.draft, "data", RT::kOld)->mirrors.empty());
+}
+
+TEST_CASE("a task on a copy that was released after the restore is not adopted") {
+  RT restored(true);
+  restored.release("old");
+  const Task late = restored.task(2, 6);
+  restored.report(RT::kOld, {late}, {{"data", RT::kCreated}});
+  CHECK_FALSE(restored.should_run(late));
+}
+
+TEST_CASE("a restore that is interrupted after an import continues with that copy") {
+  RT restored(true);
+  restored.report(RT::kFresh, {});
+  record_inventory(restored.draft, RT::kFresh, {{"data", WallTime{900}}}, restored.prng);
+  CHECK((restore_target(restored.draft, "data", RT::kOld, RT::kFresh).value_or({}) == RT::kFresh));
+}
+
 TEST_CASE("the copy of another replica is no dispute") {
   RT restored(true, 2);
   const Task second = restored.task(2, 6, 2);

@@ -71,7 +71,7 @@ struct UpgradeRig {
     return names;
   }
 
-  const std::string bundle = "sha256:" + std::string(64, 'b');
+  std::string bundle = "sha256:" + std::string(64, 'b');
   state::Tables tables;
   state::Draft draft{tables};
   state::Liveness liveness;
@@ -158,6 +158,27 @@ TEST_CASE("only a manager is the source of an upgrade") {
   CHECK(rig.advance() == "");
   CHECK(rig.upgrade().state == UpgradeState::kCompleted);
   CHECK(rig.start() == "no manager has this bundle");
+}
+
+TEST_CASE("a rollback undoes the last upgrade that a node has completed") {
+  for (const bool has_passed_once : {false, true}) {
+    UpgradeRig rig("Ax");
+    const std::string first = rig.bundle;
+    REQUIRE(rig.start() == "");
+    REQUIRE(rig.run() == "Ax");
+    rig.bundle.back() = 'c';
+    rig.edit('A', [&](Node& node) { node.description.upgrade.bundle = rig.bundle; });
+    REQUIRE(rig.start() == "");
+    REQUIRE(rig.advance() == "AA");
+    if (has_passed_once) {
+      rig.report('A', UpgradeState::kCompleted);
+      rig.advance();
+    }
+    rig.report(has_passed_once ? 'x' : 'A', UpgradeState::kFailed);
+    rig.advance();
+    REQUIRE(rig.start(true) == "");
+    CHECK(rig.upgrade().order.bundle == (has_passed_once ? rig.bundle : first));
+  }
 }
 
 TEST_CASE("an upgrade holds the feature level, and cannot be rolled back once that has risen") {
