@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
-"""Moves the volume of PostgreSQL under light writes over 100 Mbit/s, and compares the outage with that of `rsync -a`."""
+"""Moves the volume of PostgreSQL under light writes over 100 Mbit/s, and compares the outage with that of `rsync -a`.
+
+Then it mirrors the volume, and measures the passes that follow changes to 1 % of the pages.
+"""
 import itertools
 import os
+import pathlib
 import random
 import subprocess
 import sys
@@ -18,7 +22,8 @@ from lib.waiting import Failed, wait_for
 
 RSYNC_ROOT = os.environ.get("ES_RSYNC", "")
 BATCH_ROWS = 20_000
-# 896 bytes that cannot be compressed; eight rows fill a page.
+ROWS_PER_PAGE = 8
+# 896 bytes that cannot be compressed.
 PAYLOAD = " || ".join(f"sha512(int8send(id * 16::bigint + {part}))" for part in range(14))
 
 
@@ -89,6 +94,27 @@ def measure_move(manager, source, target, rows):
     return writer.longest_gap_s()
 
 
+def wait_for_pass(owner, holder, marker):
+    """Waits until the mirror has all that was written before the call."""
+    pathlib.Path(data_of(owner), marker).touch()
+    mirrors = pathlib.Path(holder.data_dir, "volumes/.mirrors")
+    wait_for("a pass", lambda: any(mirrors.glob(f"*/_data/{marker}")) and not any(mirrors.glob("*/journal*")), 600, 0.5)
+
+
+def measure_mirror(manager, owner, holder, rows):
+    """The figures include what PostgreSQL adds to such changes: its write-ahead log, new versions of rows, and the index."""
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=30s", VOLUME)
+    query(manager, "CHECKPOINT")
+    wait_for_pass(owner, holder, "first")
+    sent, written = sent_bytes(owner.pid), written_bytes(holder.pid)
+    query(manager, f"UPDATE samples SET seen = seen + 1 WHERE id IN (SELECT generate_series(0, {rows}, {100 * ROWS_PER_PAGE}))")
+    query(manager, "CHECKPOINT")
+    wait_for_pass(owner, holder, "second")
+    percent = size_of(owner) / 100
+    row("mirror, 1 % changed: sent", (sent_bytes(owner.pid) - sent) / percent, "%", bar=10, digits=1)
+    row("mirror, 1 % changed: written", (written_bytes(holder.pid) - written) / percent, "%", bar=10, digits=1)
+
+
 def measure_rsync(lab, source, target):
     """Without the start on the target, and without a sync, which the move includes."""
     libraries = ":".join(entry.path for entry in os.scandir(f"{RSYNC_ROOT}/usr/lib") if entry.is_dir())
@@ -123,6 +149,8 @@ def main():
         row("volume", size_of(source) / 1e6, "MB")
         shape(lab, "100mbit")
         down_s = measure_move(manager, source, target, rows)
+        measure_mirror(manager, target, source, rows)
+        manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", VOLUME)
         rsync_s = measure_rsync(lab, target, source)
         row("peer: stop, and rsync -a", rsync_s, "s", digits=1)
         row("move, against rsync", down_s / rsync_s, "x", bar=0.1, digits=3)

@@ -16,7 +16,7 @@
 #   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
 #              Swarm; time until a small image runs on COUNT nodes
 #   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
-#              compared with stopping it and `rsync -a`
+#              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for
