@@ -220,10 +220,15 @@ def test_consistent_while_written(lab, writer, archive):
 def test_freeze_timeout_of_the_cluster(lab, writer):
     """An export obeys the timeout that `volume update` has set."""
     manager = lab["m1"]
-    manager.es("volume", "update", "--label-add", "edgeswarm.volume.freeze-timeout=10ms", "busy")
+    large = data_of(lab["w1"], "busy") / "large"
+    size = large.stat().st_size
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.freeze-timeout=100ms", "busy")
     try:
-        manager.expect_refusal("within the 10ms", "volume", "export", "busy", f"{lab.directory}/short.tar", timeout=300)
+        with large.open("ab") as file:  # the shortest timeout would need 10 GB/s
+            file.writelines([bytes(1 << 20)] * 1000)
+        manager.expect_refusal("within the 100ms", "volume", "export", "busy", f"{lab.directory}/short.tar", timeout=300)
     finally:
+        os.truncate(large, size)
         manager.es("volume", "update", "--label-add", f"edgeswarm.volume.freeze-timeout={FREEZE_TIMEOUT_S}s", "busy")
     expect_unharmed(lab, writer)
 

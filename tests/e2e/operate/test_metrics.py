@@ -17,6 +17,7 @@ from lib.lab import ROOT
 from lib.lan import PREFIX
 from lib.programs import SLEEPER, shell
 from lib.tasks import output_of
+from lib.volume_copies import mount
 from lib.waiting import Failed, wait_for
 
 PORT = 9323
@@ -104,9 +105,19 @@ def test_format(lab):
 
 def test_guide(lab):
     """The guide lists what the daemons have. Only sensors may be missing here; the sources show their names."""
-    served = {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
+    def served():
+        return {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
+    seen = served()
+    lab["m1"].es("service", "create", "-d", "--name", "mirrored", "--constraint", "node.hostname==m1",
+                 *mount("mirrored", "volume-label=edgeswarm.volume.mirror=3s"), *SLEEPER)
+    wait_for("a mirror", lambda: seen.update(served()) or "edgeswarm_volume_mirror_age_seconds" in seen, 60, 0.3)
+    lab["m1"].es("service", "rm", "mirrored")
+    data = pathlib.Path(lab["m1"].data_dir, "volumes/mirrored/_data")
+    data.rename(data.with_name("lost"))
+    wait_for("a failed pass", lambda: seen.update(served()) or "edgeswarm_volume_mirror_failing" in seen, 60, 0.3)
+    lab["m1"].es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "mirrored")
     source = pathlib.Path(ROOT, "services/daemon/backends/metrics.cpp").read_text()
-    assert served | set(re.findall(r'"(edgeswarm_board_\w+)"', source)) == DOCUMENTED
+    assert seen | set(re.findall(r'"(edgeswarm_board_\w+)"', source)) == DOCUMENTED
     used = re.findall(NAME, GUIDE + pathlib.Path(EXAMPLE, "alerts.yml").read_text())
     assert {name.removesuffix("_bucket") for name in used} <= DOCUMENTED
 
