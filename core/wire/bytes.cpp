@@ -1,5 +1,6 @@
 #include "core/wire/bytes.h"
 
+#include <bit>
 #include <cstring>
 #include <utility>
 
@@ -32,10 +33,11 @@ void Writer::raw(std::string_view bytes) {
   size_ += bytes.size();
 }
 
+// Each ID is two such numbers, and -Os would not unroll a loop over their bytes.
 void Writer::big_endian(uint64_t value) {
-  char bytes[sizeof value];
-  for (size_t i = sizeof value; i > 0; value >>= 8) bytes[--i] = static_cast<char>(value);
-  raw({bytes, sizeof bytes});
+  static_assert(std::endian::native == std::endian::little);
+  value = __builtin_bswap64(value);
+  raw({reinterpret_cast<const char*>(&value), sizeof value});
 }
 
 // Most runs are shorter than 128 bytes, so begin_run() reserves one byte for the length. For a
@@ -87,10 +89,9 @@ Result<Tag> Reader::tag() {
 Result<uint64_t> Reader::big_endian() {
   if (rest_.size() < 8) return corrupt("truncated number");
   uint64_t value = 0;
-  for (int i = 0; i < 8; ++i)
-    value = (value << 8) | static_cast<uint8_t>(rest_[static_cast<size_t>(i)]);
+  std::memcpy(&value, rest_.data(), sizeof value);
   rest_.remove_prefix(8);
-  return value;
+  return __builtin_bswap64(value);
 }
 
 Result<Reader> Reader::sub() {
