@@ -3,9 +3,11 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::runtime {
@@ -26,16 +28,37 @@ void set_attributes(posix_spawnattr_t& attributes) {
                            POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
 }
 
+// Returns no file if this process may not mount, or Linux is older than 5.2.
+os::FileHandle create_null_device() {
+  const os::FileHandle context(fsopen("tmpfs", FSOPEN_CLOEXEC));
+  if (!context || fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0) return {};
+  const os::FileHandle root(fsmount(context.get(), FSMOUNT_CLOEXEC, 0));
+  // With this name, /proc shows it as the usual device.
+  if (!root || mkdirat(root.get(), "dev", 0755) != 0 ||
+      mknodat(root.get(), "dev/null", S_IFCHR | 0600, makedev(1, 3)) != 0)
+    return {};
+  return os::FileHandle(openat(root.get(), "dev/null", O_RDWR | O_CLOEXEC));
+}
+
 }  // namespace
+
+Result<os::FileHandle> open_null_device() {
+  // One for all children, because an unmount waits for the kernel's grace period.
+  static const os::FileHandle kDevice = create_null_device();
+  os::FileHandle file(kDevice ? fcntl(kDevice.get(), F_DUPFD_CLOEXEC, kFirstPassedFd)
+                              : open("/dev/null", O_RDWR | O_CLOEXEC));
+  if (!file) return os::os_error("cannot open /dev/null");
+  return file;
+}
 
 Result<int> spawn_child(const std::string& program, const std::vector<std::string>& arguments,
                         const std::vector<int>& files) {
   ES_ASSERT(files.size() <= kMaxFiles);
+  ES_TRY(const os::FileHandle null, open_null_device());
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addopen(&actions, 1, "/dev/null", O_WRONLY, 0);
-  posix_spawn_file_actions_addopen(&actions, 2, "/dev/null", O_WRONLY, 0);
+  for (int number = 0; number < kFirstPassedFd; ++number)
+    posix_spawn_file_actions_adddup2(&actions, null.get(), number);
   // The copies have higher numbers than the targets, so that assigning one file cannot close
   // another.
   std::vector<os::FileHandle> copies;

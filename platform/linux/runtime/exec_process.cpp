@@ -45,8 +45,7 @@ Status ExecProcess::start(const ExecPlan& plan, const std::string& process, Stre
   ES_TRY(directory_, os::open_file(path_, O_RDONLY | O_DIRECTORY));
   ES_CHECK(os::create_file(path_ + "/process.json", process, 0600));
   const auto open_stream = [streams](os::FileHandle& ours, int our_end) {
-    return streams == Streams::kNone ? os::open_file("/dev/null", O_RDWR)
-                                     : open_pipe(ours, our_end);
+    return streams == Streams::kNone ? open_null_device() : open_pipe(ours, our_end);
   };
   ES_TRY(const os::FileHandle child_input, open_stream(input, 1));
   ES_TRY(const os::FileHandle child_output, open_stream(output, 0));

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from lib.programs import shell
+from lib.programs import SLEEPER, shell
 from lib.tasks import output_of
 
 PORT_START = "/proc/sys/net/ipv4/ip_unprivileged_port_start"
@@ -31,6 +31,18 @@ def mount_tmpfs(board, name, options="defaults"):
 def test_any_user_listens_at_port_80_and_may_ping(board):
     script = "httpd -p 80 && echo listens; cat /proc/sys/net/ipv4/ping_group_range"
     assert output_of(board.es, "--user", "65534", *shell(script)) == ["listens", "0\t2147483647"]
+
+
+def test_null_device_of_the_node_keeps_its_owner(board):
+    """crun 1.8.1 and 1.21 give the standard streams of a container to its user, whatever they are. runc skips /dev/null."""
+    user = 61234
+    board.es("service", "create", "-d", "--name", "other-user", "--user", str(user), "--health-cmd", "true",
+             "--health-interval", "100ms", *SLEEPER)
+    (task,) = board.wait_running("other-user", 1)
+    board.es("exec", "-d", task["ID"], "true")
+    assert board.es("exec", task["ID"], "sh", "-c", "cat /proc/1/fd/0 && readlink /proc/1/fd/0") == "/dev/null"
+    board.es("service", "rm", "other-user")
+    assert os.stat("/dev/null").st_uid != user
 
 
 @pytest.mark.parametrize("separator", "./")
