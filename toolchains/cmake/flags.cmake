@@ -88,6 +88,9 @@ if(ES_SANITIZE)
     # libFuzzer reads the counters of all linked functions after each input.
     add_compile_options(-ffunction-sections -fdata-sections)
     add_link_options(-Wl,--gc-sections,-z,start-stop-gc)
+  else()
+    # The sanitizers' tables need 90 MB of relocations, with which the program would not fit into a bundle.
+    add_link_options(-Wl,-z,pack-relative-relocs)
   endif()
   if(ES_SANITIZE MATCHES undefined)
     add_compile_options(-fno-sanitize-recover=all)
