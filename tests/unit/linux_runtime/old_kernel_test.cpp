@@ -1,11 +1,10 @@
-// Old kernels, and processes at their limits: a seccomp filter in a child process makes
+// Old kernels, and processes at their limits: a seccomp filter in a thread makes
 // pidfd_open(2) fail.
 
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include <cstddef>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <iterator>
 
 #include "doctest/doctest.h"
@@ -37,16 +37,10 @@ bool forbid_pidfd_open(int error, pid_t allowed) {
          prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }
 
-// Runs `body` in a child process, because a filter cannot be removed. Returns its result.
-int in_child(const std::function<int()>& body) {
-  const pid_t child = fork();
-  if (child == 0) {
-    alarm(30);
-    _exit(body());
-  }
-  int status = 0;
-  waitpid(child, &status, 0);
-  return WIFEXITED(status) ? WEXITSTATUS(status) : 99;
+// Runs `body` in a thread, because a filter cannot be removed; it covers only that thread and what
+// it starts. A forked child could wait forever for a lock that another thread held at the fork.
+int in_thread(const std::function<int()>& body) {
+  return std::async(std::launch::async, body).get();
 }
 
 bool has_process_with(const std::string& words) {
@@ -61,7 +55,7 @@ bool has_process_with(const std::string& words) {
 
 ES_CONTAINER_TEST("a kernel before 5.3 is refused when the runtime is opened") {
   Sandbox sandbox;
-  const int exit_code = in_child([&] {
+  const int result = in_thread([&] {
     if (!forbid_pidfd_open(ENOSYS, 0)) return 2;
     const auto opened = ContainerRuntime::open(sandbox.event_loop(), sandbox.options());
     return !opened.ok() && opened.error().message.find("Linux 5.3 or later is required") !=
@@ -69,13 +63,13 @@ ES_CONTAINER_TEST("a kernel before 5.3 is refused when the runtime is opened") {
                ? 0
                : 1;
   });
-  CHECK(exit_code == 0);
+  CHECK(result == 0);
 }
 
 ES_CONTAINER_TEST("a container that the daemon cannot watch does not run") {
   Sandbox sandbox;
   const auto config = sandbox.script("sleep 1000");
-  const int exit_code = in_child([&] {
+  const int result = in_thread([&] {
     if (!forbid_pidfd_open(EMFILE, getpid())) return 2;
     sandbox.runtime().start(config);
     if (!sandbox.wait_until([&] { return sandbox.failed(config.task) != nullptr; })) return 3;
@@ -83,7 +77,7 @@ ES_CONTAINER_TEST("a container that the daemon cannot watch does not run") {
       return 4;
     return sandbox.wait_until([&] { return !has_process_with(config.task.to_string()); }) ? 0 : 5;
   });
-  CHECK(exit_code == 0);
+  CHECK(result == 0);
 }
 
 }  // namespace
