@@ -2,6 +2,8 @@
 """Moves the volume of PostgreSQL under light writes over 100 Mbit/s, and compares the outage with that of `rsync -a`.
 
 Then it mirrors the volume, and measures the passes that follow changes to 1 % of the pages.
+
+Writes are counted at a block device of each board. /proc/PID/io would count the whole folio around each changed page.
 """
 import itertools
 import os
@@ -12,8 +14,9 @@ import sys
 import threading
 import time
 
-from report import begin, row, runs, sent_bytes, written_bytes
+from report import begin, row, runs, sent_bytes
 
+from lib.card import mount_card, written_bytes
 from lib.lab import Lab
 from lib.postgresql import INSERT_INTERVAL_S, VOLUME, query, start_database
 from lib.slow_link import shape
@@ -27,8 +30,13 @@ ROWS_PER_PAGE = 8
 PAYLOAD = " || ".join(f"sha512(int8send(id * 16::bigint + {part}))" for part in range(14))
 
 
+def volumes_of(board):
+    """The card is mounted only in the board's namespace."""
+    return f"/proc/{board.pid}/root{board.data_dir}/volumes"
+
+
 def data_of(board):
-    return f"{board.data_dir}/volumes/{VOLUME}/_data"
+    return f"{volumes_of(board)}/{VOLUME}/_data"
 
 
 def size_of(board):
@@ -42,6 +50,8 @@ def fill(manager, owner, size):
         query(manager, statement)
     for rows in itertools.count(0, BATCH_ROWS):
         if size_of(owner) >= size:
+            # As `pgbench -i` does. Otherwise, autovacuum rewrites the whole table during the move, which is no light load.
+            query(manager, "VACUUM ANALYZE", timeout=300)
             query(manager, "CHECKPOINT")
             return rows
         query(manager, f"INSERT INTO samples SELECT id, 0, {PAYLOAD} FROM generate_series({rows}, {rows + BATCH_ROWS - 1}) id")
@@ -80,12 +90,12 @@ def measure_move(manager, source, target, rows):
     writer = Writer(manager, rows)
     writer.start()
     writer.wait_for_commits()
-    started, sent, written = time.monotonic(), sent_bytes(source.pid), written_bytes(target.pid)
+    started, sent, written = time.monotonic(), sent_bytes(source.pid), written_bytes(target)
     manager.es("volume", "move", VOLUME, target.name, timeout=3600)
     wait_for("the task on the target", lambda: manager.placement("db") == {target.name: 1}, 600, 0.5)
     row("move: in all", time.monotonic() - started, "s", digits=1)
     row("move: sent by the source", (sent_bytes(source.pid) - sent) / 1e6, "MB")
-    row("move: written by the target", (written_bytes(target.pid) - written) / 1e6, "MB")
+    row("move: written by the target", (written_bytes(target) - written) / 1e6, "MB")
     writer.wait_for_commits()
     writer.stopping.set()
     writer.join()
@@ -97,7 +107,7 @@ def measure_move(manager, source, target, rows):
 def wait_for_pass(owner, holder, marker):
     """Waits until the mirror has all that was written before the call."""
     pathlib.Path(data_of(owner), marker).touch()
-    mirrors = pathlib.Path(holder.data_dir, "volumes/.mirrors")
+    mirrors = pathlib.Path(volumes_of(holder), ".mirrors")
     wait_for("a pass", lambda: any(mirrors.glob(f"*/_data/{marker}")) and not any(mirrors.glob("*/journal*")), 600, 0.5)
 
 
@@ -106,13 +116,13 @@ def measure_mirror(manager, owner, holder, rows):
     manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=30s", VOLUME)
     query(manager, "CHECKPOINT")
     wait_for_pass(owner, holder, "first")
-    sent, written = sent_bytes(owner.pid), written_bytes(holder.pid)
+    sent, written = sent_bytes(owner.pid), written_bytes(holder)
     query(manager, f"UPDATE samples SET seen = seen + 1 WHERE id IN (SELECT generate_series(0, {rows}, {100 * ROWS_PER_PAGE}))")
     query(manager, "CHECKPOINT")
     wait_for_pass(owner, holder, "second")
     percent = size_of(owner) / 100
     row("mirror, 1 % changed: sent", (sent_bytes(owner.pid) - sent) / percent, "%", bar=10, digits=1)
-    row("mirror, 1 % changed: written", (written_bytes(holder.pid) - written) / percent, "%", bar=10, digits=1)
+    row("mirror, 1 % changed: written", (written_bytes(holder) - written) / percent, "%", bar=10, digits=1)
 
 
 def measure_rsync(lab, source, target):
@@ -129,7 +139,8 @@ def measure_rsync(lab, source, target):
         started = time.monotonic()
         lab["m1"].es("service", "scale", "--detach", "db=0")
         wait_for("PostgreSQL to stop", lambda: not os.path.exists(f"{data_of(source)}/postmaster.pid"), 60, 0.02)
-        subprocess.run(source.machine.inside(*rsync, "-a", f"{data_of(source)}/", f"{target.ip}::copy"), check=True)
+        data = f"{source.data_dir}/volumes/{VOLUME}/_data/"
+        subprocess.run(source.machine.inside(*rsync, "-a", data, f"{target.ip}::copy"), check=True)
         return time.monotonic() - started
     finally:
         stop(server)
@@ -141,6 +152,8 @@ def main():
         sys.exit("bench: rsync is missing; run ./dev bench move")
     begin(f"move ({size_mb} MB, 100 Mbit/s)")
     with Lab() as lab:
+        for name in ("w1", "w2"):
+            mount_card(lab.board(name), 1000 + 2 * size_mb)
         manager = lab.form(("m1",), ("w1", "w2"), with_image=False)
         manager.es("node", "update", "--availability", "pause", "m1")
         start_database(lab)

@@ -26,9 +26,9 @@ def start_database(lab, volume=VOLUME):
     wait_for("the table", lambda: query(manager, "CREATE TABLE IF NOT EXISTS readings (number integer PRIMARY KEY)") == [], 30, 0.5)
 
 
-def query(board, statement):
+def query(board, statement, timeout=10):
     """Runs a statement through the published port of a board, and returns the words of its result. Raises Failed."""
-    return _run_client(board, "psql", "-XAtq", "-c", statement)
+    return _run_client(board, "psql", "-XAtq", "-c", statement, timeout=timeout)
 
 
 def check_integrity(board):
