@@ -2,6 +2,7 @@
 
 #include <poll.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/printable.h"
@@ -36,8 +37,12 @@ Duration pause_polling() {
 class Restorer {
  public:
   Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
-           BackupReader& reader)
-      : console_(console), endpoint_(endpoint), options_(options), reader_(reader) {}
+           const Contents& contents, BackupReader& reader)
+      : console_(console),
+        endpoint_(endpoint),
+        options_(options),
+        contents_(contents),
+        reader_(reader) {}
 
   Status send_state(const std::string& state) const;
   // Restores the reader's current part. `listed`: the same part, as it was verified.
@@ -59,6 +64,7 @@ class Restorer {
   const Console& console_;
   const std::string& endpoint_;
   const RestoreOptions& options_;
+  const Contents& contents_;
   BackupReader& reader_;
   Status read_;  // of the file
   bool has_waited_ = false;
@@ -130,7 +136,13 @@ Status Restorer::restore_volume(const ListedPart& listed) {
     return {};
   }
   const std::string node = text_at(*plan, "/Node");
-  if (node.empty()) {
+  // An import that was never bound does not say from which replica it is.
+  const bool is_ambiguous = flag_at(*plan, "/Imported") &&
+                            std::ranges::any_of(contents_.parts, [&](const ListedPart& other) {
+                              return other.part.kind == part.kind && other.part.name == part.name &&
+                                     other.part.node != part.node;
+                            });
+  if (node.empty() || is_ambiguous) {
     const std::string name = part.name.substr(0, 200) + ".from-" + short_id(part.node.to_string());
     const Status imported = import_volume(part, name, "");
     if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
@@ -208,7 +220,7 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
                        BackupReader& reader) {
   ES_TRY(const state::Tables tables, tables_of(contents));
   ES_TRY(const std::string unfinished, check_board(endpoint));
-  Restorer restorer(console, endpoint, options, reader);
+  Restorer restorer(console, endpoint, options, contents, reader);
   if (unfinished.empty())
     ES_CHECK(restorer.send_state(contents.state));
   else if (unfinished == tables.cluster()->id.to_string())
