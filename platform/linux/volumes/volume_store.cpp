@@ -215,8 +215,16 @@ Result<std::string> VolumeStore::empty_scratch() const {
 Result<Volume> VolumeStore::create(Volume volume, const InitialContents& contents) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name))) {
-    ES_CHECK(make_data_directory(directory_of(volume.name)));  // users remove it to start again
-    return find(volume.name);
+    ES_TRY(Volume found, find(volume.name));
+    ES_TRY(const bool has_data, is_present(data_path(volume.name)));
+    // Users remove the data to start again, and fsck may. That makes a new volume, which must not
+    // replace the mirrors of the old one.
+    if (!has_data && found.options.empty()) {
+      found.created_at = os::wall_now();
+      ES_CHECK(save_volume(directory_of(volume.name), found));
+    }
+    ES_CHECK(make_data_directory(directory_of(volume.name)));
+    return found;
   }
   ES_CHECK(check_count());
   if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));

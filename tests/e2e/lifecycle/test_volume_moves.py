@@ -253,3 +253,23 @@ def test_promotion_from_a_board_that_is_up(lab):
     manager.es("service", "update", "--constraint-rm", "node.hostname==w1", "pinned")
     assert manager.placement("pinned") == {holder: 1}
     manager.es("node", "update", "--availability", "active", "w1")
+
+
+def test_lost_directory_while_the_mirror_is_off(lab):
+    """No pass tells that board. Its mirror is still set aside, and not deleted in favour of a mirror of the empty volume."""
+    manager = lab["m1"]
+    files = start_on(lab, "w1", "wiped")
+    (files / "precious").write_text("x")
+    manager.es("node", "update", "--availability", "drain", "m1")
+    manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=3s", "wiped")
+    assert wait_for_mirror(lab, "wiped") == "w2"
+    lab["w2"].power_off()
+    shutil.rmtree(files)
+    manager.es("service", "update", "--force", "wiped")
+    manager.es("node", "update", "--availability", "active", "m1")
+    manager.es("node", "update", "--availability", "drain", "w2")  # otherwise, it is replaced after ten minutes
+    wait_for("the new mirror", lambda: wait_for_mirror(lab, "wiped") == "m1", 60)
+    lab["w2"].power_on()
+    (name,) = wait_for("the former mirror", lambda: re.findall(r"wiped\.mirror-\w+", lab["w2"].es("volume", "ls", "-q")), 30)
+    assert (files_of(lab["w2"], name) / "precious").exists()
+    manager.es("node", "update", "--availability", "active", "w2")
