@@ -1,5 +1,6 @@
 #include "core/orchestrator/upgrade.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/model/image_reference.h"
@@ -172,13 +173,15 @@ void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeI
   draft.put(std::move(cluster));
 }
 
-// After a failure, the level is free again when the operator has upgraded or removed that node.
+// After a failure, the level is free again when the operator has upgraded or removed each node that
+// lacks it: one may have failed in an earlier roll-out. A rollback can always be repeated.
 bool holds_feature_level(const state::Draft& draft, uint32_t level) {
   const auto cluster = draft.cluster();
   if (cluster->upgrade.state != UpgradeState::kFailed)
     return cluster->upgrade.state == UpgradeState::kRunning;
-  const auto node = draft.node(cluster->upgrade.node);
-  return node && node->feature_level < level;
+  return cluster->upgrade.order.is_rollback ||
+         std::ranges::any_of(draft.nodes(),
+                             [&](const auto& one) { return one->feature_level < level; });
 }
 
 }  // namespace es::orchestrator

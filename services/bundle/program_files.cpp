@@ -6,8 +6,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
 #include <csignal>
 
+#include "core/model/feature_level.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
@@ -26,6 +28,7 @@ namespace {
 constexpr const char* kWritableProgram = "/usr/local/bin/edgeswarm";
 constexpr const char* kNext = ".next";
 constexpr const char* kPrevious = ".previous";
+constexpr const char* kEarlier = ".earlier";
 constexpr const char* kBusy = "this node is installing another program; try again in a minute";
 
 Result<os::FileHandle> lock_directory(const std::string& path, int operation) {
@@ -85,8 +88,12 @@ Status replace_with_next(const std::string& path, const std::string& current) {
   return move_to(path + kNext, path);
 }
 
+std::array<std::string, 2> with_crun(const std::string& target) {
+  return {target, runtime::crun_path_for(target)};
+}
+
 Status remove_staged(const std::string& target) {
-  for (const std::string& path : {target, runtime::crun_path_for(target)}) {
+  for (const std::string& path : with_crun(target)) {
     ES_CHECK(os::remove_file(path + kNext));
     ES_CHECK(os::remove_file(path + kNext + ".new"));  // what a full disk has left
   }
@@ -135,7 +142,10 @@ Result<ProgramChange> ProgramFiles::begin_change(const std::string& installed, u
   change.installed = change.target = installed;
   if (access(installed.substr(0, installed.rfind('/') + 1).c_str(), W_OK) != 0 && errno == EROFS)
     change.target = kWritableProgram;
-  change.feature_level = kFeatureLevel;
+  // For a repair, this process may be the new program.
+  change.feature_level =
+      feature_level_of_program(os::read_file(installed, kMaxProgramBytes).value_or(""))
+          .value_or(kFeatureLevel);
   change.order = order;
   ES_CHECK(remove_staged(change.target));
   return change;
@@ -175,9 +185,14 @@ Status ProgramFiles::stage(const BundleFile& bundle, const Programs& programs,
 
 Result<bool> ProgramFiles::stage_previous(const std::string& bundle, const std::string& installed,
                                           uint64_t order) {
-  if (bundle.empty() || record_.bundle != bundle) return false;
-  ES_TRY(const std::string program, os::read_file(installed, kMaxProgramBytes));
-  if (layers::digest_of(program) != record_.program) return false;  // a package has replaced it
+  // A full disk has kept this program from its place. It would be installed at the next start.
+  const bool is_unfinished = record_.change && record_.change->phase == TrialPhase::kPassed &&
+                             record_.change->bundle == bundle;
+  if (bundle.empty() || (!is_unfinished && record_.bundle != bundle)) return false;
+  if (!is_unfinished) {
+    ES_TRY(const std::string program, os::read_file(installed, kMaxProgramBytes));
+    if (layers::digest_of(program) != record_.program) return false;  // a package has replaced it
+  }
   ES_TRY(ProgramChange change, begin_change(installed, order));
   if (!os::exists(change.target + kPrevious))
     return not_found("its previous program, " + change.target + kPrevious + ", is gone");
@@ -196,6 +211,10 @@ Status ProgramFiles::request_trial(bool needs_leader) {
 }
 
 Status ProgramFiles::request_trial_in_place() {
+  // If this trial fails, a rollback of the change before it still needs these files.
+  for (const std::string& path : with_crun(record_.change->target))
+    ES_CHECK(os::exists(path + kPrevious) ? link_or_copy(path + kPrevious, path + kEarlier)
+                                          : os::remove_file(path + kEarlier));
   record_.change->is_in_place = true;
   ES_CHECK(request_trial(false));
   return put_in_place();
@@ -221,6 +240,8 @@ Status ProgramFiles::keep_new() {
   change.phase = TrialPhase::kPassed;
   ES_CHECK(save());
   ES_CHECK(put_in_place());
+  for (const std::string& path : with_crun(change.target))
+    ES_CHECK(os::remove_file(path + kEarlier));
   if (!change.series.empty())
     ES_CHECK(write_series_record(data_dir_, change.series, change.series_record));
   record_.bundle = change.bundle;
@@ -229,7 +250,7 @@ Status ProgramFiles::keep_new() {
 }
 
 Status ProgramFiles::go_back(const std::string& reason) {
-  const ProgramChange& change = *record_.change;
+  const ProgramChange change = *record_.change;
   if (change.is_in_place) {
     ES_CHECK(put_in_place());  // until then, the previous files are those of an earlier change
     const std::string crun = runtime::crun_path_for(change.target);
@@ -237,7 +258,13 @@ Status ProgramFiles::go_back(const std::string& reason) {
     ES_CHECK(move_to(change.target + kPrevious, change.target));
   }
   ES_CHECK(remove_staged(change.target));
-  return end_change(reason);
+  ES_CHECK(end_change(reason));
+  // Last, because a repetition would install these files. The board works without them.
+  for (const std::string& path : with_crun(change.target)) {
+    if (change.is_in_place)
+      static_cast<void>(os::rename_durably(path + kEarlier, path + kPrevious).ok());
+  }
+  return {};
 }
 
 Status ProgramFiles::end_change(const std::string& error) {

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "core/base/amount.h"
 #include "core/base/text.h"
+#include "core/model/feature_level.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
@@ -41,6 +43,19 @@ std::optional<WallTime> commit_time_of(std::string_view program) {
                      json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
   }
   return found;
+}
+
+std::optional<uint32_t> feature_level_of_program(std::string_view program) {
+  // Volatile, so that the whole text is in this program's file, too.
+  static const char* const volatile own_text = "edgeswarm feature level: 9";
+  static_assert(kFeatureLevel == 9, "change the text above");
+  std::string_view marker = own_text;
+  marker = marker.substr(0, marker.rfind(' ') + 1);
+  const size_t at = program.find(marker);
+  if (at == program.npos) return std::nullopt;
+  const auto level = parse_count(cut_at(program.substr(at + marker.size(), 9), '\0').first);
+  if (!level) return std::nullopt;
+  return static_cast<uint32_t>(*level);
 }
 
 Result<Programs> programs_for(const Manifest& manifest, const Platform& node) {

@@ -16,6 +16,9 @@ constexpr size_t kMaxProgramBytes = 256 << 20;
 // bytes.
 std::optional<WallTime> commit_time_of(std::string_view program);
 
+// Returns the feature level of an edgeswarm executable; nothing if it does not state one.
+std::optional<uint32_t> feature_level_of_program(std::string_view program);
+
 // Both point into the manifest; null: it has none.
 struct Programs {
   const Part* edgeswarm = nullptr;

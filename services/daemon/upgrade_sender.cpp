@@ -16,9 +16,8 @@ constexpr Duration kOrderRetryInterval = seconds(3);
 }  // namespace
 
 UpgradeSender::UpgradeSender(const Resources& resources)
-    : node_(resources), watch_(node_.member.watch([this](const api::Notification&) {
-        if (!is_sending_ && !timer_.armed() && assignment()) timer_.after({});
-      })) {
+    : node_(resources),
+      watch_(node_.member.watch([this](const api::Notification&) { on_change(); })) {
   timer_.after({});
 }
 
@@ -28,6 +27,17 @@ state::Ref<Cluster> UpgradeSender::assignment() const {
   if (!cluster || cluster->upgrade.source != node_.member.get()->node().membership().node)
     return nullptr;
   return cluster;
+}
+
+// The leader withdraws a turn when the restart would cost the quorum. Over a slow link, that can be
+// minutes after the transfer has begun.
+void UpgradeSender::on_change() {
+  if (assignment()) {
+    if (!is_sending_ && !timer_.armed()) timer_.after({});
+  } else if (transfer_ != 0) {
+    jobs_.cancel(transfer_);
+    end({});
+  }
 }
 
 // After a start, the tables pass through old states. Their orders must not be sent again.
@@ -56,7 +66,7 @@ os::FileHandle UpgradeSender::begin_transfer(const UpgradeOrder& order) {
     end(os::os_error("cannot create a socket"));
     return {};
   }
-  jobs_.start(
+  transfer_ = jobs_.start(
       [socket = std::make_shared<os::FileHandle>(ends[0]), is_rollback = order.is_rollback,
        &settings = node_.settings](const loop::Job& job) -> Status {
         const bundle::Transfer transfer(*socket, job.cancellation());
@@ -72,6 +82,7 @@ os::FileHandle UpgradeSender::begin_transfer(const UpgradeOrder& order) {
 void UpgradeSender::end(const Status& sent) {
   if (!sent.ok()) node_.log.warn("cannot send an upgrade; retrying", {{"error", sent.error()}});
   is_sending_ = false;
+  transfer_ = 0;
   timer_.after(kOrderRetryInterval);
 }
 

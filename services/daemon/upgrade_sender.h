@@ -16,6 +16,7 @@ class UpgradeSender {
  private:
   // Null unless this node is the source.
   state::Ref<Cluster> assignment() const;
+  void on_change();
   void check();
   void open(const Status& current);
   os::FileHandle begin_transfer(const UpgradeOrder& order);
@@ -23,6 +24,7 @@ class UpgradeSender {
 
   const Resources& node_;
   bool is_sending_ = false;
+  uint64_t transfer_ = 0;  // the ID of its job; 0: there is none
   loop::Timer timer_{node_.loop, [this] { check(); }};
   loop::Jobs jobs_{node_.post, 1};
   std::unique_ptr<api::Subscription> watch_;

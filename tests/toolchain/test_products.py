@@ -60,6 +60,12 @@ def test_runs(preset):
     assert "edgeswarm" in subprocess.check_output([PRODUCTS[preset][2], built(preset, "edgeswarm"), "--help"], text=True, timeout=60)
 
 
+def test_states_its_feature_level(preset):
+    """`bundle apply` of a later version reads it from the file (docs/formats/upgrade.md)."""
+    levels = re.findall(rb"edgeswarm feature level: (\d*)", built(preset, "edgeswarm").read_bytes())
+    assert levels == re.findall(rb"kFeatureLevel = (\d+)", pathlib.Path(ROOT, "core/model/feature_level.h").read_bytes())
+
+
 def test_debug_symbols(preset):
     """They are beside the product and not in it, and belong to this build."""
     product, symbols = built(preset, "edgeswarm"), built(preset, "edgeswarm.debug")

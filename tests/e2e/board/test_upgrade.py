@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from lib.programs import shell
+from lib.slow_link import shape
 from lib.tasks import vips_of
 from lib.traffic import Traffic
 from lib.upgrades import UPGRADE_TIMEOUT, Builds, board_on_trial, expect_undone, upgrade_state, year_of, years
@@ -157,4 +158,22 @@ def test_quorum_and_catching_up(lab):
     assert "w1: down" in output and "complete on 3 of 4" in output, output
     lab["w1"].power_on()
     wait_for("w1 to catch up", lambda: all(node["Step"] == "done" for node in upgrade_state(lab["m1"])["Nodes"]), 60)
+    assert years(lab) == dict.fromkeys(NODES, lab.builds.year)
+
+
+def test_manager_dies_during_a_transfer(lab):
+    """On a slow link, the transfer takes long. Its receiver must not restart afterwards, because the quorum now needs it."""
+    leader, before = lab.leader(), years(lab)
+    followers = [lab[name] for name in MANAGERS if name != leader.name]
+    shape(lab)
+    leader.es("upgrade", "--detach", lab.builds.bundle(lab.builds.newer()))
+    (receiver,) = wait_for("a transfer", lambda: [one for one in followers if os.path.exists(f"{one.data_dir}/upgrade/bundle.new")], 30)
+    (other,) = (one for one in followers if one is not receiver)
+    log_size = receiver.log_size()
+    other.power_off()
+    wait_for("the transfer to be given up", lambda: "bundle not received" in receiver.log_tail(100, since=log_size), 60)
+    assert year_of(receiver) == before[receiver.name]
+    shape(lab, "200mbit")
+    other.power_on()
+    wait_for("all boards", lambda: all(node["Step"] == "done" for node in upgrade_state(leader)["Nodes"]), UPGRADE_TIMEOUT, 0.5)
     assert years(lab) == dict.fromkeys(NODES, lab.builds.year)

@@ -2,6 +2,7 @@
 
 #include "services/bundle/program_files.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "doctest/doctest.h"
@@ -74,6 +75,8 @@ TEST_CASE("a program that has failed leaves the one before it, also if it was in
       CHECK(rig.versions().starts_with(is_in_place ? "bad" : "good"));
       REQUIRE(rig.files().go_back("it crashed").ok());
       CHECK(rig.versions() == "good good");
+      CHECK(rig.versions(".previous") == "old ");  // for a rollback; there was no crun
+      CHECK(rig.versions(".earlier") == "- -");
       CHECK(rig.versions(".next") == "- -");
       CHECK(rig.files().record().report.error == "it crashed");
     }
@@ -91,6 +94,27 @@ TEST_CASE("a change that a power cut has interrupted is completed") {
   REQUIRE(rig.files().keep_new().ok());
   CHECK(rig.versions() == "new new");
   CHECK(rig.versions(".previous") == "old old");
+}
+
+TEST_CASE("a rollback withdraws a program that has passed, but could not be installed") {
+  const ProgramRig rig;
+  REQUIRE(rig.stage("new").ok());
+  const std::string bundle = rig.files().record().change->bundle;
+  const std::string obstacle = rig.program + ".previous";
+  REQUIRE(mkdir(obstacle.c_str(), 0700) == 0);
+  REQUIRE_FALSE(rig.files().keep_new().ok());
+  CHECK_FALSE(rig.files().stage_previous(bundle, rig.program, 2).ok());
+  REQUIRE(rmdir(obstacle.c_str()) == 0);
+  REQUIRE(rig.files().stage_previous(bundle, rig.program, 3).value());
+  REQUIRE(rig.files().keep_new().ok());
+  CHECK(rig.versions() == "old -");
+}
+
+TEST_CASE("a trial has the feature level of the installed program, not of the one that stages") {
+  const ProgramRig rig;
+  REQUIRE(os::write_file_atomically(rig.program, "edgeswarm feature level: 5", 0755).ok());
+  REQUIRE(rig.stage("new").ok());
+  CHECK(rig.files().record().change->feature_level == 5);
 }
 
 TEST_CASE("nothing is staged if the program does not run, or during a trial") {

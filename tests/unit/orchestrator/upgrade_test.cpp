@@ -188,6 +188,7 @@ TEST_CASE("an upgrade holds the feature level, and cannot be rolled back once th
   CHECK_FALSE(holds_feature_level(rig.draft, kNext));
   REQUIRE(rig.start() == "");
   rig.report('A', UpgradeState::kCompleted);
+  rig.edit('A', [](Node& node) { node.feature_level = kNext; });
   rig.advance();
   CHECK(holds_feature_level(rig.draft, kNext));
   rig.report('x', UpgradeState::kFailed);
@@ -201,6 +202,24 @@ TEST_CASE("an upgrade holds the feature level, and cannot be rolled back once th
   rig.draft.put(raised);
   REQUIRE(rig.start() == "");
   CHECK(rig.start(true).starts_with("the upgrade has raised the cluster's feature level"));
+}
+
+TEST_CASE("a correction or a rollback that fails on a manager still holds the feature level") {
+  constexpr uint32_t kNext = kLifecycleLevel + 1;
+  for (const bool is_rollback : {false, true}) {
+    UpgradeRig rig("Ax");
+    REQUIRE(rig.start() == "");
+    rig.report('A', UpgradeState::kCompleted);
+    rig.edit('A', [](Node& node) { node.feature_level = kNext; });
+    rig.report('x', UpgradeState::kFailed);
+    rig.advance();
+    REQUIRE(rig.start(is_rollback) == "");
+    rig.report('A', UpgradeState::kFailed);
+    REQUIRE(rig.advance() == "A");
+    CHECK(holds_feature_level(rig.draft, kNext));
+    rig.draft.remove(rig.id('x'));
+    CHECK(holds_feature_level(rig.draft, kNext) == is_rollback);
+  }
 }
 
 }  // namespace
