@@ -9,13 +9,13 @@
 namespace es::agent {
 namespace {
 
-ports::MirrorPass pass_for(const wire::OutgoingMirror& mirror) {
+ports::MirrorPass pass_for(const wire::OutgoingMirror& mirror, bool is_interim = false) {
   return {mirror.id,
           mirror.to,
           mirror.name,
           mirror.created_at,
           mirror.settings.freeze_timeout,
-          mirror.move ? mirror.move->id : VolumeMoveId()};
+          mirror.move && !is_interim ? mirror.move->id : VolumeMoveId()};
 }
 
 // The next pass must be complete before the mirror is too old, even if it takes twice as long. The
@@ -25,7 +25,21 @@ Duration delay_after_pass(Duration max_age, Duration took) {
   return std::max(max_age - std::max(took * 3, margin), margin);
 }
 
+// The pass may have frozen the tasks for all of its time. A lost link is no reason to wait longer:
+// a first copy continues where it has ended. `failures`: in a row, with this one.
+Duration delay_after_failure(Duration max_age, Duration took, Duration backoff, uint32_t failures,
+                             const Error& error) {
+  const Duration delay = std::min(std::max(backoff, took * 10), max_age);
+  if (error.code == Errc::kUnavailable || took < kMinLongPassTime) return delay;
+  const Duration step = std::min(took * 10, kMaxLongPassBackoff);
+  return std::max(delay, std::min(step * std::min(failures - 1, 1'000u), kMaxLongPassBackoff));
+}
+
 }  // namespace
+
+bool MirrorPasses::Mirror::needs(const Running& running) const {
+  return running.pass == pass_for(assigned, running.is_interim && !stops_tasks());
+}
 
 void MirrorPasses::assign(const std::vector<wire::OutgoingMirror>& mirrors) {
   std::map<VolumeMirrorId, Mirror> before = std::exchange(mirrors_, {});
@@ -49,30 +63,33 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
   }
   const Running ended = std::move(running_.extract(found).mapped());
   const auto assigned = mirrors_.find(id);
-  if (assigned == mirrors_.end() || pass_for(assigned->second.assigned) != ended.pass) return;
+  if (assigned == mirrors_.end() || !assigned->second.needs(ended)) return;
   Mirror& mirror = assigned->second;
   const Duration max_age = mirror.assigned.settings.max_age;
   const Duration took = now - ended.started_at;
-  if (result->ok()) {
+  if (ended.is_interim && mirror.assigned.move) {
+    mirror.interim_due = now + (result->ok() ? delay_after_pass(max_age, took) : max_age);
+    mirror.error = result->ok() ? "" : shortened(result->error().message, kMaxPassErrorBytes);
+  } else if (result->ok()) {
     mirror = {mirror.assigned,
               mirror.assigned.move ? kNever : now + delay_after_pass(max_age, took)};
   } else if (!ended.is_cancelled) {
     mirror.error = shortened(result->error().message, kMaxPassErrorBytes);
     // While a move waits for the next attempt with its tasks stopped, the service would be down.
     mirror.failures = mirror.stops_tasks() ? kMaxMoveAttempts : mirror.failures + 1;
-    // A pass that has failed may have frozen the tasks for all of its time.
     const Duration backoff = mirror.backoff.next();
     mirror.due =
-        now + (mirror.assigned.move ? backoff : std::min(std::max(backoff, took * 10), max_age));
+        now + (mirror.assigned.move
+                   ? backoff
+                   : delay_after_failure(max_age, took, backoff, mirror.failures, result->error()));
   }
 }
 
-bool MirrorPasses::may_start(const Mirror& mirror,
+bool MirrorPasses::may_start(const ports::MirrorPass& pass,
                              const std::vector<VolumeSummary>& volumes) const {
-  const ports::MirrorPass pass = pass_for(mirror.assigned);
   const auto volume = std::ranges::find(volumes, pass.volume, &VolumeSummary::name);
   if (volume == volumes.end() || volume->created_at != pass.created_at ||
-      !volume->handed_over.empty() || mirror.has_given_up() || running_.contains(pass.mirror))
+      !volume->handed_over.empty() || running_.contains(pass.mirror))
     return false;
   size_t mirror_passes = 0;
   for (const auto& [id, other] : running_) {
@@ -90,7 +107,7 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
   for (auto& [id, running] : running_) {
     if (running.is_cancelled) continue;
     const auto mirror = mirrors_.find(id);
-    if (mirror == mirrors_.end() || pass_for(mirror->second.assigned) != running.pass) {
+    if (mirror == mirrors_.end() || !mirror->second.needs(running)) {
       running.is_cancelled = true;
       effects.emplace_back(MirrorRequest{MirrorRequest::Cancel{id}});
     } else if (running.stage == Stage::kCaughtUp && mirror->second.stops_tasks() &&
@@ -112,9 +129,16 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
     return std::tuple(!one->stops_tasks(), one->due, one->assigned.id);
   });
   for (const Mirror* mirror : queue) {
-    if (!may_start(*mirror, volumes)) continue;
-    const ports::MirrorPass pass = pass_for(mirror->assigned);
-    running_.emplace(pass.mirror, Running{pass, now});
+    const wire::OutgoingMirror& assigned = mirror->assigned;
+    const bool is_interim = assigned.move && assigned.settings.max_age > Duration() &&
+                            !may_start(pass_for(assigned), volumes);
+    const ports::MirrorPass pass = pass_for(assigned, is_interim);
+    if (mirror->has_given_up() || !may_start(pass, volumes)) continue;
+    if (is_interim && now < mirror->interim_due) {
+      next = earlier(next, mirror->interim_due);
+      continue;
+    }
+    running_.emplace(pass.mirror, Running{pass, now, is_interim});
     effects.emplace_back(MirrorRequest{pass});
   }
   return next;

@@ -20,6 +20,10 @@ constexpr size_t kMaxMirrorPasses = ports::kMaxPasses - kMaxVolumesPerMove;
 // The first pass may reach the target before its assignment does.
 constexpr Duration kMinPassBackoff = milliseconds(500);
 constexpr Duration kMaxPassBackoff = minutes(1);
+// A pass that is refused after this time has written much to the mirror's card, and the next one
+// would write it again. So the delay then grows with each failure, beyond the age of the mirror.
+constexpr Duration kMinLongPassTime = seconds(10);
+constexpr Duration kMaxLongPassBackoff = hours(12);
 // While its tasks still run. Together with the backoff, this outlasts a reboot of the target.
 constexpr uint32_t kMaxMoveAttempts = 8;
 
@@ -47,12 +51,14 @@ class MirrorPasses {
   struct Running {
     ports::MirrorPass pass;
     Instant started_at;
+    bool is_interim = false;  // it updates the mirror while the move to its node waits for its turn
     Stage stage = Stage::kCopying;
     bool is_cancelled = false;
   };
   struct Mirror {
     wire::OutgoingMirror assigned;
     Instant due = {};
+    Instant interim_due = {};
     Backoff backoff{kMinPassBackoff, kMaxPassBackoff};
     uint32_t failures = 0;   // in a row
     std::string error = {};  // of the last pass
@@ -61,9 +67,10 @@ class MirrorPasses {
       return assigned.move && assigned.move->phase >= MovePhase::kStopping;
     }
     bool has_given_up() const { return assigned.move && failures >= kMaxMoveAttempts; }
+    bool needs(const Running& running) const;
   };
 
-  bool may_start(const Mirror& mirror, const std::vector<VolumeSummary>& volumes) const;
+  bool may_start(const ports::MirrorPass& pass, const std::vector<VolumeSummary>& volumes) const;
 
   std::map<VolumeMirrorId, Mirror> mirrors_;
   std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned

@@ -97,6 +97,8 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
     VolumeCopy copy = *known;
     const VolumeSummary* const volume = volume_named(copy.name);
     if (volume == nullptr) copy.move_error = "the volume is missing";
+    // Without a report, the pass has ended, and the tasks must not stop before the next catches up.
+    if (copy.move->phase == MovePhase::kCaughtUp) copy.move->phase = MovePhase::kCopying;
     for (const wire::MoveReport& report : inventory.moves) {
       if (report.move != copy.move->id || report.name != copy.name) continue;
       copy.move->phase = std::max(copy.move->phase, MovePhase::kCaughtUp);

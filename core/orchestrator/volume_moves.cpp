@@ -243,11 +243,16 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
   promoted.mirror = copy.mirror;
   promoted.promoted_from = mirror.id;
+  const bool is_handed_over =
+      copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id;
   for (const VolumeMirror& other : copy.mirrors) {
-    if (other.id != mirror.id && !other.is_adopted) promoted.mirrors.push_back(other);
+    // The next pass would overwrite it. Without a record, its node sets it aside.
+    const bool may_be_newer = !is_handed_over && other.is_complete && !other.is_discarded &&
+                              !(mirror.age_at_loss && other.age_at_loss > mirror.age_at_loss);
+    if (other.id != mirror.id && !other.is_adopted && !may_be_newer)
+      promoted.mirrors.push_back(other);
   }
-  if (copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id)
-    promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
+  if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
   release_copy(draft, copy);
   draft.put(std::move(promoted));
 }

@@ -116,13 +116,14 @@ std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
   return phase;
 }
 
+// Without ages, the last one counts: it replaces an earlier one, or was the volume before a move.
 const VolumeMirror* newest_mirror(const VolumeCopy& copy) {
   const auto age = [](const VolumeMirror& one) {
     return one.age_at_loss ? one.age_at_loss->ns : INT64_MAX;
   };
   const VolumeMirror* newest = nullptr;
   for (const VolumeMirror& one : copy.mirrors) {
-    if (one.is_complete && !one.is_discarded && (newest == nullptr || age(one) < age(*newest)))
+    if (one.is_complete && !one.is_discarded && (newest == nullptr || age(one) <= age(*newest)))
       newest = &one;
   }
   return newest;

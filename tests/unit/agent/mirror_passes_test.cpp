@@ -1,0 +1,84 @@
+// When a node starts the passes to its mirrors. The scenarios have no passes that take long.
+
+#include "core/agent/mirror_passes.h"
+
+#include <doctest.h>
+
+namespace es::agent {
+namespace {
+
+// The volumes "a" and "b" have mirrors that may be 5 minutes old.
+struct PassRig {
+  static VolumeMirrorId id(char name) { return VolumeMirrorId{{1, static_cast<uint64_t>(name)}}; }
+  static wire::OutgoingMirror mirror(char name, bool moves) {
+    wire::OutgoingMirror made{id(name), NodeId{{2, 1}}, {name}, WallTime{1}, {minutes(5)}};
+    if (moves) made.move = VolumeMove{VolumeMoveId{{3, static_cast<uint64_t>(name)}}, made.to};
+    return made;
+  }
+  // Returns the passes that start, such as "move a;mirror b;". Any other effect is "other;".
+  std::string tick() {
+    std::vector<Effect> effects;
+    next = passes.tick(
+        now, {{"a", WallTime{1}}, {"b", WallTime{1}}}, [](const std::string&) { return true; },
+        effects);
+    std::string text;
+    for (const Effect& effect : effects) {
+      const auto* pass = std::get_if<ports::MirrorPass>(&std::get<MirrorRequest>(effect).call);
+      text += pass == nullptr ? "other;"
+                              : (pass->move.empty() ? "mirror " : "move ") + pass->volume + ";";
+    }
+    return text;
+  }
+  void end(char name, Duration took, const Status& result = {}) {
+    now = now + took;
+    passes.changed(now, id(name), result);
+  }
+
+  MirrorPasses passes;
+  Instant now;
+  Instant next;
+};
+
+TEST_CASE("a long pass that is refused again and again does not wear out the mirror's card") {
+  const struct {
+    Errc error;
+    Duration took;
+    Duration first_delay;
+    Duration tenth_delay;
+  } cases[] = {{Errc::kConflict, minutes(10), minutes(5), hours(12)},
+               {Errc::kTimeout, minutes(1), minutes(5), minutes(90)},
+               {Errc::kConflict, seconds(1), seconds(10), minutes(1)},
+               {Errc::kUnavailable, minutes(10), minutes(5), minutes(5)}};
+  for (const auto& one : cases) {
+    PassRig rig;
+    rig.passes.assign({PassRig::mirror('a', false)});
+    std::vector<int64_t> delays_ms;
+    for (; delays_ms.size() < 10; rig.now = rig.next) {
+      REQUIRE(rig.tick() == "mirror a;");
+      rig.end('a', one.took, Error{one.error, "failed"});
+      REQUIRE(rig.tick() == "");
+      delays_ms.push_back((rig.next - rig.now).ms());
+    }
+    CHECK(delays_ms.front() == one.first_delay.ms());
+    CHECK(delays_ms.back() == one.tenth_delay.ms());
+  }
+}
+
+TEST_CASE("a mirror is updated while the move to its node waits for another move") {
+  PassRig rig;
+  rig.passes.assign({PassRig::mirror('a', true), PassRig::mirror('b', true)});
+  CHECK(rig.tick() == "move a;mirror b;");
+  rig.end('b', seconds(1));
+  CHECK(rig.tick() == "");
+  CHECK((rig.next < rig.now + minutes(5)));
+  rig.now = rig.next;
+  CHECK(rig.tick() == "mirror b;");
+  rig.end('a', seconds(1));
+  CHECK(rig.tick() == "");
+  CHECK(rig.passes.move_reports().empty());
+  rig.end('b', seconds(1));
+  CHECK(rig.tick() == "move b;");
+}
+
+}  // namespace
+}  // namespace es::agent
