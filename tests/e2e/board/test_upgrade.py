@@ -173,7 +173,7 @@ def test_manager_dies_during_a_transfer(lab):
     other.power_off()
     wait_for("the transfer to be given up", lambda: "bundle not received" in receiver.log_tail(100, since=log_size), 60)
     assert year_of(receiver) == before[receiver.name]
-    shape(lab, "200mbit")
     other.power_on()
+    shape(lab, "200mbit")
     wait_for("all boards", lambda: all(node["Step"] == "done" for node in upgrade_state(leader)["Nodes"]), UPGRADE_TIMEOUT, 0.5)
     assert years(lab) == dict.fromkeys(NODES, lab.builds.year)
