@@ -1,6 +1,7 @@
 // Makes a backup through the API of a manager.
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "core/base/printable.h"
@@ -11,6 +12,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/upgrade.h"
+#include "services/cli/progress/wait.h"
 #include "services/version/version.h"
 
 namespace es::cli::backup {
@@ -20,6 +22,10 @@ namespace {
 // Below the limits for the head of a request, and for the images of one archive: a node reports an
 // index once for each of its platforms.
 constexpr size_t kMaxReferencesPerArchive = 32;
+// A manager waits only 2 s for another node, which suits a person at a terminal. A backup runs
+// unattended, and must outlast a busy card or a hiccup of the link.
+constexpr int kMaxBackupAttempts = 10;
+constexpr Duration kBackupRetryInterval = seconds(1);
 
 class ClusterCopy {
  public:
@@ -36,6 +42,9 @@ class ClusterCopy {
   Result<std::string> copy_response(EngineClient engine, const std::string& target, Part part,
                                     bool is_required);
   Status copy_volume(const VolumeCopy& copy);
+  // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
+  // is down gets none.
+  bool should_retry(const Part& part, const Error& error);
   // For another node, it allows only the requests of wire::StreamPurpose::kBackup.
   EngineClient engine_of(NodeId node) const;
   Status copy_images_of(const Node& node, const state::ImageCatalog& catalog);
@@ -45,6 +54,7 @@ class ClusterCopy {
   BackupWriter& out_;
   NodeId self_;
   state::Tables tables_;
+  std::map<NodeId, int> failed_attempts_;
   std::set<std::string> copied_images_;  // names, and digests with their platforms
 };
 
@@ -83,6 +93,15 @@ Status ClusterCopy::copy_state() {
                                 : "");
 }
 
+bool ClusterCopy::should_retry(const Part& part, const Error& error) {
+  if (!error.message.ends_with("it does not answer") ||
+      ++failed_attempts_[part.node] >= kMaxBackupAttempts)
+    return false;
+  console_.err(one_line(part.hostname) + " does not answer; trying again\n");
+  sleep_for(kBackupRetryInterval);
+  return true;
+}
+
 Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::string& target,
                                                Part part, bool is_required) {
   part.read_at = console_.now();
@@ -95,7 +114,9 @@ Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::s
     if (written.ok()) written = out_.write(chunk);
     return written.ok();
   };
-  const auto response = engine.request(std::move(request));
+  auto response = engine.request(request);
+  while (!response.ok() && !has_begun && should_retry(part, response.error()))
+    response = engine.request(request);
   ES_CHECK(written);
   if (!has_begun && is_required) ES_CHECK(out_.begin_part(part));
   const std::string error = response.ok() ? "" : response.error().message;
@@ -169,7 +190,9 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy) {
     return {};
   }
   const std::string path = "/volumes/" + path_escape(copy.name);
-  const auto volume = engine_of(copy.node_id).get(path);
+  auto volume = engine_of(copy.node_id).get(path);
+  while (!volume.ok() && should_retry(part, volume.error()))
+    volume = engine_of(copy.node_id).get(path);
   if (!volume.ok()) return out_.add_failed_part(part, volume.error().message);
   for (const auto& [key, value] : value_at(*volume, "/Labels").items())
     part.labels[key] = text_of(value);
