@@ -39,6 +39,7 @@ Status PeerLinks::set_identity(const crypto::NodeIdentity& identity) {
                             identity.ca_certificates().size();
   if (before && (*before != identity.self() || trusts_fewer)) {
     for (const auto& [id, connection] : connections_) transport_.close(id);
+    for (const auto& [id, address] : unknown_dials_) transport_.close(id);
   }
   return {};
 }

@@ -76,6 +76,11 @@ TlsTransport::~TlsTransport() = default;
 
 Status TlsTransport::set_identity(const crypto::NodeIdentity& identity) {
   ES_TRY(context_, TlsContext::member(identity));
+  // The owner does not know these yet, so it could not close them, and would take them for new ones.
+  // A leader dials a node at the very moment of its promotion, and would go on seeing a worker.
+  for (const auto& [id, entry] : connections_) {
+    if (!entry->opened && entry->side == TlsSession::Side::kServer) close(id);
+  }
   return {};
 }
 

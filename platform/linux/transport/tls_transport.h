@@ -86,7 +86,7 @@ class TlsTransport {
   TlsTransport(const TlsTransport&) = delete;
   TlsTransport& operator=(const TlsTransport&) = delete;
 
-  // New connections use this identity; open ones keep the old one. Errors: kIo.
+  // Open connections and dials keep the old identity; inbound handshakes are closed. Errors: kIo.
   Status set_identity(const crypto::NodeIdentity& identity);
   // Empty before set_identity().
   std::optional<PeerIdentity> self() const;

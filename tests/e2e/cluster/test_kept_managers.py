@@ -26,6 +26,15 @@ def test_three_boards_become_managers(lab):
     first.expect_refusal("the cluster keeps 3 managers", "node", "promote", "worker")
 
 
+def test_new_managers_reach_the_leaders_volumes(lab):
+    """The leader connects to a board while that installs its new certificate. No connection may keep the role of a worker."""
+    lab["a"].es("volume", "create", "notes")
+    wait_for("the volume's record", lambda: lab["a"].get("/edgeswarm/v1/volumes/notes/copies"))
+    for name in ("b", "c"):
+        lab[name].es("volume", "export", "--node", "a", "notes", f"{lab.directory}/{name}.tar")
+    lab["a"].es("volume", "rm", "notes")
+
+
 def test_dead_leader_is_replaced(lab):
     """Afterwards the cluster tolerates the next loss, and the old leader returns as a candidate."""
     lab["a"].power_off()

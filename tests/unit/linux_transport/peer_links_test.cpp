@@ -309,6 +309,20 @@ TEST_CASE("a wrong node at the address, a promoted node, a removed node") {
   REQUIRE(soon(loop, [&] { return !a.links.connected(b.id); }));
 }
 
+TEST_CASE("a handshake that began before a promotion gives no connection with the old role") {
+  loop::Loop loop;
+  const Cluster cluster;
+  Member a(loop, cluster.member(NodeRole::kWorker));
+  loop::Loop leader_loop;  // so that the handshake cannot end before the promotion
+  Member leader(leader_loop, cluster.member(NodeRole::kManager));
+  REQUIRE(leader.links.send(a.id, a.address, "a snapshot", Channel::kBulk).ok());
+  REQUIRE(soon(loop, [&] { return a.links.counters().accepted == 1; }));
+  const PeerIdentity promoted{cluster.id, a.id, NodeRole::kManager};
+  REQUIRE(a.links.set_identity(cluster.member(promoted, {kCreatedAt, kCreatedAt + hours(1)})).ok());
+  REQUIRE(soon(leader_loop, [&] { return leader.down.size() == 1; }));
+  CHECK(leader.ends[0].stall == Stall::kNone);
+}
+
 TEST_CASE("an unauthenticated peer can send a request and gets the reply") {
   loop::Loop loop;
   const Cluster cluster;
