@@ -7,8 +7,10 @@ namespace es::dns {
 
 void StaleConnections::mark_node(Instant now, NodeId node, bool is_lost) {
   if (!is_lost) {
-    // It may have the replacement of a task on another lost node.
-    if (lost_.erase(node) > 0 && !lost_.empty()) check_soon(now);
+    if (lost_.erase(node) == 0 || lost_.empty()) return;
+    // It may have the replacement of a task on another lost node, or an alternative to it.
+    for (auto& [id, other] : lost_) other.is_new = true;
+    check_soon(now);
   } else if (lost_.try_emplace(node, LostNode{now + kLostNodeConnectionTimeout}).second) {
     check_at_ = std::min(check_at_, now);
   }
@@ -21,6 +23,14 @@ void StaleConnections::update(Instant now, const std::vector<wire::Endpoint>& ea
       stopped_.erase(task.id);
     else if (task.is_running)
       stopped_.insert(task.id);
+    // A service without another task is balanced to those of lost nodes. Such a client would go on
+    // waiting now, and so would the next one that has the same source port.
+    if (current != nullptr && current->is_running && !task.is_running && !lost_.empty()) {
+      for (const wire::Endpoint* other : names_.tasks_of(task.service)) {
+        const auto node = lost_.find(other->node);
+        if (node != lost_.end() && other->is_running) node->second.is_new = true;
+      }
+    }
     for (const NetworkAddress& one : task.addresses) {
       if (!names_.has_task_at(one.address)) removed_.insert(one.address);
     }

@@ -31,8 +31,8 @@ class StaleConnections {
     // The task's node is lost, and the task has been replaced or the timeout has passed.
     std::set<uint32_t> lost = {};
     std::set<uint32_t> removed = {};  // no task has them any more
-    // The task's node has just been lost. Only connections without a reply end: their clients
-    // repeat the first packet, which then goes to another task.
+    // The task's node has just been lost, or the task has got an alternative. Only connections
+    // without a reply end: their clients repeat the first packet, which then goes to another task.
     std::set<uint32_t> unreplied = {};
   };
 
@@ -53,7 +53,7 @@ class StaleConnections {
   struct LostNode {
     Instant timeout_at;              // kNever: it has passed
     std::set<TaskId> replaced = {};  // take_due() has returned their addresses
-    bool is_new = true;              // since the last take_due()
+    bool is_new = true;              // it, or an alternative to a task, since the last take_due()
   };
 
   void check_soon(Instant now);

@@ -1,4 +1,7 @@
 """Boards that boot in the field, without a manager, find the networks of their tasks again."""
+import pathlib
+import re
+
 import pytest
 
 from lib.outages import STARTUP_GRACE_S
@@ -102,6 +105,9 @@ def test_manager_avoids_board_that_is_off(lab):
     """A manager that returns does not lead connections to a board that is still away."""
     boot_only_w1(lab)
     w1 = lab["w1"]
+    # Before its own task ran, w1 has tried w2. A later connection from the same source port would follow that entry.
+    wait_for("the end of those attempts", lambda: not re.search(
+        r"SYN_SENT .* sport=80 ", pathlib.Path(f"/proc/{w1.pid}/net/nf_conntrack").read_text()), 10)
     # A timeout does not tell a lost connection from a task that is slow on a busy machine.
     w1.machine.run("nft", "add table ip count; add chain ip count out { type filter hook postrouting priority 0; };"
                           'add rule ip count out oifname "edgeswarm" tcp dport 80 counter')

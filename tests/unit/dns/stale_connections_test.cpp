@@ -75,6 +75,21 @@ TEST_CASE_FIXTURE(Outage, "unreplied connections end at once, if the lost task h
   CHECK(pass(seconds(1)).unreplied.empty());
 }
 
+TEST_CASE_FIXTURE(Outage,
+                  "unreplied connections end again when the lost task gets an alternative") {
+  put(2, other, 2, false);
+  mark(lost, true);
+  pass(seconds(1));
+  put(2, other, 2, true);
+  CHECK(pass(seconds(1)).unreplied == Set{1});
+  put(2, other, 2, true);
+  CHECK(pass(seconds(1)).unreplied.empty());
+  mark(other, true);
+  pass(seconds(1));
+  mark(other, false);
+  CHECK(pass(seconds(1)).unreplied == Set{1});
+}
+
 TEST_CASE_FIXTURE(Outage, "connections survive several short outages") {
   for (int i = 0; i < 3; ++i) {
     mark(lost, true);
