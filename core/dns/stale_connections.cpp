@@ -9,7 +9,7 @@ void StaleConnections::mark_node(Instant now, NodeId node, bool is_lost) {
   if (!is_lost) {
     if (lost_.erase(node) == 0 || lost_.empty()) return;
     // It may have the replacement of a task on another lost node, or an alternative to it.
-    for (auto& [id, other] : lost_) other.is_new = true;
+    for (auto& [id, other] : lost_) other.is_unreplied_due = true;
     check_soon(now);
   } else if (lost_.try_emplace(node, LostNode{now + kLostNodeConnectionTimeout}).second) {
     check_at_ = std::min(check_at_, now);
@@ -28,7 +28,7 @@ void StaleConnections::update(Instant now, const std::vector<wire::Endpoint>& ea
     if (current != nullptr && current->is_running && !task.is_running && !lost_.empty()) {
       for (const wire::Endpoint* other : names_.tasks_of(task.service)) {
         const auto node = lost_.find(other->node);
-        if (node != lost_.end() && other->is_running) node->second.is_new = true;
+        if (node != lost_.end() && other->is_running) node->second.is_unreplied_due = true;
       }
     }
     for (const NetworkAddress& one : task.addresses) {
@@ -58,9 +58,9 @@ StaleConnections::Addresses StaleConnections::take_due(Instant now) {
     const bool has_timed_out = now >= node.timeout_at;
     if (has_timed_out) node.timeout_at = kNever;
     std::erase_if(node.replaced, [this](TaskId task) { return names_.task(task) == nullptr; });
-    const bool is_new = std::exchange(node.is_new, false);
+    const bool is_unreplied_due = std::exchange(node.is_unreplied_due, false);
     for (const wire::Endpoint* task : names_.tasks_on(id)) {
-      if (is_new && (task->is_running || stopped_.contains(task->id))) {
+      if (is_unreplied_due && (task->is_running || stopped_.contains(task->id))) {
         for (const NetworkAddress& one : task->addresses) due.unreplied.insert(one.address);
       }
       const bool is_newly_replaced = !node.replaced.contains(task->id) && is_replaced(*task);

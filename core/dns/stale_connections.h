@@ -53,7 +53,7 @@ class StaleConnections {
   struct LostNode {
     Instant timeout_at;              // kNever: it has passed
     std::set<TaskId> replaced = {};  // take_due() has returned their addresses
-    bool is_new = true;              // it, or an alternative to a task, since the last take_due()
+    bool is_unreplied_due = true;    // see Addresses::unreplied
   };
 
   void check_soon(Instant now);
