@@ -32,11 +32,13 @@ class Liveness {
     if (all == mirror_times_.end() || !all->second.contains(mirror)) return std::nullopt;
     return all->second.at(mirror);
   }
-  // Takes all mirrors of the node. This is not a change.
+  // Takes all mirrors of the node. A mirror's first age counts as a change of no node's state.
   void set_mirrors(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
-    mirror_times_.erase(node);
+    const auto known = mirror_times_.extract(node);
     for (const MirrorSummary& one : mirrors) {
-      if (one.age) mirror_times_[node][one.id] = now - *one.age;
+      if (!one.age) continue;
+      mirror_times_[node][one.id] = now - *one.age;
+      if (known.empty() || !known.mapped().contains(one.id)) ++changes_;
     }
   }
 

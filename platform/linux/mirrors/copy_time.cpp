@@ -9,14 +9,18 @@
 
 namespace es::mirrors {
 
+bool is_clock_synchronized() {
+  timex clock{};
+  const int state = adjtimex(&clock);
+  return state >= 0 && state != TIME_ERROR;
+}
+
 CopyTime CopyTime::ago(Duration age) {
   timespec uptime{};
   clock_gettime(CLOCK_BOOTTIME, &uptime);
-  timex clock{};
-  const int state = adjtimex(&clock);
   return {os::read_small_file("/proc/sys/kernel/random/boot_id").value_or(""),
           seconds(uptime.tv_sec) + nanoseconds(uptime.tv_nsec) - age,
-          state < 0 || state == TIME_ERROR ? WallTime() : os::wall_now() + Duration{-age.ns}};
+          is_clock_synchronized() ? os::wall_now() + Duration{-age.ns} : WallTime()};
 }
 
 std::optional<Duration> CopyTime::age() const {

@@ -9,6 +9,9 @@
 
 namespace es::mirrors {
 
+// Whether a time daemon has told the kernel so. See adjtimex(2).
+bool is_clock_synchronized();
+
 struct CopyTime {
   std::string boot_id;  // empty: the time is unknown
   Duration since_boot;

@@ -18,6 +18,8 @@ namespace es::mirrors {
 namespace {
 
 constexpr Duration kLoadRetryInterval = seconds(10);
+// The kernel has no event for a clock that becomes synchronized without a step.
+constexpr Duration kClockPollInterval = seconds(5);
 // Beside those for passes, so that a promotion waits for none of them.
 constexpr size_t kMaxChangeThreads = 8;
 
@@ -26,6 +28,7 @@ constexpr size_t kMaxChangeThreads = 8;
 LocalMirrors::LocalMirrors(MirrorPorts ports)
     : ports_(std::move(ports)),
       load_timer_(ports_.loop, [this] { load(); }),
+      clock_timer_(ports_.loop, [this] { poll_clock(); }),
       jobs_(ports_.volumes.post(), ports::kMaxPasses + kMaxChangeThreads) {}
 
 LocalMirrors::~LocalMirrors() {
@@ -74,14 +77,24 @@ void LocalMirrors::load() {
 
 void LocalMirrors::report() {
   if (listener_ == nullptr) return;
+  clock_timer_.cancel();
+  const bool is_synchronized = is_clock_synchronized();
   std::vector<MirrorSummary> summaries;
   for (const auto& [id, slot] : slots_) {
     if (const std::optional<MirrorState>& state = slot.state) {
       summaries.push_back({id, state->origin.volume.name, state->is_complete(),
                            state->is_complete() ? state->copied_at.age() : std::nullopt});
+      if (!is_synchronized && !summaries.back().age && state->copied_at.wall.ns > 0)
+        clock_timer_.after(kClockPollInterval);
     }
   }
   listener_->mirrors_changed(std::move(summaries));
+}
+
+// If the owner has not survived a power cut, no pass causes another report.
+void LocalMirrors::poll_clock() {
+  if (is_clock_synchronized()) return report();
+  clock_timer_.after(kClockPollInterval);
 }
 
 std::function<void()> LocalMirrors::reread(VolumeMirrorId mirror,

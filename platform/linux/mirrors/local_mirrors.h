@@ -46,6 +46,7 @@ class LocalMirrors final : public ports::Mirrors {
   const os::Cancellation& begin_job(VolumeMirrorId mirror, NodeId sender);
   void end_job(VolumeMirrorId mirror);
   void report();
+  void poll_clock();
 
   const MirrorPorts ports_;
   Listener* listener_ = nullptr;
@@ -54,6 +55,7 @@ class LocalMirrors final : public ports::Mirrors {
   std::map<VolumeMirrorId, NodeId> sources_;
   std::vector<ports::MirrorChange> waiting_;  // no two are equal
   loop::Timer load_timer_;
+  loop::Timer clock_timer_;  // armed while the age of a mirror needs a synchronized clock
   std::shared_ptr<bool> alive_ = std::make_shared<bool>();
   OutgoingPasses outgoing_{ports_, listener_};
   loop::Jobs jobs_;  // last: its threads end first
