@@ -1,6 +1,8 @@
 """A Guest: a board that is a virtual machine."""
+import json
 import os
 import shlex
+import socket
 
 from lib.board import Board
 from lib.tasks import stop
@@ -32,6 +34,7 @@ class Guest(Board):
         with open(self.log_path, "ab") as log:
             self._process = self.lab.lan.machine.start(
                 *self.qemu_command(), "-nodefaults", "-display", "none", "-no-reboot",
+                "-qmp", f"unix:{self.directory}/qmp,server=on,wait=off",
                 "-chardev", f"socket,id=shell,path={line},server=on,wait=on",
                 "-netdev", f"tap,id=lan,ifname={self.port},script=no,downscript=no", output=log)
         self._shell = SerialShell(self.name, line)
@@ -54,6 +57,20 @@ class Guest(Board):
         if self.is_running:
             stop(self._process)
             self._shell.close()
+
+    def _connect(self, name):
+        connection = socket.socket(socket.AF_UNIX)
+        connection.settimeout(60)
+        connection.connect(os.path.join(self.directory, name))
+        return connection
+
+    def _qmp(self, command, **arguments):
+        with self._connect("qmp") as connection, connection.makefile() as lines:
+            lines.readline()  # the greeting
+            for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": arguments}):
+                connection.sendall(json.dumps(request).encode())
+                response = next(one for one in map(json.loads, lines) if "event" not in one)
+                assert "return" in response, response
 
     def run(self, script, timeout=60):
         return self._shell.run(script, timeout)

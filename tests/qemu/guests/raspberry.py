@@ -1,5 +1,6 @@
 """A RaspberryPi: QEMU's Raspberry Pi 3 with a card that has the image of `./dev image`."""
 import base64
+import json
 import mmap
 import os
 import subprocess
@@ -21,6 +22,8 @@ ADDED_OPTIONS = (
     "systemd.watchdog_device=/dev/absent",
     # QEMU has no VideoCore. When this driver gives up, its thread may still run, and crash the kernel.
     "module_blacklist=vchiq",
+    # QEMU's USB controller does not wake up for a device that is plugged in.
+    "usbcore.autosuspend=-1",
     "systemd.default_timeout_start_sec=900", QUICK_EMULATION)
 
 
@@ -54,7 +57,11 @@ class RaspberryPi(Guest):
                 "-kernel", load("vmlinuz"), "-initrd", load("initrd"), "-dtb", load("bcm2837-rpi-3-b.dtb"),
                 "-append", " ".join([*options, *ADDED_OPTIONS]), "-serial", "stdio", "-serial", "chardev:shell",
                 "-drive", f"file={self.card},if=sd,format=raw,cache=unsafe",
-                "-device", f"usb-net,netdev=lan,mac={self.mac}"]
+                "-device", json.dumps(self._network_device())]
+
+    def _network_device(self):
+        # Without a port, QEMU puts a hub in between, and the controller would not notice a replug.
+        return {"driver": "usb-net", "id": "nic", "port": "1", "netdev": "lan", "mac": self.mac}
 
     def wait_booted(self):
         super().wait_booted()
@@ -62,11 +69,12 @@ class RaspberryPi(Guest):
 
     def _finds_network_device(self):
         """On a busy machine, the kernel may miss that something is plugged into QEMU's USB controller
-        ("dwc2: Not connected"), and gives up. It looks again when the driver starts again."""
+        ("dwc2: Not connected"), and gives up. QEMU 7.2 signals each connection only once, so this makes a new one."""
         try:
             return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, interval=1)
         except AssertionError:
-            self.run("cd /sys/bus/platform/drivers/dwc2 && { echo 3f980000.usb >unbind; echo 3f980000.usb >bind; }")
+            self._qmp("device_del", id="nic")
+            self._qmp("device_add", **self._network_device())
             return False
 
     def unit(self, name):

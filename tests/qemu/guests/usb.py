@@ -1,8 +1,4 @@
 """A UsbGuest: a VirtGuest with a USB port for a serial stick, and with the kernel's virtual cameras."""
-import json
-import os
-import socket
-
 from lib.waiting import wait_for
 
 from .virt import VirtGuest
@@ -16,22 +12,7 @@ class UsbGuest(VirtGuest):
 
     def qemu_command(self):
         return [*super().qemu_command(), "-device", "qemu-xhci,id=usb",
-                "-qmp", f"unix:{self.directory}/qmp,server=on,wait=off",
                 "-chardev", f"socket,id=line,path={self.directory}/line,server=on,wait=off"]
-
-    def _connect(self, name):
-        connection = socket.socket(socket.AF_UNIX)
-        connection.settimeout(60)
-        connection.connect(os.path.join(self.directory, name))
-        return connection
-
-    def _qmp(self, command, **arguments):
-        with self._connect("qmp") as connection, connection.makefile() as lines:
-            lines.readline()  # the greeting
-            for request in ({"execute": "qmp_capabilities"}, {"execute": command, "arguments": arguments}):
-                connection.sendall(json.dumps(request).encode())
-                response = next(one for one in map(json.loads, lines) if "event" not in one)
-                assert "return" in response, response
 
     def plug_in_stick(self, serial_number):
         """The stick becomes PORT. Returns a socket for the far end of its line."""
