@@ -6,6 +6,7 @@ import pytest
 from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
 from lib.programs import HOSTNAME_SERVER, SLEEPER
+from lib.status import wait_problem
 from lib.tasks import start_everywhere
 from lib.waiting import wait_for
 
@@ -68,6 +69,7 @@ def test_isolated_node(lab):
     with firewall(lab["w2"].machine, "input", "udp dport 4789 drop"):
         wait_for("the warning", lambda: "gets no new tasks" in manager.call("node", "ls").stderr, 30)
         wait_failed(lab, "w2")
+        assert wait_problem(manager, "data-path", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
         wait_for("only m1 and w1", lambda: answers(lab, "m1") == {lab.ids["m1"], lab.ids["w1"]}, 30)
         assert answers(lab, "w2") == {lab.ids["w2"]}
         manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", *SLEEPER)

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from lib.programs import SLEEPER, shell
+from lib.status import status
 from lib.waiting import Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
@@ -88,6 +89,9 @@ def check_while_full(tag, full, writer, acknowledged, log_start):
     write_until_full(tag, writer, full, acknowledged)
     assert FULL in full.call("info").stdout
     create(writer, f"while-{tag}")
+    for board in (full, writer):
+        wait_for(f"the cause in the status of {board.name}", lambda: any(
+            one["Name"] == full.name and FULL in one["Cause"] for one in status(board)["Problems"]), 30)
     acknowledged.append(f"while-{tag}")
     lines = [line for line in full.log_tail(100, since=log_start).splitlines() if FULL in line]
     assert len(lines) == 1
