@@ -17,4 +17,9 @@ Result<size_t> checked_size(const Service& service);
 Result<size_t> checked_size(const Node& node);
 Result<size_t> checked_size(const Cluster& cluster);
 
+// Adds the growth to the size of the tables, or returns kLimit above `bound_bytes`. A new or
+// lagging manager receives the tables as one snapshot, which has a limited size. Commands that
+// shrink the tables are never refused.
+Status reserve_state_bytes(const CommandContext& context, int64_t growth_bytes, size_t bound_bytes);
+
 }  // namespace es::orchestrator
