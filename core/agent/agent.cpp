@@ -18,6 +18,20 @@ bool may_have_remains(const LocalTask& local) {
          (local.status.restarts.local_count > 0 && !is_terminal(local.status.state));
 }
 
+// The record of a task may predate its container. After a reboot without a leader, such a task
+// goes through the early states again. A leader that has seen it run ignores those, and would
+// regard it as serving for as long as it waits.
+void adopt_earlier_run(WallTime wall, LocalTask& local) {
+  const TaskStatus& logged = local.task.status;
+  if (logged.state != TaskState::kRunning && !container_runs(logged)) return;
+  if (local.status.state >= TaskState::kRunning || local.is_adopted || !wants_to_run(local.task))
+    return;
+  const ContainerPhase phase = local.container;
+  if (phase == ContainerPhase::kRunning || phase == ContainerPhase::kStopping) return;
+  interrupt(wall, local, "restarting");
+  local.container = phase;  // the restart that has begun goes on
+}
+
 }  // namespace
 
 void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
@@ -112,6 +126,7 @@ void Agent::accept(WallTime wall, const Task& task) {
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
     local.task.status = task.status;
+    adopt_earlier_run(wall, local);
     adopt_running_status(wall, local);
     reconcile(wall, local);
     if (task.may_resume()) local.mark_unreported();

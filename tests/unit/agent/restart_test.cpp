@@ -102,6 +102,37 @@ TEST_CASE("other tasks start again after a reboot, and do not serve until then")
   CHECK(status.restarts == Restarts());
 }
 
+TEST_CASE("a task whose restart began without a leader does not serve until it runs") {
+  Bench bench;
+  bench.agent = Agent(node_with(offer(1 << 30)));
+  TaskStatus saved;
+  saved.state = TaskState::kPreparing;  // the start of a container is not saved
+  bench.agent.restore(Instant{0}, kWall, {{task(1), saved}}, {});
+  bench.agent.tick(Instant{0} + kOfflineDelay, kWall);
+  REQUIRE(taken<MountImage>(bench.agent).size() == 1);
+  const TaskStatus& status = bench.agent.tasks().at(id_of(1)).status;
+  Task logged = task(1);
+  logged.status.state = TaskState::kRunning;
+  bench.open(kSession);
+
+  SUBCASE("it has to wait for a dependency") {
+    logged.waits_for = "waiting for service db";
+    REQUIRE(bench.assign({logged}));
+    CHECK(taken<MountImage>(bench.agent).empty());
+    bench.prepare(1);
+    CHECK(status.message == std::exchange(logged.waits_for, ""));
+  }
+  SUBCASE("its container is starting") {
+    bench.prepare(1);
+    REQUIRE(bench.assign({logged}));
+  }
+  CHECK(is_interrupted(status));
+  REQUIRE(bench.assign({logged}));
+  CHECK(taken<StartContainer>(bench.agent).size() == 1);
+  bench.agent.container_event(kWall, id_of(1), ports::ContainerStarted{42});
+  CHECK(is_serving(status));
+}
+
 TEST_CASE(
     "a container without a record keeps its task's reservation until it has ended, if the leader "
     "assigns the task") {
