@@ -207,9 +207,6 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   config.resources = task.spec->resources;
   config.network = network_mode_of(*task.spec);
   config.addresses = task.addresses;
-  // Assigned by an older leader, which allocates no addresses
-  if (config.addresses.empty() && config.network == ports::NetworkMode::kOwn)
-    config.network = ports::NetworkMode::kNone;
   ES_CHECK(configure_log(task, config));
   config.labels = spec.labels;
   config.settings = task_settings_of(spec.labels);

@@ -18,7 +18,6 @@ namespace {
 using state::Draft;
 using state::Ref;
 
-// A task from before the feature level with networks may already run without an address.
 bool needs_address(const Task& task) {
   return task.status.state == TaskState::kAssigned && task.addresses.empty() &&
          has_own_network(*task.spec);
@@ -97,9 +96,7 @@ uint32_t highest_in_use(const Draft& draft, const Network& network) {
 }  // namespace
 
 void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
-  // The draft itself may raise the level, which then counts from the next change on.
-  const auto cluster = draft.base().cluster();
-  if (!cluster || cluster->feature_level < Network::kSince) return;
+  if (!draft.base().cluster()) return;
   std::vector<Ref<Node>> nodes;
   std::vector<Ref<Service>> services;
   std::vector<Ref<Task>> tasks;

@@ -16,8 +16,8 @@
 // field. The name is Docker's.
 //
 // A field from a later feature level (core/model/feature_level.h) has this level in its
-// declaration: field(…, since(2)). A struct that is a new kind of message or object has a `static
-// constexpr uint32_t kSince = 2`.
+// declaration: field(…, since(10)). A struct that is a new kind of message or object has a `static
+// constexpr uint32_t kSince = 10`.
 
 #include <array>
 #include <cstddef>
@@ -37,7 +37,7 @@ struct Field {
 };
 
 struct Since {
-  uint32_t level = 1;
+  uint32_t level = 0;  // 0: every supported version knows the field
 };
 constexpr Since since(uint32_t level) { return {level}; }
 
@@ -76,6 +76,15 @@ constexpr FieldList<std::index_sequence_for<Fields...>, Fields...> field_list(Fi
 template <size_t Index, class Field>
 constexpr const Field& field_at(const ListedField<Index, Field>& listed) {
   return listed.field;
+}
+
+// Returns the first feature level that knows the type; 0 if every supported version does.
+template <class T>
+constexpr uint32_t since_of() {
+  if constexpr (requires { T::kSince; })
+    return T::kSince;
+  else
+    return Since{}.level;
 }
 
 template <class T>

@@ -200,12 +200,9 @@ void Dispatcher::track(const state::Altered<Node>& node) {
   const auto paths_of = [](const state::Ref<Node>& one) {
     return one ? one->description.paths : PathReport();
   };
-  // Its session may have begun before the log had its new version.
-  if (node.before && node.after && node.before->feature_level != node.after->feature_level)
-    dirty_.insert(node.after->id);
   const bool has_new_report = paths_of(node.before) != paths_of(node.after);
   have_reports_changed_ = have_reports_changed_ || has_new_report;
-  if (!same || has_new_report || node.before->feature_level != node.after->feature_level ||
+  if (!same || has_new_report ||
       node.before->description.overlay_networks != node.after->description.overlay_networks)
     changed_peers_.insert(wire::NetworkStateId{node.object().id.bits});
   if (node.before && node.after &&
@@ -254,10 +251,7 @@ void Dispatcher::update_tunnel_need(const state::Tables& tables) {
 }
 
 void Dispatcher::update_device_names(const state::Tables& tables) {
-  if (!have_device_names_changed_) return;
-  const auto cluster = tables.cluster();
-  if (!cluster || cluster->feature_level < kHardwareLevel) return;
-  have_device_names_changed_ = false;
+  if (!std::exchange(have_device_names_changed_, false)) return;
   std::set<std::string> names;
   for (const auto& [id, service] : tables.rows<Service>()) {
     for (DeviceMapping& one : devices_of(*service->spec.task)) names.insert(std::move(one.host));
@@ -407,13 +401,9 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   }
   const wire::VolumeAssignments released = volume_assignments(tables, node);
   if (session.released != released && !flush.put(released)) return;
-  if (const auto known = tables.node(node); known && known->feature_level >= kDeployLevel) {
-    const ImageRetention images = keepers_.retention_of(node);
-    if (session.images != images && !flush.put(images)) return;
-    if (known->feature_level >= kHardwareLevel && session.devices != device_names_ &&
-        !flush.put(*device_names_))
-      return;
-  }
+  const ImageRetention images = keepers_.retention_of(node);
+  if (session.images != images && !flush.put(images)) return;
+  if (session.devices != device_names_ && !flush.put(*device_names_)) return;
   // Network state before tasks, so that a task can reach others as soon as it starts.
   update_subscriptions(tables, node, session);
   if (!send_network_state(tables, node, session, flush)) return;

@@ -74,7 +74,6 @@ std::vector<ImageKeepers::Candidate> ImageKeepers::rank(const state::Tables& tab
   for (const auto& [id, node] : tables.rows<Node>()) {
     Candidate one{id, {}, liveness.of(id) == NodeState::kDown};
     if (entry != use.entries.end() && entry->node->id == id) one.state = (entry++)->image->state;
-    if (node->feature_level < kDeployLevel) continue;
     const auto planned = plan_.find(id);
     const bool was_chosen =
         one.state || (planned != plan_.end() && planned->second.keeps(use.digest));

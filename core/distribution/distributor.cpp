@@ -23,16 +23,12 @@ FetchId Distributor::start(FetchRequest request) {
   return last_id_;
 }
 
-// An older leader would take a node that passes on data for one that pulls, and a foreign image for
-// one that the requester can run.
 void Distributor::receive(NodeId from, const wire::ImagePoll& poll) {
   Offers own = context_.view.own_offers(poll.search);
   for (const auto& [id, fetch] : fetches_) {
     if (!own.empty() || !fetch.download || !is_same_image(fetch.search, poll.search)) continue;
     if (auto offer = fetch.download->offer()) own.push_back(std::move(*offer));
   }
-  if (!own.empty() && !poll.search.is_tracked && (!is_root(own[0]) || own[0].is_foreign))
-    own.clear();
   context_.outgoing.push_back({from, {}, wire::ImageOffers{poll.search.request, std::move(own)}});
 }
 

@@ -61,22 +61,14 @@ void ImageDownload::on_no_reply() {
   search_at_ = now + LeaderQuery::kCheckInterval;
 }
 
-// An older leader lists all roots, and assigns none.
 void ImageDownload::receive(NodeId from, const wire::ImageOffers& reply) {
   if (!query_.take_reply(from, reply)) return;
   leaderless_since_ = kNever;
   if (doubt_ == Doubt::kNoLeader) doubt_ = Doubt::kNone;
-  const Offers& offers = reply.offers;
-  const wire::ImageOffer* best = nullptr;
-  const size_t first = offers.empty() ? 0 : static_cast<size_t>(context_.prng.below(offers.size()));
-  for (size_t i = 0; i < offers.size(); ++i) {
-    const wire::ImageOffer& one = offers[(first + i) % offers.size()];
-    if (is_excluded(search_, one)) continue;
-    if (best == nullptr || slowness(search_, one.node) < slowness(search_, best->node)) best = &one;
-  }
-  if (best != nullptr) {
-    is_from_registry_ = reply.is_from_registry || (is_root(*best) && best->image_id.empty());
-    return use_source(*best);
+  // The source may have failed since the search was sent.
+  if (!reply.offers.empty() && !is_excluded(search_, reply.offers.front())) {
+    is_from_registry_ = reply.is_from_registry;
+    return use_source(reply.offers.front());
   }
   if (source_ && progress_.has_begun && context_.view.now() - progress_.at < kRateWindow) return;
   if (reply.is_incomplete) doubt_ = Doubt::kSilentNode;

@@ -6,7 +6,6 @@ void LeaderQuery::send(Context& context, wire::ImageSearch search) {
   leader_ = context.view.leader().value_or(NodeId());
   deadline_ = context.view.now() + kTimeout;
   search.request = request_ = context.prng.next();
-  search.is_tracked = true;
   if (!leader_.empty()) context.outgoing.push_back({leader_, {}, std::move(search)});
 }
 

@@ -14,7 +14,7 @@ class LeaderQuery {
   // How often an open query checks whether the leader has changed.
   static constexpr Duration kCheckInterval = milliseconds(500);
 
-  // Replaces an open query. Sets the search's `request` and `is_tracked`.
+  // Replaces an open query. Sets the search's `request`.
   void send(Context& context, wire::ImageSearch search);
   void close() { deadline_ = kNever; }
   bool is_open() const { return deadline_ != kNever; }

@@ -74,7 +74,7 @@ void Tracker::receive(NodeId from, const wire::ImageSearch& search) {
   if (poll != polls_.end() && poll->is_running) return poll->requesters.push_back(requester);
   if (poll != polls_.end()) polls_.erase(poll);
   Poll& begun = polls_.emplace_back();
-  begun.search = {context_.prng.next(), search.key, search.platform, true};
+  begun.search = {context_.prng.next(), search.key, search.platform};
   begun.initiator = from;
   begun.requesters.push_back(requester);
   ask(begun, true);
@@ -87,7 +87,7 @@ void Tracker::ask(Poll& poll, bool managers) {
   poll.has_asked_workers = !managers;
   for (const auto& [id, node] : context_.view.tables()->rows<Node>()) {
     if ((node->spec.role == NodeRole::kManager) != managers) continue;
-    if (node->feature_level >= wire::kImageExchangeLevel && !context_.view.is_down(id)) {
+    if (!context_.view.is_down(id)) {
       poll.awaited.insert(id);
       context_.outgoing.push_back({id, node->address, wire::ImagePoll{poll.search}});
     } else if (managers) {
@@ -121,7 +121,6 @@ void Tracker::add_offer(Poll& poll, NodeId from, wire::ImageOffer offer) const {
   offer.node = from;
   offer.address = node->address;
   offer.is_manager = node->spec.role == NodeRole::kManager;
-  offer.feature_level = node->feature_level;
   offer.hostname = name_of(*node);
   if (!offer.image_id.empty()) offer.source = {};
   if (offer.is_foreign && (is_digest(poll.search.key) || authority(offer) < 2)) return;
@@ -131,7 +130,7 @@ void Tracker::add_offer(Poll& poll, NodeId from, wire::ImageOffer offer) const {
 // Returns false if there is no source, or if the running poll may find a better one.
 bool Tracker::assign_source(Poll& poll, const Requester& requester) {
   const auto& [node, search] = requester;
-  if (!search.is_tracked || !is_digest(search.key)) return false;
+  if (!is_digest(search.key)) return false;
   const auto chosen = choose_source(poll.tree, node, search);
   if (!chosen) return false;
   if (poll.is_running && (chosen->root->is_compat || slowness(search, chosen->source->node) > 0))
@@ -181,7 +180,7 @@ void Tracker::finish(Poll& poll) {
   if (!is_name && polls_.size() <= kMaxTrees) poll.deadline = poll.deadline + kTreeLifetime;
   prefer_native(poll.tree, is_name);
   for (const Requester& one : std::exchange(poll.requesters, {})) {
-    if (!assign_source(poll, one)) reply_with_roots(poll, one);
+    if (!assign_source(poll, one)) reply_without_source(poll, one);
   }
 }
 
@@ -198,22 +197,22 @@ std::string Tracker::lost_holder_of(const std::string& digest) const {
   return {};
 }
 
-// The reply to a search for a name, to an older node, and to a node for which there is no source.
-void Tracker::reply_with_roots(Poll& poll, const Requester& requester) {
+// Replies to a search for a name with all offers. A search for a digest gets here only if there is
+// no source, so its sender pulls the image.
+void Tracker::reply_without_source(Poll& poll, const Requester& requester) {
   const auto& [node, search] = requester;
-  const bool is_name = !is_digest(search.key);
   wire::ImageOffers reply{search.request, {}, poll.is_incomplete, poll.missing_manager};
-  if (!is_name) reply.missing_manager = lost_holder_of(search.key);
-  // An older node does not know when it must not trust workers.
-  const bool hides_workers = is_name && !search.is_tracked && !poll.missing_manager.empty();
-  for (int level = 2; level >= (hides_workers ? 1 : 0); --level) {
-    for (const auto& [id, offer] : poll.tree) {
-      const bool is_usable = search.is_tracked ? is_name : is_root(offer) && !offer.is_foreign;
-      if (is_usable && id != node && authority(offer) == level && reply.offers.size() < kMaxOffers)
-        reply.offers.push_back(offer);
+  if (is_digest(search.key)) {
+    reply.missing_manager = lost_holder_of(search.key);
+    if (!search.cannot_pull) add_offer(poll, node, {});
+  } else {
+    for (int level = 2; level >= 0; --level) {
+      for (const auto& [id, offer] : poll.tree) {
+        if (id != node && authority(offer) == level && reply.offers.size() < kMaxOffers)
+          reply.offers.push_back(offer);
+      }
     }
   }
-  if (!is_name && reply.offers.empty() && !search.cannot_pull) add_offer(poll, node, {});
   context_.outgoing.push_back({node, {}, std::move(reply)});
 }
 

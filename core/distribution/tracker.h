@@ -66,7 +66,7 @@ class Tracker {
   bool assign_source(Poll& poll, const Requester& requester);
   void finish(Poll& poll);
   std::string lost_holder_of(const std::string& digest) const;
-  void reply_with_roots(Poll& poll, const Requester& requester);
+  void reply_without_source(Poll& poll, const Requester& requester);
 
   Context& context_;
   std::list<Poll> polls_;

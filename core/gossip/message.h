@@ -166,7 +166,7 @@ struct TableSync {
   // can overtake each other.
   uint64_t start = 0;
   uint64_t number = 0;
-  // Identifies a request; the reply repeats it. 0: none, as from older versions.
+  // Identifies a request; the reply repeats it. 0: no reply is awaited.
   uint64_t sequence = 0;
 
   static constexpr auto fields() {

@@ -22,7 +22,7 @@ struct CertificateDates {
 };
 
 // The dates of a certificate that the leader issues at `now`. Limits `validity` to
-// kMinValidity..kMaxDuration, because an earlier version accepted longer ones.
+// kMinValidity..kMaxDuration.
 CertificateDates issue_dates(WallTime now, Duration validity);
 
 // When to request the next certificate: a random time at 50–80 % of its validity, as in Swarm, so

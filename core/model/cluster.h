@@ -22,9 +22,8 @@ namespace es {
 constexpr int64_t kDefaultTaskHistory = 5;
 constexpr Duration kDefaultHeartbeatInterval = seconds(5);
 
-constexpr size_t kUnlockKeyBytes = 32;     // as in Docker Swarm
-constexpr uint32_t kCaRotationLevel = 4;   // the first feature level with CA rotation
-constexpr uint32_t kNetworkPlanLevel = 4;  // the first feature level with NetworkPlan
+constexpr size_t kUnlockKeyBytes = 32;  // as in Docker Swarm
+Level = 4;                              // the first feature level with NetworkPlan
 
 struct ClusterSpec {
   std::string name = "default";
@@ -41,9 +40,9 @@ struct ClusterSpec {
     return field_list(field(1, "Name", &C::name), field(2, "Labels", &C::labels),
                       field(3, "TaskHistoryRetentionLimit", &C::task_history),
                       field(4, "NodeCertExpiry", &C::node_certificate_validity),
-                      field(5, "HeartbeatPeriod", &C::heartbeat, since(4)),
-                      field(6, "AutoLockManagers", &C::auto_lock, since(4)),
-                      field(7, "ForceRotate", &C::force_rotate, since(4)));
+                      field(5, "HeartbeatPeriod", &C::heartbeat),
+                      field(6, "AutoLockManagers", &C::auto_lock),
+                      field(7, "ForceRotate", &C::force_rotate));
   }
   bool operator==(const ClusterSpec&) const = default;
 };
@@ -53,7 +52,7 @@ struct NetworkPlan {
   std::vector<Subnet> chosen_pools;
   uint32_t prefix_bits = 24;  // of a network from the pools
   uint32_t data_port = kDefaultDataPort;
-  // Random; packets between nodes must contain it. 0: the cluster was created by an older version.
+  // A random number that the packets between nodes must contain.
   uint64_t tunnel_secret = 0;
 
   std::vector<Subnet> pools() const {
@@ -116,9 +115,9 @@ struct Cluster {
   std::vector<NodeId> removed_nodes;  // at most kMaxRemovedNodes; their certificates are refused
   uint64_t next_raft_id = 1;
   GossipKeyStep gossip_key_step = GossipKeyStep::kSteady;
-  bool gossip_keys_compromised = false;         // a removed node knows the newest key
-  WallTime gossip_key_since;                    // when the first key came into use
-  uint32_t feature_level = kFirstFeatureLevel;  // the lowest of all managers
+  bool gossip_keys_compromised = false;  // a removed node knows the newest key
+  WallTime gossip_key_since;             // when the first key came into use
+  uint32_t feature_level = 0;            // the lowest of all managers
   NetworkPlan network_plan;
   std::string unlock_key;  // only with spec.auto_lock
   // During a CA rotation (core/node/leader/ca_rotation.h): the next CA, or the previous one
@@ -146,14 +145,10 @@ struct Cluster {
         field(20, "GossipKeyStep", &C::gossip_key_step),
         field(21, "GossipKeysKnown", &C::gossip_keys_compromised),
         field(22, "GossipKeySince", &C::gossip_key_since),
-        field(23, "FeatureLevel", &C::feature_level),
-        field(24, "NetworkPlan", &C::network_plan, since(4)),
-        field(25, "UnlockKey", &C::unlock_key, since(4)),
-        field(26, "OtherCA", &C::other_ca, since(4)),
-        field(27, "IsRotatingCA", &C::is_rotating_ca, since(4)),
-        field(30, "Upgrade", &C::upgrade, since(kLifecycleLevel)),
-        field(40, "RestoredAt", &C::restored_at, since(kLifecycleLevel)),
-        field(41, "IsRestoring", &C::is_restoring, since(kLifecycleLevel)));
+        field(23, "FeatureLevel", &C::feature_level), field(24, "NetworkPlan", &C::network_plan),
+        field(25, "UnlockKey", &C::unlock_key), field(26, "OtherCA", &C::other_ca),
+        field(27, "IsRotatingCA", &C::is_rotating_ca), field(30, "Upgrade", &C::upgrade),
+        field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring));
   }
   bool operator==(const Cluster&) const = default;
 };

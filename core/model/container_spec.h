@@ -11,7 +11,6 @@
 #include "core/base/fields.h"
 #include "core/base/time.h"
 #include "core/model/config_archive.h"
-#include "core/model/feature_level.h"
 #include "core/model/health.h"
 #include "core/model/label_registry.h"
 #include "core/model/meta.h"
@@ -41,9 +40,8 @@ struct DnsConfig {
 
   static constexpr auto fields() {
     using D = DnsConfig;
-    return field_list(field(1, "Nameservers", &D::servers, since(2)),
-                      field(2, "Search", &D::search, since(2)),
-                      field(3, "Options", &D::options, since(2)));
+    return field_list(field(1, "Nameservers", &D::servers), field(2, "Search", &D::search),
+                      field(3, "Options", &D::options));
   }
   bool operator==(const DnsConfig&) const = default;
 };
@@ -95,8 +93,8 @@ struct ContainerSpec {
         field(20, "CapabilityDrop", &C::capability_drop), field(21, "Ulimits", &C::ulimits),
         field(22, "OomScoreAdj", &C::oom_score_adj), field(23, "Healthcheck", &C::health_check),
         field(24, "DNSConfig", &C::dns), field(25, "Isolation", &C::isolation),
-        field(26, "Secrets", &C::secrets, since(3)), field(27, "Configs", &C::configs, since(3)),
-        field(28, "Login", &C::login, since(4)));
+        field(26, "Secrets", &C::secrets), field(27, "Configs", &C::configs),
+        field(28, "Login", &C::login));
   }
   bool operator==(const ContainerSpec&) const = default;
 };
@@ -114,17 +112,10 @@ inline bool has_files(const ContainerSpec& container) {
   return !container.secrets.empty() || !container.configs.empty();
 }
 
-// The feature level that a node needs to run the container. With a lower one, it would ignore some
-// settings.
-inline uint32_t required_feature_level(const ContainerSpec& container) {
-  for (const auto& config : container.configs) {
-    if (parse_archive_target(config.target.name))
-      return std::max(kHardwareLevel, feature_level_of(LabelPlace::kContainer, container.labels));
-  }
-  const bool is_checked = container.health_check && container.health_check->has_command();
-  const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
-  return std::max(is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel,
-                  feature_level_of(LabelPlace::kContainer, container.labels));
+const bool is_checked = container.health_check && container.health_check->has_command();
+const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
+return std::max(is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel,
+                feature_level_of(LabelPlace::kContainer, container.labels));
 }
 
 }  // namespace es

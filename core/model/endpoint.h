@@ -68,7 +68,7 @@ struct EndpointSpec {
 
   static constexpr auto fields() {
     return field_list(field(1, "Mode", &EndpointSpec::mode),
-                      field(2, "Ports", &EndpointSpec::ports, since(2)));
+                      field(2, "Ports", &EndpointSpec::ports));
   }
   bool operator==(const EndpointSpec&) const = default;
 };

@@ -24,11 +24,10 @@ struct HealthCheck {
 
   static constexpr auto fields() {
     using H = HealthCheck;
-    return field_list(field(1, "Test", &H::test), field(2, "Interval", &H::interval, since(3)),
-                      field(3, "Timeout", &H::timeout, since(3)),
-                      field(4, "StartPeriod", &H::start_period, since(3)),
-                      field(5, "StartInterval", &H::start_interval, since(3)),
-                      field(6, "Retries", &H::retries, since(3)));
+    return field_list(field(1, "Test", &H::test), field(2, "Interval", &H::interval),
+                      field(3, "Timeout", &H::timeout), field(4, "StartPeriod", &H::start_period),
+                      field(5, "StartInterval", &H::start_interval),
+                      field(6, "Retries", &H::retries));
   }
   bool operator==(const HealthCheck&) const = default;
 

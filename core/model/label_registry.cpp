@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/base/closest_match.h"
+#include "core/base/fields.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/dependency.h"
@@ -27,10 +28,11 @@ constexpr std::string_view kLabelPrefix = "edgeswarm.";
 struct KnownLabel {
   std::string_view name;  // with a final '.': all labels that begin with it, on any object
   LabelPlace place;
-  uint32_t level = kFirstFeatureLevel;  // older nodes would ignore the setting
   // The error's message gives the fault and the remedy; the caller names the label. Null: the value
   // is free, or is checked with the rest of the object.
   Status (*check)(std::string_view name, std::string_view value) = nullptr;
+  // The first feature level that knows the setting. Older nodes would ignore it.
+  Since since = {};
 };
 
 Status check_depends_on(std::string_view, std::string_view value) {
@@ -39,24 +41,24 @@ Status check_depends_on(std::string_view, std::string_view value) {
 }
 
 constexpr KnownLabel kKnownLabels[] = {
-    {kDependsOnLabel, LabelPlace::kContainer, kHardwareLevel, check_depends_on},
-    {kDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kSharedDevicesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kDeviceRulesLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kGroupAddLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kPrivilegedLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kPidLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kIpcLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kShmSizeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kSecurityOptLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kNetworkModeLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
-    {kCreateHostPathsLabel, LabelPlace::kContainer, kHardwareLevel, check_task_setting},
+    {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
+    {kDevicesLabel, LabelPlace::kContainer, check_task_setting},
+    {kSharedDevicesLabel, LabelPlace::kContainer, check_task_setting},
+    {kDeviceRulesLabel, LabelPlace::kContainer, check_task_setting},
+    {kGroupAddLabel, LabelPlace::kContainer, check_task_setting},
+    {kPrivilegedLabel, LabelPlace::kContainer, check_task_setting},
+    {kPidLabel, LabelPlace::kContainer, check_task_setting},
+    {kIpcLabel, LabelPlace::kContainer, check_task_setting},
+    {kShmSizeLabel, LabelPlace::kContainer, check_task_setting},
+    {kSecurityOptLabel, LabelPlace::kContainer, check_task_setting},
+    {kNetworkModeLabel, LabelPlace::kContainer, check_task_setting},
+    {kCreateHostPathsLabel, LabelPlace::kContainer, check_task_setting},
 
     // Of services
-    {kScheduleLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
-    {kScheduleTimeZoneLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
-    {kScheduleConcurrencyLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
-    {kScheduleMissedLabel, LabelPlace::kService, kHardwareLevel, check_schedule_label},
+    {kScheduleLabel, LabelPlace::kService, check_schedule_label},
+    {kScheduleTimeZoneLabel, LabelPlace::kService, check_schedule_label},
+    {kScheduleConcurrencyLabel, LabelPlace::kService, check_schedule_label},
+    {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
     // Of the cluster
     {"edgeswarm.bundle.", LabelPlace::kCluster},
@@ -64,19 +66,23 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFailoverSettings[1].label, LabelPlace::kCluster},
     {kFailoverSettings[2].label, LabelPlace::kCluster},
     {kFailoverSettings[3].label, LabelPlace::kCluster},
-    {kFloatingAddressLabel, LabelPlace::kCluster, kHardwareLevel},
-    {kManagersLabel, LabelPlace::kCluster, kLifecycleLevel, check_manager_label},
-    {kManagerReplaceDelayLabel, LabelPlace::kCluster, kLifecycleLevel, check_manager_label},
+    {kFloatingAddressLabel, LabelPlace::kCluster},
+    {kManagersLabel, LabelPlace::kCluster, check_manager_label},
+    {kManagerReplaceDelayLabel, LabelPlace::kCluster, check_manager_label},
 
     // Of nodes
-    {kManagerCandidateLabel, LabelPlace::kNode, kLifecycleLevel, check_manager_label},
+    {kManagerCandidateLabel, LabelPlace::kNode, check_manager_label},
 
     // Of secrets, configs and volumes
     {kFormerNameLabel, LabelPlace::kFile},
     {kDisposableLabel, LabelPlace::kVolume},
     {kReleasedLabel, LabelPlace::kVolume},
-    {kMirrorLabel, LabelPlace::kVolume, kLifecycleLevel, check_mirror_label},
-    {kFreezeTimeoutLabel, LabelPlace::kVolume, kLifecycleLevel, check_mirror_label},
+    {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
+    {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},
+
+#ifdef ES_SAMPLE_OBJECTS  // see core/state/sample.h
+    {"edgeswarm.sample.", LabelPlace::kContainer, nullptr, since(kFeatureLevel + 1)},
+#endif
 };
 
 // Prefers the row for `place`. Null: the label is unknown.
@@ -150,11 +156,11 @@ Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored
 }
 
 uint32_t feature_level_of(LabelPlace place, const Labels& labels) {
-  uint32_t level = kFirstFeatureLevel;
+  uint32_t level = 0;
   for (auto label = labels.lower_bound(std::string(kLabelPrefix));
        label != labels.end() && label->first.starts_with(kLabelPrefix); ++label) {
     const KnownLabel* known = find_known_label(place, label->first);
-    if (known != nullptr && known->place == place) level = std::max(level, known->level);
+    if (known != nullptr && known->place == place) level = std::max(level, known->since.level);
   }
   return level;
 }

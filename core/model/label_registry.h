@@ -13,12 +13,13 @@ namespace es {
 // The object that has a label.
 enum class LabelPlace : uint8_t { kContainer, kService, kCluster, kNode, kNetwork, kFile, kVolume };
 
-// Checks the labels that begin with "edgeswarm.". `stored`: those that the object has now. They
-// stay valid, because earlier versions accepted any label. Errors: kInvalid for a label that is
+// Checks the labels that begin with "edgeswarm.". `stored` are the labels that the object has now.
+// They stay valid, because a newer version may have accepted them before a rollback. Errors: kInvalid for a label that is
 // unknown, belongs to another place, or has a malformed value.
 Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored = {});
 
-// Returns the lowest feature level that knows all settings among the labels.
+// Returns the lowest feature level that knows all settings among the labels; 0 if every supported
+// version knows them.
 uint32_t feature_level_of(LabelPlace place, const Labels& labels);
 
 }  // namespace es

@@ -79,7 +79,7 @@ struct Mount {
                       field(5, "Propagation", &Mount::propagation),
                       field(6, "TmpfsSizeBytes", &Mount::tmpfs_size_bytes),
                       field(7, "TmpfsMode", &Mount::tmpfs_mode),
-                      field(8, "VolumeOptions", &Mount::volume, since(3)));
+                      field(8, "VolumeOptions", &Mount::volume));
   }
   bool operator==(const Mount&) const = default;
 

@@ -57,8 +57,6 @@ struct NetworkSpec {
 };
 
 struct Network {
-  static constexpr uint32_t kSince = 2;
-
   NetworkId id;
   Meta meta;
   NetworkSpec spec;

@@ -98,18 +98,18 @@ struct NodeDescription {
                       field(6, "MemoryController", &NodeDescription::memory_controller),
                       field(7, "CpuController", &NodeDescription::cpu_controller),
                       field(8, "PidsController", &NodeDescription::pids_controller),
-                      field(9, "TaskNetworks", &NodeDescription::task_networks, since(2)),
-                      field(10, "OverlayNetworks", &NodeDescription::overlay_networks, since(2)),
-                      field(11, "TunnelKey", &NodeDescription::tunnel_key, since(2)),
-                      field(12, "IPv6Networks", &NodeDescription::ipv6_networks, since(2)),
-                      field(13, "RefusedPorts", &NodeDescription::refused_ports, since(2)),
-                      field(14, "ConnectedRanges", &NodeDescription::connected_ranges, since(2)),
-                      field(15, "DataPathAddr", &NodeDescription::data_ip, since(4)),
-                      field(16, "TrustMark", &NodeDescription::trust_bundle_hash, since(4)),
-                      field(17, "OwnAddresses", &NodeDescription::own_addresses, since(4)),
-                      field(18, "Board", &NodeDescription::board, since(5)),
-                      field(19, "DataPaths", &NodeDescription::paths, since(7)),
-                      field(20, "Upgrade", &NodeDescription::upgrade, since(kLifecycleLevel)));
+                      field(9, "TaskNetworks", &NodeDescription::task_networks),
+                      field(10, "OverlayNetworks", &NodeDescription::overlay_networks),
+                      field(11, "TunnelKey", &NodeDescription::tunnel_key),
+                      field(12, "IPv6Networks", &NodeDescription::ipv6_networks),
+                      field(13, "RefusedPorts", &NodeDescription::refused_ports),
+                      field(14, "ConnectedRanges", &NodeDescription::connected_ranges),
+                      field(15, "DataPathAddr", &NodeDescription::data_ip),
+                      field(16, "TrustMark", &NodeDescription::trust_bundle_hash),
+                      field(17, "OwnAddresses", &NodeDescription::own_addresses),
+                      field(18, "Board", &NodeDescription::board),
+                      field(19, "DataPaths", &NodeDescription::paths),
+                      field(20, "Upgrade", &NodeDescription::upgrade));
   }
   bool operator==(const NodeDescription&) const = default;
 };
@@ -134,9 +134,9 @@ struct Node {
   // (core/node/fencing/clone_detector.h). 0: none yet.
   uint64_t incarnation = 0;
   uint64_t earlier_incarnation = 0;
-  uint32_t feature_level = kFirstFeatureLevel;  // of the version that it runs
-  NetworkAddress network_address;               // in the ingress network
-  std::vector<StoredImage> images = {};         // at most kMaxStoredImages
+  uint32_t feature_level = 0;            // of the version that it runs
+  NetworkAddress network_address;        // in the ingress network
+  std::vector<StoredImage> images = {};  // at most kMaxStoredImages
   DeviceInventory devices = {};
   // It has not reported since the cluster was restored, so its tasks and volumes are those of the
   // backup (core/orchestrator/survivors.h).
@@ -147,17 +147,15 @@ struct Node {
   }
 
   static constexpr auto fields() {
-    return field_list(field(1, "ID", &Node::id), field(2, "Meta", &Node::meta),
-                      field(3, "Spec", &Node::spec), field(4, "Description", &Node::description),
-                      field(5, "Address", &Node::address), field(6, "Manager", &Node::manager),
-                      field(7, "CertificateRole", &Node::certificate_role),
-                      field(8, "Incarnation", &Node::incarnation),
-                      field(9, "EarlierIncarnation", &Node::earlier_incarnation),
-                      field(10, "FeatureLevel", &Node::feature_level),
-                      field(11, "NetworkAddress", &Node::network_address, since(2)),
-                      field(12, "Images", &Node::images, since(kDeployLevel)),
-                      field(13, "Devices", &Node::devices, since(kHardwareLevel)),
-                      field(20, "Unconfirmed", &Node::is_unconfirmed, since(kLifecycleLevel)));
+    return field_list(
+        field(1, "ID", &Node::id), field(2, "Meta", &Node::meta), field(3, "Spec", &Node::spec),
+        field(4, "Description", &Node::description), field(5, "Address", &Node::address),
+        field(6, "Manager", &Node::manager), field(7, "CertificateRole", &Node::certificate_role),
+        field(8, "Incarnation", &Node::incarnation),
+        field(9, "EarlierIncarnation", &Node::earlier_incarnation),
+        field(10, "FeatureLevel", &Node::feature_level),
+        field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
+        field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed));
   }
   bool operator==(const Node&) const = default;
 };

@@ -21,7 +21,7 @@ struct Platform {
   static constexpr auto fields() {
     return field_list(field(1, "Architecture", &Platform::architecture),
                       field(2, "OS", &Platform::os), field(3, "Variant", &Platform::variant),
-                      field(4, "Runs32Bit", &Platform::runs_32_bit, since(7)));
+                      field(4, "Runs32Bit", &Platform::runs_32_bit));
   }
   bool operator==(const Platform&) const = default;
 };

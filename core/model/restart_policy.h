@@ -20,10 +20,7 @@ constexpr Duration kStableRunTime = minutes(3);
 // higher max_attempts has the same effect as this number.
 constexpr size_t kMaxCountedRestarts = 1'000;
 
-// Older versions omitted a job_iteration of 0.
-inline bool is_of_job(const Task& task) {
-  return task.job_iteration || task.desired_state == TaskState::kComplete;
-}
+inline bool is_of_job(const Task& task) { return task.job_iteration.has_value(); }
 
 // Returns true if the task must not start again after a reboot: it may have completed.
 inline bool runs_once(const Task& task) {

@@ -12,7 +12,6 @@
 #include "core/base/shared.h"
 #include "core/base/time.h"
 #include "core/model/endpoint.h"
-#include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/node_device.h"
 #include "core/model/task_spec.h"
@@ -165,8 +164,8 @@ struct JobStatus {
   static constexpr auto fields() {
     return field_list(field(1, "JobIteration", &JobStatus::iteration),
                       field(2, "LastExecution", &JobStatus::last_execution),
-                      field(3, "Idle", &JobStatus::is_idle, since(kHardwareLevel)),
-                      field(4, "Handled", &JobStatus::handled, since(kHardwareLevel)));
+                      field(3, "Idle", &JobStatus::is_idle),
+                      field(4, "Handled", &JobStatus::handled));
   }
   bool operator==(const JobStatus&) const = default;
 };
@@ -207,20 +206,19 @@ struct Service {
   // The last update sent `spec` again. Clients then see it as the previous one, too, although a
   // rollback still goes to `previous_spec` (docs/decisions/0038).
   bool is_spec_repeated = false;
-  static constexpr uint32_t kSpecRepeatedLevel = 7;
   std::vector<DeviceBinding> device_bindings = {};  // the newest last
 
   static constexpr auto fields() {
     using S = Service;
-    return field_list(
-        field(1, "ID", &S::id), field(2, "Meta", &S::meta), field(3, "Spec", &S::spec),
-        field(4, "SpecVersion", &S::spec_version), field(5, "PreviousSpec", &S::previous_spec),
-        field(6, "UpdateStatus", &S::update_status),
-        field(7, "PreviousSpecVersion", &S::previous_spec_version),
-        field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint, since(2)),
-        field(10, "Rebalancing", &S::is_rebalancing, since(6)),
-        field(11, "SpecRepeated", &S::is_spec_repeated, since(kSpecRepeatedLevel)),
-        field(15, "DeviceBindings", &S::device_bindings, since(kHardwareLevel)));
+    return field_list(field(1, "ID", &S::id), field(2, "Meta", &S::meta),
+                      field(3, "Spec", &S::spec), field(4, "SpecVersion", &S::spec_version),
+                      field(5, "PreviousSpec", &S::previous_spec),
+                      field(6, "UpdateStatus", &S::update_status),
+                      field(7, "PreviousSpecVersion", &S::previous_spec_version),
+                      field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint),
+                      field(10, "Rebalancing", &S::is_rebalancing),
+                      field(11, "SpecRepeated", &S::is_spec_repeated),
+                      field(15, "DeviceBindings", &S::device_bindings));
   }
   bool operator==(const Service&) const = default;
 };

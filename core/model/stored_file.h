@@ -42,8 +42,6 @@ struct FileSpec {
 };
 
 struct StoredFile {
-  static constexpr uint32_t kSince = 3;
-
   FileId id;
   Meta meta;
   FileSpec spec;

@@ -79,8 +79,7 @@ struct ContainerStatus {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
                       field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
-                      field(5, "Health", &C::health, since(3)),
-                      field(6, "Storage", &C::storage, since(6)));
+                      field(5, "Health", &C::health), field(6, "Storage", &C::storage));
   }
   bool operator==(const ContainerStatus&) const = default;
 };
@@ -115,7 +114,7 @@ struct TaskStatus {
     return field_list(field(1, "Timestamp", &T::timestamp), field(2, "State", &T::state),
                       field(3, "Message", &T::message), field(4, "Err", &T::err),
                       field(5, "ContainerStatus", &T::container),
-                      field(6, "Restarts", &T::restarts, since(6)));
+                      field(6, "Restarts", &T::restarts));
   }
   bool operator==(const TaskStatus&) const = default;
 };
@@ -169,7 +168,7 @@ struct Task {
   NodeId node_id;  // empty until assigned
   TaskStatus status;
   TaskState desired_state = TaskState::kNew;
-  std::optional<uint64_t> job_iteration;  // only for tasks of a job; older versions omitted 0
+  std::optional<uint64_t> job_iteration;  // only for tasks of a job
   uint64_t attempt = 0;  // restarts so far in its slot and spec version, without drains
   Duration start_delay;  // with desired state ready: how long to wait before it may run
   std::vector<NetworkAddress> addresses;  // set together with the node
@@ -198,13 +197,10 @@ struct Task {
         field(8, "NodeID", &T::node_id), field(9, "Status", &T::status),
         field(10, "DesiredState", &T::desired_state), field(11, "JobIteration", &T::job_iteration),
         field(12, "Attempt", &T::attempt), field(13, "StartDelay", &T::start_delay),
-        field(14, "ServiceLabels", &T::service_labels),
-        field(15, "Addresses", &T::addresses, since(2)),
-        field(16, "HostPorts", &T::host_ports, since(2)),
-        field(17, "Connectivity", &T::connectivity, since(6)),
-        field(18, "HomeNodeID", &T::home_node, since(6)),
-        field(19, "Replaces", &T::replaces, since(6)),
-        field(24, "WaitsFor", &T::waits_for, since(kHardwareLevel)));
+        field(14, "ServiceLabels", &T::service_labels), field(15, "Addresses", &T::addresses),
+        field(16, "HostPorts", &T::host_ports), field(17, "Connectivity", &T::connectivity),
+        field(18, "HomeNodeID", &T::home_node), field(19, "Replaces", &T::replaces),
+        field(24, "WaitsFor", &T::waits_for));
   }
   bool operator==(const Task&) const = default;
 };

@@ -12,7 +12,6 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/time.h"
-#include "core/model/feature_level.h"
 #include "core/model/meta.h"
 #include "core/model/volume.h"
 #include "core/model/volume_mirror.h"
@@ -76,7 +75,6 @@ struct VolumeClaim {
 };
 
 struct VolumeCopy {
-  static constexpr uint32_t kSince = kFailoverLevel;
   VolumeCopyId id;
   Meta meta;
   std::string name;
@@ -117,20 +115,16 @@ struct VolumeCopy {
 
   static constexpr auto fields() {
     using V = VolumeCopy;
-    return field_list(field(1, "ID", &V::id), field(2, "Meta", &V::meta),
-                      field(3, "Name", &V::name), field(4, "NodeID", &V::node_id),
-                      field(5, "Hostname", &V::hostname), field(6, "State", &V::state),
-                      field(7, "Claims", &V::claims), field(8, "Exists", &V::exists),
-                      field(9, "CreatedAt", &V::created_at),
-                      field(10, "Mirror", &V::mirror, since(kLifecycleLevel)),
-                      field(11, "Mirrors", &V::mirrors, since(kLifecycleLevel)),
-                      field(12, "Move", &V::move, since(kLifecycleLevel)),
-                      field(13, "MoveError", &V::move_error, since(kLifecycleLevel)),
-                      field(14, "PromotedFrom", &V::promoted_from, since(kLifecycleLevel)),
-                      field(15, "HasOptions", &V::has_options, since(kLifecycleLevel)),
-                      field(20, "Missing", &V::is_missing, since(kLifecycleLevel)),
-                      field(21, "Disputed", &V::is_disputed, since(kLifecycleLevel)),
-                      field(22, "Replaced", &V::replaced_created_at, since(kLifecycleLevel)));
+    return field_list(
+        field(1, "ID", &V::id), field(2, "Meta", &V::meta), field(3, "Name", &V::name),
+        field(4, "NodeID", &V::node_id), field(5, "Hostname", &V::hostname),
+        field(6, "State", &V::state), field(7, "Claims", &V::claims),
+        field(8, "Exists", &V::exists), field(9, "CreatedAt", &V::created_at),
+        field(10, "Mirror", &V::mirror), field(11, "Mirrors", &V::mirrors),
+        field(12, "Move", &V::move), field(13, "MoveError", &V::move_error),
+        field(14, "PromotedFrom", &V::promoted_from), field(15, "HasOptions", &V::has_options),
+        field(20, "Missing", &V::is_missing), field(21, "Disputed", &V::is_disputed),
+        field(22, "Replaced", &V::replaced_created_at));
   }
   bool operator==(const VolumeCopy&) const = default;
 };

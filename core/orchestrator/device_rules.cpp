@@ -14,7 +14,7 @@ namespace es::orchestrator {
 
 void record_devices(state::Draft& draft, NodeId id, const DeviceInventory& reported) {
   const state::Ref<Node> known = draft.node(id);
-  if (!known || known->devices == reported || !draft.has_feature_level(kHardwareLevel)) return;
+  if (!known || known->devices == reported) return;
   Node node = *known;
   node.devices = reported;
   draft.put(std::move(node));

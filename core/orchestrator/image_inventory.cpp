@@ -41,7 +41,7 @@ void mark_image(state::Draft& draft, const ImagePin& pin) {
 
 void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> reported) {
   const auto known = draft.node(id);
-  if (!known || !draft.has_feature_level(kDeployLevel)) return;
+  if (!known) return;
   // An image that a user has just given a name is meant to be deployed, even if it is an old one.
   std::vector<std::string> newly_named;
   for (StoredImage& image : reported) {

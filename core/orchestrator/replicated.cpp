@@ -145,7 +145,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
   }
   if (occupied.size() > wanted) {
     // Bound slots go from the top, so that those that stay are the ones of the next deploy.
-    if (!state::may_be_bound(round.draft, *service) && service->device_bindings.empty())
+    if (!state::may_be_bound(*service) && service->device_bindings.empty())
       occupied = sorted_for_scale_down(std::move(occupied));
     for (size_t i = wanted; i < occupied.size(); ++i) remove_all(round, occupied[i]);
     occupied.resize(wanted);

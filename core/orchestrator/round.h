@@ -50,8 +50,7 @@ struct Round {
     Task changed = *current;
     changed.desired_state = TaskState::kShutdown;
     const state::Ref<Node> node = draft.node(changed.node_id);
-    if (node && liveness.of(node->id) == NodeState::kDown && state::holds_reservation(changed) &&
-        node->feature_level >= kFailoverLevel && draft.has_feature_level(kFailoverLevel))
+    if (node && liveness.of(node->id) == NodeState::kDown && state::holds_reservation(changed))
       changed.connectivity = Connectivity::kDisconnected;
     draft.put(std::move(changed));
   }

@@ -125,7 +125,7 @@ void TaskAdoption::adopt(const Task& reported) {
     replaced.connectivity = Connectivity::kConnected;
     draft_.put(std::move(replaced));
   }
-  if (state::may_be_bound(draft_, *service)) state::bind_volumes(draft_, *service, task);
+  if (state::may_be_bound(*service)) state::bind_volumes(draft_, *service, task);
   draft_.put(std::move(task));
 }
 

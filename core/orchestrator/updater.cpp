@@ -61,8 +61,7 @@ void shut_down_others(Round& round, const Slot& slot, TaskId keep) {
 // Shuts down the slot's other tasks, except one that serves while `updated` fetches its image.
 void stop_predecessors(Round& round, const Service& service, const Slot& slot,
                        const Task& updated) {
-  // An older leader would start the new task beside the old one.
-  bool may_keep = round.draft.has_feature_level(kHardwareLevel) && !state::starts_first(service);
+  bool may_keep = !state::starts_first(service);
   for (const Ref<Task>& task : slot.tasks) {
     if (may_keep && is_serving(task->status) && state::is_prefetch(*task, updated))
       may_keep = false;

@@ -10,7 +10,7 @@ namespace es::orchestrator {
 namespace {
 
 constexpr size_t kMaxUpgradeNameBytes = 128;
-// Fewer managers lose their quorum whenever one of them restarts.
+// With fewer than three managers, any restart loses the quorum.
 constexpr size_t kMinManagersForQuorum = 3;
 
 bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node) {
@@ -63,11 +63,6 @@ state::Ref<Node> next_node(const state::Draft& draft, const state::Liveness& liv
   return next;
 }
 
-std::string too_old_text(const Node& node) {
-  return "node " + node.description.hostname +
-         " runs a version without `edgeswarm upgrade`; use `edgeswarm bundle apply` on it";
-}
-
 Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Liveness& liveness,
                  NodeId leader) {
   const UpgradeOrder& order = upgrade.order;
@@ -93,7 +88,6 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
     if (report.state != UpgradeState::kFailed) return upgrade;
     return fail("node " + node->description.hostname + ": " + report.error);
   }
-  if (node->feature_level < kLifecycleLevel) return fail(too_old_text(*node));
   if (!has_sender(draft, order)) return fail("no manager has the bundle any more");
   if (report.state != UpgradeState::kRunning && may_restart(draft, liveness, *node))
     upgrade.source = choose_source(draft, liveness, order, source);
@@ -103,8 +97,6 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
 Status check_nodes_for_upgrade(const state::Draft& draft, const state::Liveness& liveness) {
   for (const auto& node : draft.nodes()) {
     if (liveness.of(node->id) != NodeState::kReady) continue;
-    if (node->feature_level < kLifecycleLevel)
-      return Error{Errc::kPrecondition, too_old_text(*node)};
     if (!may_restart(draft, liveness, *node))
       return Error{Errc::kPrecondition,
                    "the cluster would lose its quorum while " + node->description.hostname +

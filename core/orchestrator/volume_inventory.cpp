@@ -49,7 +49,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.node_id = node.id;
   copy.hostname = node.description.hostname;
   copy.exists = true;
-  if (draft.has_feature_level(kLifecycleLevel)) record_mirror_settings(volume, copy);
+  record_mirror_settings(volume, copy);
   copy.is_missing = false;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
@@ -67,7 +67,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
 void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSummary>& volumes,
                       Prng& prng) {
   const Ref<Node> node = draft.node(id);
-  if (!node || !draft.has_feature_level(kFailoverLevel)) return;
+  if (!node) return;
   std::map<std::string, Ref<VolumeCopy>> missing;
   for (const Ref<VolumeCopy>& copy : draft.copies_on(id)) missing[copy->name] = copy;
   for (const VolumeSummary& volume : volumes) {
@@ -129,7 +129,7 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
 }
 
 void bind_volumes_in_use(state::Draft& draft, const Service& service) {
-  if (!state::may_be_bound(draft, service)) return;
+  if (!state::may_be_bound(service)) return;
   for (const Ref<Task>& task : draft.tasks_of_service(service.id)) {
     // The upgrade may have come with a reboot, which has ended the task.
     const bool is_about_to_restart =

@@ -95,7 +95,6 @@ std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& li
   if (liveness.of(node.id) != NodeState::kReady) return "is not ready";
   if (node.spec.availability == NodeAvailability::kDrain) return "is drained";
   if (!state::runs_tasks(node)) return "runs no tasks";
-  if (node.feature_level < kLifecycleLevel) return "runs an older version of edgeswarm";
   if (state::copy_on(draft, copy.name, node.id)) return "has a volume " + copy.name + " already";
   return {};
 }
@@ -138,8 +137,6 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
                          ? ", or run `edgeswarm volume promote " + copy->name + "`"
                          : ""));
     }
-    if (owner->feature_level < kLifecycleLevel)
-      return refuse(where + "runs an older version of edgeswarm; update it first");
     if (copy->has_options)
       return refuse("has driver options, so it cannot move; copy its files yourself");
     if (!copy->exists) return refuse("is still being created; try again in a moment");
@@ -182,9 +179,7 @@ void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool
 
 void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id, Prng& prng) {
   const Ref<Node> node = draft.node(id);
-  if (!node || node->spec.availability != NodeAvailability::kDrain ||
-      !draft.has_feature_level(kLifecycleLevel))
-    return;
+  if (!node || node->spec.availability != NodeAvailability::kDrain) return;
   for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
     const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
     if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;

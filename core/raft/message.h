@@ -118,7 +118,7 @@ struct HeartbeatReply {
   uint64_t snapshot_offset_bytes = 0;  // received part of that snapshot
   bool healing = false;                // the follower lost acknowledged entries
   Index lost_index = 0;      // the heartbeat's acknowledged_index if this node lost that entry
-  bool may_quiesce = false;  // the follower agrees to quiesce; older versions never do
+  bool may_quiesce = false;  // the follower agrees to quiesce
 
   static constexpr auto fields() {
     return field_list(field(1, "Context", &HeartbeatReply::context),

@@ -29,9 +29,8 @@ std::string use_of_devices(const state::Draft& draft, const Node& node, const Ta
 bool DeviceConstraint::awaits_report(const std::vector<Candidate>& candidates) const {
   return !devices.empty() && std::ranges::any_of(candidates, [&](const Candidate& one) {
     const Node& node = *one.node;
-    return one.state == NodeState::kReady && node.feature_level >= kHardwareLevel &&
-           (!binding || binding->node_id == node.id) && !is_present_on(node) &&
-           missing_device(node.devices, devices) == nullptr;
+    return one.state == NodeState::kReady && (!binding || binding->node_id == node.id) &&
+           !is_present_on(node) && missing_device(node.devices, devices) == nullptr;
   });
 }
 

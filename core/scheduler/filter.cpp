@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "core/model/label_registry.h"
 #include "core/model/limits.h"
 #include "core/model/platform.h"
 #include "core/state/constraint.h"
@@ -59,7 +60,8 @@ bool runs_image(const Request& request, const Candidate& candidate) {
 std::string explain_platform(size_t count) { return on_nodes("unsupported platform", count); }
 
 bool is_new_enough(const Request& request, const Candidate& candidate) {
-  return candidate.node->feature_level >= required_feature_level(request.task.spec->container);
+  return candidate.node->feature_level >=
+         feature_level_of(LabelPlace::kContainer, request.task.spec->container.labels);
 }
 std::string explain_version(size_t count) { return on_nodes("edgeswarm needs an update", count); }
 
@@ -109,10 +111,8 @@ bool below_max_replicas(const Request& request, const Candidate& candidate) {
 std::string explain_max_replicas(size_t) { return "max replicas per node limit exceed"; }
 
 bool has_volumes(const Request& request, const Candidate& candidate) {
-  const bool may_have_unknown_copy =
-      !candidate.has_inventory && candidate.node->feature_level >= kFailoverLevel;
   return request.volumes.allows(candidate.node->id) &&
-         !(request.volumes.needs_inventory && may_have_unknown_copy);
+         (candidate.has_inventory || !request.volumes.needs_inventory);
 }
 std::string explain_volumes(size_t count) {
   return on_nodes("volumes not yet reported or set aside", count);

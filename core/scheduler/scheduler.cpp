@@ -156,8 +156,7 @@ class Round {
         .restarts = task.status.restarts};
     candidates_.add(assigned);
     const Ref<Service> service = draft_.service(task.service_id);
-    if (service && state::may_be_bound(draft_, *service))
-      state::bind_volumes(draft_, *service, assigned);
+    if (service && state::may_be_bound(*service)) state::bind_volumes(draft_, *service, assigned);
     state::bind_devices(draft_, assigned, *assigned.spec);
     draft_.put(std::move(assigned));
     return true;

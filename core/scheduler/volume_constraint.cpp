@@ -144,7 +144,7 @@ bool VolumeConstraint::allows(NodeId node) const {
 VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   VolumeConstraint constraint;
   const Ref<Service> service = draft.service(task.service_id);
-  if (!service || !state::may_be_bound(draft, *service)) return constraint;
+  if (!service || !state::may_be_bound(*service)) return constraint;
 
   // Two made-up nodes show which names depend on the node.
   NodeDescription other;

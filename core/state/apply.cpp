@@ -194,7 +194,6 @@ void Tables::raise_time_floor(WallTime at) {
 }
 
 void Tables::extend_state_hash(uint64_t index, const Change& change) {
-  if (index_ != 0 && state_hash_ == 0) return;
   Hash64 hash;
   for (const uint64_t part :
        {state_hash_, index, change.id.origin.bits.high, change.id.origin.bits.low,

@@ -10,7 +10,7 @@ namespace {
 bool is_known_object(uint32_t kind, uint32_t level) {
   if (kind <= kKind<Task>) return true;
   return [&]<class... T>(Kinds<T...>) {
-    return ((kind == kKind<T> && T::kSince <= level) || ...);
+    return ((kind == kKind<T> && since_of<T>() <= level) || ...);
   }(LaterObjects());
 }
 

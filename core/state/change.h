@@ -63,8 +63,8 @@ struct TaskUpdate {
     using T = TaskUpdate;
     return field_list(field(1, "ID", &T::id), field(2, "NodeID", &T::node_id),
                       field(3, "Status", &T::status), field(4, "DesiredState", &T::desired_state),
-                      field(5, "Addresses", &T::addresses, since(2)),
-                      field(6, "Connectivity", &T::connectivity, since(6)));
+                      field(5, "Addresses", &T::addresses),
+                      field(6, "Connectivity", &T::connectivity));
   }
   bool operator==(const TaskUpdate&) const = default;
 };

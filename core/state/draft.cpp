@@ -83,10 +83,6 @@ Ref<Cluster> Draft::cluster() const {
 }
 
 // The level in the tables counts, because the draft's first change is encoded for it.
-bool Draft::has_feature_level(uint32_t level) const {
-  const Ref<Cluster> committed = base_.cluster();
-  return committed && committed->feature_level >= level;
-}
 
 FailoverPolicy Draft::failover_policy() const {
   const Ref<Cluster> current = cluster();

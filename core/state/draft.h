@@ -27,8 +27,6 @@ class Draft {
   const Tables& base() const { return base_; }
 
   Ref<Cluster> cluster() const;
-  // Returns true if all managers can read what this level has added.
-  bool has_feature_level(uint32_t level) const;
   FailoverPolicy failover_policy() const;
   template <class T>
   Ref<T> find(const decltype(T::id)& id) const {

@@ -87,8 +87,7 @@ std::string Tables::snapshot() const {
   return std::move(out).take();
 }
 
-// Reads a snapshot row by row, because the limit for lists must not apply here: an earlier version
-// let the tables grow beyond kMaxRows. Such tables can only shrink.
+// Reads a snapshot row by row, so that only one decoded copy of each object is in memory.
 class SnapshotReader {
  public:
   explicit SnapshotReader(uint32_t level) : level_(level) {}
@@ -147,7 +146,7 @@ class SnapshotReader {
   Status put_later([[maybe_unused]] uint32_t number, [[maybe_unused]] std::string_view bytes,
                    Kinds<Later...>) {
     Status status = unknown_table();
-    static_cast<void>(((number == kRowField<Later> && Later::kSince <= level_ &&
+    static_cast<void>(((number == kRowField<Later> && since_of<Later>() <= level_ &&
                         (status = put<Later>(bytes), true)) ||
                        ...));
     return status;

@@ -74,8 +74,7 @@ class Tables {
   // The log index of the last applied change or no-op. Object versions are such indexes.
   uint64_t index() const { return index_; }
   // A hash chain over the ids of all applied changes. Tables with the same index but different
-  // state hashes have applied different changes. 0: unknown, as in tables that an older version
-  // created.
+  // state hashes have applied different changes. It is 0 before the first change.
   uint64_t state_hash() const { return state_hash_; }
 
   // Applies the change at log index `index`. Pre: index > this->index(). Every replica refuses the
@@ -85,6 +84,9 @@ class Tables {
   //   kLimit          too many actions, or too many objects of one kind
   //   kUnsupported    objects of this kind cannot be removed
   Applied apply(uint64_t index, const Change& change);
+
+  // Returns false for the tables of a cluster below kMinFeatureLevel.
+  bool is_supported() const { return !cluster() || cluster()->feature_level >= kMinFeatureLevel; }
 
   // Encodes all tables. Equal tables give equal bytes.
   std::string snapshot() const;

@@ -29,10 +29,9 @@ std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node
   return named_volumes_of(*task.spec, values);
 }
 
-bool may_be_bound(const Draft& draft, const Service& service) {
+bool may_be_bound(const Service& service) {
   const ServiceMode& mode = service.spec.mode;
-  return !mode.global && !mode.global_job && mounts_named_volume(*service.spec.task) &&
-         draft.has_feature_level(kFailoverLevel);
+  return !mode.global && !mode.global_job && mounts_named_volume(*service.spec.task);
 }
 
 std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
@@ -86,7 +85,7 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task) {
     copy.state = CopyState::kBound;
     if (task.status.state == TaskState::kAssigned) copy.is_disputed = false;  // its rival is gone
     copy.hostname = node->description.hostname;
-    if (!copy.mirror && draft.has_feature_level(kLifecycleLevel)) {
+    if (!copy.mirror) {
       for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {
         if (volume.name == name && !copy.mirror) copy.mirror = mirror_settings_of(volume.labels);
       }

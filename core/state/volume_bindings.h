@@ -10,9 +10,9 @@
 
 namespace es::state {
 
-// Returns true if the cluster binds volumes, and the service has tasks that can be bound: it is
-// not global, and mounts a volume by name.
-bool may_be_bound(const Draft& draft, const Service& service);
+// Returns true if the service has tasks that can be bound: it is not global, and mounts a volume by
+// name.
+bool may_be_bound(const Service& service);
 
 // The volumes that the task would name on this node, as its mounts describe them.
 std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,

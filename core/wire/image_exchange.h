@@ -11,23 +11,19 @@
 #include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/address.h"
-#include "core/model/feature_level.h"
 #include "core/model/platform.h"
 
 namespace es::wire {
 
-constexpr uint32_t kImageExchangeLevel = 4;  // the feature level that knows these messages
 // The most that one reply carries. Raft's entries share the connection and wait behind it, so a
 // node asks for less on a slow link (core/distribution/ledbat.h).
 constexpr size_t kBlobChunkBytes = 64 << 10;
 
-// Asks the leader which nodes have an image.
+// Asks the leader which nodes have an image. For a digest, the leader assigns one source.
 struct ImageSearch {
   uint64_t request = 0;
   std::string key;  // a digest, or "name:tag"
   Platform platform;
-  // The sender knows the fields of feature level 7. For a digest, the leader assigns it one source.
-  bool is_tracked = false;
   bool cannot_pull = false;           // even if there is no source
   bool needs_root = false;            // the source must have the image, or pull it
   std::vector<NodeId> excluded = {};  // must not be the source
@@ -35,12 +31,10 @@ struct ImageSearch {
 
   static constexpr auto fields() {
     using I = ImageSearch;
-    return field_list(
-        field(1, "Request", &I::request), field(2, "Key", &I::key),
-        field(3, "Platform", &I::platform), field(4, "IsTracked", &I::is_tracked, since(7)),
-        field(5, "CannotPull", &I::cannot_pull, since(7)),
-        field(6, "NeedsRoot", &I::needs_root, since(7)),
-        field(7, "Excluded", &I::excluded, since(7)), field(8, "Slow", &I::slow, since(7)));
+    return field_list(field(1, "Request", &I::request), field(2, "Key", &I::key),
+                      field(3, "Platform", &I::platform), field(5, "CannotPull", &I::cannot_pull),
+                      field(6, "NeedsRoot", &I::needs_root), field(7, "Excluded", &I::excluded),
+                      field(8, "Slow", &I::slow));
   }
   bool operator==(const ImageSearch&) const = default;
 };
@@ -62,21 +56,18 @@ struct ImageOffer {
   NodeId node;
   SocketAddress address;
   bool is_manager = false;
-  bool is_compat = false;      // a 32-bit image for a 64-bit node; set by the node that offers it
-  uint32_t feature_level = 0;  // of the node; set by the leader
-  std::string hostname = {};   // likewise; for messages to the user
-  NodeId source = {};          // from which the node is fetching; empty: the registry
-  bool is_foreign = false;     // the image does not suit the platform of the search
+  bool is_compat = false;     // a 32-bit image for a 64-bit node; set by the node that offers it
+  std::string hostname = {};  // of the node, for messages to the user; set by the leader
+  NodeId source = {};         // from which the node is fetching; empty: the registry
+  bool is_foreign = false;    // the image does not suit the platform of the search
 
   static constexpr auto fields() {
     using I = ImageOffer;
-    return field_list(
-        field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
-        field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
-        field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
-        field(7, "IsCompat", &I::is_compat), field(8, "FeatureLevel", &I::feature_level, since(7)),
-        field(9, "Hostname", &I::hostname, since(7)), field(10, "Source", &I::source, since(7)),
-        field(11, "IsForeign", &I::is_foreign, since(7)));
+    return field_list(field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
+                      field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
+                      field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
+                      field(7, "IsCompat", &I::is_compat), field(9, "Hostname", &I::hostname),
+                      field(10, "Source", &I::source), field(11, "IsForeign", &I::is_foreign));
   }
   bool operator==(const ImageOffer&) const = default;
 };
@@ -96,8 +87,8 @@ struct ImageOffers {
     return field_list(field(1, "Request", &ImageOffers::request),
                       field(2, "Offers", &ImageOffers::offers),
                       field(3, "LacksManager", &ImageOffers::is_incomplete),
-                      field(4, "MissingManager", &ImageOffers::missing_manager, since(7)),
-                      field(5, "IsFromRegistry", &ImageOffers::is_from_registry, since(7)));
+                      field(4, "MissingManager", &ImageOffers::missing_manager),
+                      field(5, "IsFromRegistry", &ImageOffers::is_from_registry));
   }
   bool operator==(const ImageOffers&) const = default;
 };
@@ -105,9 +96,7 @@ struct ImageOffers {
 // What a BlobRequest asks for (docs/decisions/0040-transfer-of-layers.md). Beyond the end of a
 // blob, each part is empty.
 enum class BlobPart : uint8_t {
-  // kBlobChunkBytes of a manifest, of a configuration, or of a layer as an uncompressed tar
-  // archive; fewer at the end. A node below kDeployLevel sends this whatever it is asked for.
-  kChunk = 0,
+  kChunk = 0,      // kBlobChunkBytes of a manifest or of a configuration; fewer at the end
   kPresence = 1,   // no bytes; the sender has the layer, or has begun to unpack it
   kChunkList = 2,  // of a segment of a layer
   kFrame = 3,      // a segment of a layer, compressed
@@ -126,17 +115,15 @@ struct BlobRequest {
   BlobPart part = BlobPart::kChunk;
   std::string omitted;       // the chunks that a frame leaves out
   uint32_t range_start = 0;  // in bytes
-  uint32_t range_bytes = 0;  // at most kBlobChunkBytes; 0: from a node below kDeployLevel
+  uint32_t range_bytes = 0;  // at most kBlobChunkBytes
   std::string image;         // the digest by which the requester has searched for the image
 
   static constexpr auto fields() {
     using B = BlobRequest;
-    constexpr Since kNew = since(kDeployLevel);
-    return field_list(
-        field(1, "Request", &B::request), field(2, "Digest", &B::digest),
-        field(3, "Offset", &B::position), field(4, "Part", &B::part, kNew),
-        field(5, "Omitted", &B::omitted, kNew), field(6, "RangeStart", &B::range_start, kNew),
-        field(7, "RangeBytes", &B::range_bytes, kNew), field(8, "Image", &B::image, kNew));
+    return field_list(field(1, "Request", &B::request), field(2, "Digest", &B::digest),
+                      field(3, "Offset", &B::position), field(4, "Part", &B::part),
+                      field(5, "Omitted", &B::omitted), field(6, "RangeStart", &B::range_start),
+                      field(7, "RangeBytes", &B::range_bytes), field(8, "Image", &B::image));
   }
   bool operator==(const BlobRequest&) const = default;
 };
@@ -147,7 +134,7 @@ struct BlobChunk {
   bool is_missing = false;
   bool is_coming = false;  // with `is_missing`: the node is fetching the image, or busy; ask again
   // Ranges with the same tag belong to the same bytes (RFC 9110 §8.8.3); two nodes may compress a
-  // segment differently. 0: from a node below kDeployLevel, and `bytes` is a whole chunk.
+  // segment differently. It is 0 only with `is_missing`.
   uint64_t entity_tag = 0;
   uint32_t part_bytes = 0;
   uint32_t waited_us = 0;  // how long the request has waited at the sender
@@ -155,12 +142,10 @@ struct BlobChunk {
 
   static constexpr auto fields() {
     using B = BlobChunk;
-    constexpr Since kNew = since(kDeployLevel);
-    return field_list(
-        field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
-        field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
-        field(5, "EntityTag", &B::entity_tag, kNew), field(6, "PartBytes", &B::part_bytes, kNew),
-        field(7, "WaitedUs", &B::waited_us, kNew), field(8, "Receivers", &B::receivers, kNew));
+    return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
+                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
+                      field(5, "EntityTag", &B::entity_tag), field(6, "PartBytes", &B::part_bytes),
+                      field(7, "WaitedUs", &B::waited_us), field(8, "Receivers", &B::receivers));
   }
   bool operator==(const BlobChunk&) const = default;
 };

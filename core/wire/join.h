@@ -25,7 +25,7 @@ struct JoinRequest {
   NodeAvailability availability = NodeAvailability::kActive;
   // Set by the manager that accepted the connection, for the leader's rate limit.
   std::string remote_ip;
-  uint32_t feature_level = kFirstFeatureLevel;
+  uint32_t feature_level = 0;
   // The board's incarnation in its first Register; 0: not known yet.
   uint64_t incarnation = 0;
 

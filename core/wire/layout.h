@@ -117,14 +117,6 @@ concept TimeValue =
 template <class T>
 concept Number = std::is_integral_v<T> || std::is_enum_v<T> || TimeValue<T>;
 
-template <class T>
-constexpr uint32_t since_of() {
-  if constexpr (requires { T::kSince; })
-    return T::kSince;
-  else
-    return Since{}.level;
-}
-
 template <HasFields T, size_t I>
 const void* member_in(const void* object) {
   constexpr auto member = field_at<I>(T::fields()).member;
@@ -271,7 +263,6 @@ struct Form<std::map<K, V>> {
 }  // namespace detail
 
 template <class T>
-constinit const Layout LayoutOf<T>::value{detail::Form<T>::make(), sizeof(T),
-                                          detail::since_of<T>()};
+constinit const Layout LayoutOf<T>::value{detail::Form<T>::make(), sizeof(T), since_of<T>()};
 
 }  // namespace es::wire

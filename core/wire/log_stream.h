@@ -21,7 +21,7 @@ struct LogRequest {
   bool with_stdout = true;
   bool with_stderr = true;
   uint64_t chunk_bytes = 0;  // bytes of log files to read per batch; 0: the node decides
-  // Only what the node has saved at the task's last failure, all of it. Older nodes ignore this.
+  // Only what the node has saved at the task's last failure, all of it.
   bool saved_only = false;
 
   static constexpr auto fields() {

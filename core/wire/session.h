@@ -21,9 +21,9 @@ namespace es::wire {
 struct Register {
   NodeDescription description;
   SocketAddress address;
-  uint64_t incarnation = 0;  // drawn at random at each start of the daemon; 0: an older version
+  uint64_t incarnation = 0;  // drawn at random at each start of the daemon
   uint64_t starts = 0;       // including this one; see gossip::Options::start
-  uint32_t feature_level = kFirstFeatureLevel;
+  uint32_t feature_level = 0;
   bool is_shutting_down = false;  // the node counts as down until it registers without this
   uint64_t lost_raft_id = 0;      // asks for a new one; see Membership::lost_raft_id
 
@@ -99,7 +99,7 @@ struct SessionInfo {
   // Nodes of which the leader has heard nothing, neither by gossip nor on a session. Their tasks
   // may still count as running, because they have time to boot, but should get no traffic.
   std::vector<NodeId> absent_nodes = {};
-  std::string floating_address = {};  // the cluster's label; nodes before kHardwareLevel ignore it
+  std::string floating_address = {};  // the cluster's label
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -207,8 +207,8 @@ struct Assignments {
   std::vector<FileId> removed_files = {};
   // Replaces the earlier list. Set in the first message of a session, and after a change.
   std::optional<VolumeAssignments> released = {};
-  std::optional<ImageRetention> images = {};  // like `released`; only for nodes of kDeployLevel
-  std::optional<DeviceNames> devices = {};    // the same, for kHardwareLevel
+  std::optional<ImageRetention> images = {};  // sent when it changes, like `released`
+  std::optional<DeviceNames> devices = {};    // sent when it changes, like `released`
 
   static constexpr auto fields() {
     using A = Assignments;

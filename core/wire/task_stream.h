@@ -11,7 +11,6 @@
 
 #include "core/base/fields.h"
 #include "core/base/id.h"
-#include "core/model/feature_level.h"
 #include "core/model/upgrade.h"
 #include "core/model/volume_mirror.h"
 
@@ -44,8 +43,7 @@ struct StreamTarget {
     using S = StreamTarget;
     return field_list(field(1, "Task", &S::task), field(2, "Purpose", &S::purpose),
                       field(3, "Port", &S::port), field(4, "Volume", &S::volume),
-                      field(5, "Mirror", &S::mirror),
-                      field(6, "Upgrade", &S::upgrade, since(kLifecycleLevel)));
+                      field(5, "Mirror", &S::mirror), field(6, "Upgrade", &S::upgrade));
   }
   bool operator==(const StreamTarget&) const = default;
 };

@@ -111,7 +111,6 @@ void LogSaver::fetch(const Task& task) {
   wire::LogRequest request;
   request.task = task.id;
   request.saved_only = true;
-  request.tail = kMaxSavedRecords;  // for an older node, which has no saved logs
   const auto on_batch = [this, alive = std::weak_ptr(alive_), tail = std::make_shared<LogTail>(),
                          id = task.id, from = task.node_id, service = task.service_id,
                          failures = failures_of(task)](wire::LogBatch batch) {

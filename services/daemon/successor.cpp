@@ -28,7 +28,7 @@ std::optional<uint32_t> trial_feature_level() {
   const char* const text = std::getenv(kTrialVariable);
   if (text == nullptr) return std::nullopt;
   return static_cast<uint32_t>(std::clamp<uint64_t>(parse_count(text).value_or(kFeatureLevel),
-                                                    kFirstFeatureLevel, kFeatureLevel));
+                                                    kMinFeatureLevel, kFeatureLevel));
 }
 
 crypto::Secret take_unlock_key() {

@@ -10,8 +10,8 @@ namespace es::distribution {
 
 namespace {
 
-// Must exceed BlobServer::kMaxWait, and the time that a chunk waits in the rate-limited queue of a
-// node below kDeployLevel. Requests to a node that is lost or down fail earlier.
+// Must exceed BlobServer::kMaxWait, and the time that a range waits behind the sender's rate limit.
+// Requests to a node that is lost or down fail earlier.
 constexpr Duration kRangeTimeout = seconds(20);
 // Also the delay before a request is repeated.
 constexpr Duration kClientTickInterval = milliseconds(200);
@@ -165,20 +165,14 @@ void BlobClient::update_window(const Request& request, const wire::BlobChunk& re
 Status BlobClient::accept(const Request& request, const wire::BlobChunk& reply,
                           Download& download) {
   Part& part = *download.part;
-  if (reply.is_missing && !reply.is_coming) {
-    return not_found("cannot send " + download.key.digest.substr(7, 12) +
-                     "; if an older edgeswarm has stored the image, load it again");
-  }
+  if (reply.is_missing && !reply.is_coming)
+    return not_found("cannot send " + download.key.digest.substr(7, 12));
   if (reply.is_missing) {
     rewind_download(download);
     download.retry_at = request.sent_at + kClientTickInterval;
     return {};
   }
-  if (reply.entity_tag == 0) {
-    part = {reply.bytes, 0};
-    download.is_done = true;
-    return {};
-  }
+  if (reply.entity_tag == 0) return corrupt("sends a range without an entity tag");
   if (reply.entity_tag != part.entity_tag) {
     part = {{}, reply.entity_tag};
     download.part_bytes = reply.part_bytes;

@@ -25,7 +25,6 @@ struct Download {
 
   const PartKey key;
   std::atomic<bool> is_done = false;
-  // Its tag is 0 if a node below kDeployLevel has sent a chunk instead.
   std::shared_ptr<Part> part = std::make_shared<Part>();
 
   // For BlobClient.

@@ -74,14 +74,9 @@ void BlobServer::post_change(std::string discarded_digest) {
 
 void BlobServer::receive(NodeId from, const wire::BlobRequest& request, bool is_coming) {
   if (!is_digest(request.digest)) return refuse(from, request.request, false);
-  // A node below kDeployLevel waits only for the first document, so that must not come early.
-  const bool is_older = request.range_bytes == 0;
-  if (waiting_.size() >= kMaxQueuedRequests || (is_older && is_coming))
-    return refuse(from, request.request, true);
+  if (waiting_.size() >= kMaxQueuedRequests) return refuse(from, request.request, true);
   receivers_[from] = loop_.now();
-  const size_t range_bytes = is_older
-                                 ? wire::kBlobChunkBytes
-                                 : std::min<size_t>(request.range_bytes, wire::kBlobChunkBytes);
+  const size_t range_bytes = std::min<size_t>(request.range_bytes, wire::kBlobChunkBytes);
   waiting_.push_back({from,
                       request.request,
                       {request.digest, request.part, request.position, request.omitted},

@@ -39,8 +39,10 @@ Result<std::string> PartReader::read(const PartKey& key) {
     }
   }
   switch (key.part) {
-    case wire::BlobPart::kChunk:
-      return read_chunk(key.digest, key.position);
+    case wire::BlobPart::kChunk: {
+      ES_TRY(const std::string document, store_.blob(key.digest, images::kMaxDocumentBytes));
+      return chunk_of(document, key.position);
+    }
     case wire::BlobPart::kPresence:
       if (source.directory.empty()) ES_CHECK(store_.layer_archive(key.digest));
       return std::string();
@@ -51,32 +53,11 @@ Result<std::string> PartReader::read(const PartKey& key) {
   return not_found("this version does not know that part");
 }
 
-Result<std::string> PartReader::read_chunk(const std::string& digest, uint64_t offset) {
-  OpenLayer layer{{digest}, offset};
-  const auto open = std::ranges::find_if(open_, [&](const OpenLayer& one) {
-    return one.archive && one.source.digest == digest && one.offset == offset;
-  });
-  if (open != open_.end()) {
-    layer.archive = std::move(open->archive);
-    open_.erase(open);
-  } else if (const auto document = store_.blob(digest, images::kMaxDocumentBytes); document.ok()) {
-    return chunk_of(*document, offset);
-  } else {
-    ES_TRY(layer.archive, store_.layer_archive(digest));
-    ES_CHECK(layer.archive->skip(offset));
-  }
-  ES_TRY(const std::string_view view, layer.archive->next());
-  std::string chunk(view);
-  layer.offset += chunk.size();
-  if (chunk.size() == wire::kBlobChunkBytes) keep_open(std::move(layer));
-  return chunk;
-}
-
 Result<std::string> PartReader::read_segment(const PartKey& key, const Arrival& source) {
   OpenLayer layer{source};
   const auto open = std::ranges::find_if(open_, [&](const OpenLayer& one) {
-    return one.segments && one.source.digest == source.digest &&
-           one.source.directory == source.directory && one.source.is_complete == source.is_complete;
+    return one.source.digest == source.digest && one.source.directory == source.directory &&
+           one.source.is_complete == source.is_complete;
   });
   if (open != open_.end()) {
     layer.segments = std::move(open->segments);

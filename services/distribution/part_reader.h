@@ -40,15 +40,11 @@ class PartReader {
   void close_layers() { open_.clear(); }
 
  private:
-  // Has either an archive at `offset`, or segments.
   struct OpenLayer {
     Arrival source;  // only the digest, if the layer is in the store
-    uint64_t offset = 0;
-    std::unique_ptr<layers::LayerArchive> archive = {};
     std::unique_ptr<layers::SegmentReader> segments = {};
   };
 
-  Result<std::string> read_chunk(const std::string& digest, uint64_t offset);
   Result<std::string> read_segment(const PartKey& key, const Arrival& source);
   Result<std::unique_ptr<layers::SegmentReader>> open_segments(const Arrival& source) const;
   void keep_open(OpenLayer layer);

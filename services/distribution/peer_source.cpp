@@ -7,11 +7,10 @@
 
 namespace es::distribution {
 
-// A document, or the tar archive of a layer from `offset` on. All versions can send these.
+// A manifest or a configuration.
 class PeerSource::Chunks final : public layers::ByteSource {
  public:
-  Chunks(PeerSource& source, std::string digest, uint64_t offset)
-      : source_(source), digest_(std::move(digest)), offset_(offset) {}
+  Chunks(PeerSource& source, std::string digest) : source_(source), digest_(std::move(digest)) {}
 
   Result<std::string_view> next() override {
     if (chunk_ && chunk_->bytes.size() < wire::kBlobChunkBytes) return std::string_view();
@@ -23,11 +22,11 @@ class PeerSource::Chunks final : public layers::ByteSource {
  private:
   PeerSource& source_;
   std::string digest_;
-  uint64_t offset_;
+  uint64_t offset_ = 0;
   std::shared_ptr<Part> chunk_;
 };
 
-// The tar archive of a layer. Errors: also kUnsupported, if the sender is below kDeployLevel.
+// The tar archive of a layer.
 class PeerSource::Frames final : public layers::RebuiltLayer {
  public:
   Frames(PeerSource& source, std::string diff_id,
@@ -53,13 +52,12 @@ class PeerSource::Frames final : public layers::RebuiltLayer {
     if (!may_omit) slot(number).frame = make_download(wire::BlobPart::kFrame, number, "");
     // Waits at least once, which starts the next downloads.
     for (;;) {
-      ES_TRY(Downloads unfinished, plan());
+      Downloads unfinished = plan();
       if (slot(number).frame && slot(number).frame->is_done)
         unfinished.push_back(slot(number).frame);  // so the wait ends at once
       ES_CHECK(source_.wait(transfer_, std::move(unfinished)));
       const std::shared_ptr<Download>& wanted = slot(number).frame;
       if (!wanted || !wanted->is_done) continue;
-      if (wanted->part->entity_tag == 0) return older_sender();
       // wait() has reported the compressed bytes.
       const size_t size = std::min(wanted->part->bytes.size(), layers::kSegmentBytes);
       source_.selector_.received(source_.sender_, layers::kSegmentBytes - size);
@@ -68,7 +66,7 @@ class PeerSource::Frames final : public layers::RebuiltLayer {
   }
 
   // Adds the downloads that can begin. Returns those that are not done, the most urgent first.
-  Result<Downloads> plan() {
+  Downloads plan() {
     Downloads unfinished;
     for (uint64_t number = first_; number < first_ + kChunkListsAhead; ++number) {
       Slot& one = slot(number);
@@ -79,7 +77,6 @@ class PeerSource::Frames final : public layers::RebuiltLayer {
           unfinished.push_back(one.list);
           continue;
         }
-        if (one.list->part->entity_tag == 0) return older_sender();
         if (number < first_ + kFramesAhead) omitted = known_->select(one.list->part->bytes);
       }
       if (number >= first_ + kFramesAhead) continue;
@@ -95,7 +92,6 @@ class PeerSource::Frames final : public layers::RebuiltLayer {
     return std::make_shared<Download>(PartKey{diff_id_, part, number, std::move(omitted)});
   }
   Slot& slot(uint64_t number) { return slots_[static_cast<size_t>(number % kChunkListsAhead)]; }
-  static Error older_sender() { return {Errc::kUnsupported, "the node cannot send frames"}; }
 
   PeerSource& source_;
   std::string diff_id_;
@@ -103,34 +99,6 @@ class PeerSource::Frames final : public layers::RebuiltLayer {
   std::shared_ptr<Transfer> transfer_;
   uint64_t first_ = 0;  // the lowest segment in `slots_`
   std::array<Slot, kChunkListsAhead> slots_;
-};
-
-// Reads frames, and continues with chunks once it meets a sender that has none.
-class PeerSource::Layer final : public layers::ByteSource {
- public:
-  Layer(PeerSource& source, std::string diff_id) : source_(source), diff_id_(std::move(diff_id)) {
-    if (source.is_older_)
-      from_ = std::make_unique<Chunks>(source, diff_id_, 0);
-    else
-      from_ = std::make_unique<Frames>(source, diff_id_, source.index_.value_or(nullptr));
-  }
-
-  Result<std::string_view> next() override {
-    Result<std::string_view> bytes = from_->next();
-    if (!bytes.ok() && bytes.error().code == Errc::kUnsupported &&
-        !std::exchange(source_.is_older_, true)) {
-      from_ = std::make_unique<Chunks>(source_, diff_id_, offset_);
-      bytes = from_->next();
-    }
-    if (bytes.ok()) offset_ += bytes->size();
-    return bytes;
-  }
-
- private:
-  PeerSource& source_;
-  std::string diff_id_;
-  std::unique_ptr<layers::ByteSource> from_;
-  uint64_t offset_ = 0;
 };
 
 // Returns when a download is done, when the source has failed, or after a short time.
@@ -159,7 +127,7 @@ Result<std::shared_ptr<Part>> PeerSource::download(PartKey key) {
 }
 
 Result<std::string> PeerSource::manifest(const std::string& digest) {
-  Chunks chunks(*this, digest, 0);
+  Chunks chunks(*this, digest);
   return layers::read_all(chunks, images::kMaxDocumentBytes);
 }
 
@@ -178,15 +146,14 @@ Status PeerSource::await_layer(const images::LayerBlob& blob) {
     });
     if ((*index_)->empty()) index_->reset();
   }
-  ES_TRY(const auto reply, download({blob.diff_id, wire::BlobPart::kPresence}));
-  is_older_ = reply->entity_tag == 0;
+  ES_CHECK(download({blob.diff_id, wire::BlobPart::kPresence}));
   return {};
 }
 
 std::unique_ptr<layers::ByteSource> PeerSource::layer(const images::LayerBlob& blob) {
   has_omitted_ = false;
   received_bytes_ = 0;
-  return std::make_unique<Layer>(*this, blob.diff_id);
+  return std::make_unique<Frames>(*this, blob.diff_id, index_.value_or(nullptr));
 }
 
 bool PeerSource::disable_delta() {

@@ -35,7 +35,6 @@ class PeerSource final : public images::ImageSource {
  private:
   class Chunks;
   class Frames;
-  class Layer;
 
   Status wait(const std::shared_ptr<Transfer>& transfer, Downloads downloads);
   Result<std::shared_ptr<Part>> download(PartKey key);
@@ -48,7 +47,6 @@ class PeerSource final : public images::ImageSource {
   // Made once, so that it does not read the large layers of this image. Null: no delta.
   std::optional<std::shared_ptr<const layers::ChunkIndex>> index_;
   NodeId sender_;                // that was asked last
-  bool is_older_ = false;        // await_layer() has met a node below kDeployLevel
   bool has_omitted_ = false;     // chunks of the current layer
   uint64_t received_bytes_ = 0;  // of the current layer
 };

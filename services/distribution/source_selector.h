@@ -29,8 +29,7 @@ class SourceSelector {
  public:
   virtual ~SourceSelector() = default;
 
-  // Returns the source: its `node`, `address` and `feature_level` (0 if an older leader has named
-  // it; it then understands at least BlobRequest). Its `image_id` is empty if it was still fetching
+  // Returns the source: its `node` and `address`. Its `image_id` is empty if it was still fetching
   // the image when it was chosen. Blocks while a failed source is being replaced. After an error,
   // the transfer must end.
   virtual Result<wire::ImageOffer> current() = 0;

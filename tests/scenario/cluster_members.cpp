@@ -23,6 +23,7 @@ Result<node::Body> take_claim(Line& line, const sim::Board& from) {
 
 Result<node::Body> take_register(Line& line, const sim::Board& from) {
   wire::Register request{from.description(), from.address()};
+  request.feature_level = kFeatureLevel;
   ES_TRY(const auto hostname, line.option("hostname"));
   if (hostname) request.description.hostname = *hostname;
   return node::Body(std::move(request));

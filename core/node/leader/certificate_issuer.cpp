@@ -29,21 +29,10 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
     earlier->request.request = ticket.request.request;
     return;
   }
-  if (*role == NodeRole::kManager && ticket.request.feature_level < cluster->feature_level) {
+  if (ticket.request.feature_level < kMinFeatureLevel)
+    return reply_to_join(step, ticket, kUnsupportedNode);
+  if (*role == NodeRole::kManager && ticket.request.feature_level < cluster->feature_level)
     return reply_to_join(step, ticket, kTooOldToJoin);
-  }
-  // Its packets would never enter the tunnels of the others.
-  if (cluster->network_plan != NetworkPlan() && ticket.request.feature_level < kNetworkPlanLevel) {
-    return reply_to_join(
-        step, ticket,
-        "this node runs an older version of edgeswarm than the one that created the "
-        "cluster; update it first");
-  }
-  if (cluster->is_rotating_ca && ticket.request.feature_level < kCaRotationLevel) {
-    return reply_to_join(step, ticket,
-                         "the cluster is rotating its CA, which this version of edgeswarm cannot "
-                         "follow; update this node, or join later");
-  }
   ticket.node.id = NodeId::draw(step.prng);
   const bool is_candidate = *role == NodeRole::kManager && joins_as_candidate(replica_.tables());
   if (is_candidate) ticket.node.spec.labels[kManagerCandidateLabel] = "true";

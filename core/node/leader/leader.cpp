@@ -22,11 +22,15 @@ Leader::Leader(Step& step, Replica& replica, NodeLiveness liveness, uint16_t gos
 }
 
 void Leader::register_node(Step& step, NodeId from, const wire::Register& registration) {
+  if (registration.feature_level < kMinFeatureLevel) {
+    return step.log("leader").warn("refusing the session of a node",
+                                   {{"node", from}, {"reason", kUnsupportedNode}});
+  }
   registrar_.register_node(from, registration);
   const auto node = replica_.tables().node(from);
   if (!node) return;
   // Its first assignments would stop all tasks that the backup does not know.
-  if (node->is_unconfirmed && registration.feature_level >= kLifecycleLevel) {
+  if (node->is_unconfirmed) {
     const WallTime restored_at = replica_.tables().cluster()->restored_at;
     return step.send(from, registration.address,
                      wire::ClusterRestored{restored_at, replica_.managers(), true});

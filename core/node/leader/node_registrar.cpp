@@ -95,7 +95,6 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     const auto known = draft.node(id);
     if (!known) continue;
     Node node = *known;
-    if (registration.feature_level < kLifecycleLevel) node.is_unconfirmed = false;  // no report
     node.description = registration.description;
     node.feature_level = registration.feature_level;
     if (!registration.address.empty()) node.address = registration.address;

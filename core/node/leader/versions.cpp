@@ -26,17 +26,17 @@ Error needs_update(const Node& node, const char* what_for) {
                                    " runs an older version of edgeswarm; update it " + what_for};
 }
 
-// An older leader can read labels that it would ignore, and some settings of containers that it
-// cannot place on the right nodes.
+// Returns the feature level that the command needs. Labels count, too, because an older leader can
+// read them, but would ignore their settings.
 uint32_t level_of(const orchestrator::Command& command) {
   const auto level_of_tasks = [](const auto& one) {
     if constexpr (requires { one.spec.task; })
-      return std::max(required_feature_level(one.spec.task->container),
+      return std::max(feature_level_of(LabelPlace::kContainer, one.spec.task->container.labels),
                       feature_level_of(LabelPlace::kService, one.spec.labels));
     else if constexpr (requires { one.spec.auto_lock; })
       return feature_level_of(LabelPlace::kCluster, one.spec.labels);
     else
-      return kFirstFeatureLevel;
+      return kMinFeatureLevel;
   };
   return std::max(wire::needed_level(command), std::visit(level_of_tasks, command));
 }

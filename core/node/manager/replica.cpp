@@ -92,6 +92,8 @@ Result<std::unique_ptr<Replica>> Replica::start(uint64_t raft_id, uint64_t seed,
   if (index > 0) {
     ES_CHECK(replica->restore_tables(state_bytes));
     if (replica->halted_) return replica;
+    // An entry after the snapshot may have raised the level.
+    if (!replica->tables_.is_supported()) ES_CHECK(tables_on(loaded));
     replica->state_hashes_.record(replica->tables_);
     replica->applied_ = index;
     replica->snapshot_bytes_ = state_bytes.size();
@@ -126,6 +128,7 @@ Result<state::Tables> Replica::tables_on(const ports::Loaded& loaded) {
     if (entry.index <= tables.index()) return corrupt("the log does not follow its snapshot");
     static_cast<void>(tables.apply(entry.index, change));  // its client got any refusal
   }
+  if (!tables.is_supported()) return unsupported_data();
   return tables;
 }
 

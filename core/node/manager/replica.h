@@ -79,7 +79,8 @@ struct ReplicaBounds {
 
 class Replica {
  public:
-  // `loaded`: the content of the disk; empty for a new manager. Errors: kCorrupt.
+  // `loaded`: the content of the disk; empty for a new manager. Errors: kCorrupt; kUnsupported for
+  // data from before kMinFeatureLevel.
   static Result<std::unique_ptr<Replica>> start(uint64_t raft_id, uint64_t seed,
                                                 const ports::Loaded& loaded,
                                                 const ReplicaBounds& bounds = {});
@@ -88,7 +89,7 @@ class Replica {
   static ports::Batch first_batch(uint64_t raft_id, const state::Change& first_objects);
 
   // Returns the tables at the end of the log on this disk, including uncommitted entries. Errors:
-  // kCorrupt.
+  // kCorrupt, kUnsupported.
   static Result<state::Tables> tables_on(const ports::Loaded& loaded);
   // Returns what `raft_id` needs on disk to start as the only member with these tables. `loaded`:
   // the previous content of the disk.

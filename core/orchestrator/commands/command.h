@@ -80,15 +80,13 @@ struct UpdateCluster {
     using U = UpdateCluster;
     return field_list(field(1, "Version", &U::version), field(2, "Spec", &U::spec),
                       field(3, "FreshSecrets", &U::fresh_secrets),
-                      field(4, "FreshUnlockKey", &U::fresh_unlock_key, since(4)),
-                      field(5, "FreshCA", &U::fresh_ca, since(4)));
+                      field(4, "FreshUnlockKey", &U::fresh_unlock_key),
+                      field(5, "FreshCA", &U::fresh_ca));
   }
   bool operator==(const UpdateCluster&) const = default;
 };
 
 struct CreateNetwork {
-  static constexpr uint32_t kSince = 2;
-
   NetworkSpec spec;
 
   static constexpr auto fields() { return field_list(field(1, "Spec", &CreateNetwork::spec)); }
@@ -96,8 +94,6 @@ struct CreateNetwork {
 };
 
 struct RemoveNetwork {
-  static constexpr uint32_t kSince = 2;
-
   NetworkId id;
 
   static constexpr auto fields() { return field_list(field(1, "ID", &RemoveNetwork::id)); }
@@ -105,8 +101,6 @@ struct RemoveNetwork {
 };
 
 struct CreateFile {
-  static constexpr uint32_t kSince = StoredFile::kSince;
-
   FileSpec spec;
 
   static constexpr auto fields() { return field_list(field(1, "Spec", &CreateFile::spec)); }
@@ -114,8 +108,6 @@ struct CreateFile {
 };
 
 struct LabelFile {
-  static constexpr uint32_t kSince = StoredFile::kSince;
-
   FileId id;
   Version version;
   Labels labels;
@@ -129,8 +121,6 @@ struct LabelFile {
 
 // Gives a secret or config another name and other labels. Its users keep it by its ID.
 struct RenameFile {
-  static constexpr uint32_t kSince = kDeployLevel;
-
   FileId id;
   Version version;
   std::string name;
@@ -145,8 +135,6 @@ struct RenameFile {
 };
 
 struct RemoveFile {
-  static constexpr uint32_t kSince = StoredFile::kSince;
-
   FileId id;
 
   static constexpr auto fields() { return field_list(field(1, "ID", &RemoveFile::id)); }
@@ -156,7 +144,6 @@ struct RemoveFile {
 // Ends the binding of a volume, and makes its node set the copy aside. The result's `id` is empty;
 // its warnings say which copies were released, and what follows from that.
 struct ReleaseVolume {
-  static constexpr uint32_t kSince = kFailoverLevel;
   std::string name;
   // The host name, name or ID of the node whose copy is released. Empty: the only bound copy, or of
   // several, those on nodes that are down, drained or removed.
@@ -172,7 +159,6 @@ struct ReleaseVolume {
 // Starts to move a volume, and those that are mounted together with it. If `to` has the volume, ends
 // a move that is under way. Nodes are named as in ReleaseVolume.
 struct MoveVolume {
-  static constexpr uint32_t kSince = kLifecycleLevel;
   std::string name;
   std::string to;
   std::string from = {};  // needed if there are several copies
@@ -186,7 +172,6 @@ struct MoveVolume {
 
 // Releases a volume whose node is lost, and binds it to the node of its newest mirror.
 struct PromoteVolume {
-  static constexpr uint32_t kSince = kLifecycleLevel;
   std::string name;
   std::string node = {};  // the lost one; needed if there are several copies
 
@@ -199,7 +184,6 @@ struct PromoteVolume {
 
 // Changes the MirrorSettings of all copies of a volume.
 struct UpdateVolume {
-  static constexpr uint32_t kSince = kLifecycleLevel;
   std::string name;
   Labels labels;  // kMirrorLabel and kFreezeTimeoutLabel; one that is missing stays as it is
 
@@ -212,7 +196,6 @@ struct UpdateVolume {
 
 // Sets Service::is_rebalancing. Errors: kPrecondition if the tasks of the service cannot move.
 struct RebalanceService {
-  static constexpr uint32_t kSince = kFailoverLevel;
   ServiceId id;  // empty: all services whose tasks can move
 
   static constexpr auto fields() { return field_list(field(1, "ID", &RebalanceService::id)); }
@@ -222,7 +205,6 @@ struct RebalanceService {
 // Starts the next iteration of a job. Errors: kPrecondition if the service is not a job, or if it is
 // still running.
 struct RunJob {
-  static constexpr uint32_t kSince = kHardwareLevel;
   ServiceId id;
 
   static constexpr auto fields() { return field_list(field(1, "ID", &RunJob::id)); }
@@ -232,7 +214,6 @@ struct RunJob {
 // During a restore: the volume on node `to`, which has the backup's data, takes the place of that on
 // `from`. Errors: kNotFound until `to` has reported it; kConflict if the data is no longer needed.
 struct RestoreVolume {
-  static constexpr uint32_t kSince = kLifecycleLevel;
   std::string name;
   NodeId from;
   NodeId to;
@@ -247,8 +228,6 @@ struct RestoreVolume {
 
 // Clears Cluster::is_restoring.
 struct FinishRestore {
-  static constexpr uint32_t kSince = kLifecycleLevel;
-
   static constexpr auto fields() { return field_list(); }
   bool operator==(const FinishRestore&) const = default;
 };
@@ -256,7 +235,6 @@ struct FinishRestore {
 // Begins to roll out the programs of a bundle, or to undo the last roll-out
 // (core/orchestrator/upgrade.h).
 struct StartUpgrade {
-  static constexpr uint32_t kSince = kLifecycleLevel;
   std::string bundle;        // its digest
   std::string name;          // for messages
   bool is_rollback = false;  // the other members are then ignored

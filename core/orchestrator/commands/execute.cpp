@@ -152,17 +152,12 @@ bool is_secret_or_empty(const std::string& secret) {
   return secret.empty() || secret.size() == kSecretBytes;
 }
 
-Status begin_ca_rotation(const Draft& draft, const RootCa& fresh, Cluster& cluster) {
+Status begin_ca_rotation(const RootCa& fresh, Cluster& cluster) {
   if (fresh.certificate.empty() || fresh.key.empty()) return out_of_sequence();
   if (cluster.is_rotating_ca)
     return precondition(
         "the certificate authority is already being replaced; this waits for all nodes, so start "
         "or remove those that are down");
-  for (const Ref<Node>& node : draft.nodes()) {
-    if (node->feature_level < kCaRotationLevel)
-      return precondition("node " + node->description.hostname +
-                          " runs an older version of edgeswarm; update it first");
-  }
   cluster.other_ca = fresh;
   cluster.is_rotating_ca = true;
   return {};
@@ -189,7 +184,7 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   if (!after.spec.auto_lock) after.unlock_key.clear();
   if (after.spec.auto_lock && after.unlock_key.size() != kUnlockKeyBytes) return out_of_sequence();
   if (after.spec.force_rotate != before->spec.force_rotate)
-    ES_CHECK(begin_ca_rotation(draft, command.fresh_ca, after));
+    ES_CHECK(begin_ca_rotation(command.fresh_ca, after));
   ES_CHECK(checked_size(after));
   ES_CHECK(reserve_for_spec(context, before->spec, after.spec));
   draft.put_update(std::move(after));

@@ -12,7 +12,6 @@ Status check_floating_address(const state::Draft& draft, const ClusterSpec& spec
   ES_TRY(const FloatingAddress floating, parse_floating_address(text));
   const std::string subnet = floating.subnet.to_string();
   bool is_on_lan = false;
-  bool has_candidate = false;
   for (const state::Ref<Node>& node : draft.nodes()) {
     std::vector<std::string> ips = node->description.own_addresses;
     ips.push_back(node->address.ip);
@@ -25,20 +24,13 @@ Status check_floating_address(const state::Draft& draft, const ClusterSpec& spec
       if (ip == floating.ip)
         return invalid("the floating address " + own + " is in use by node " +
                        node->description.hostname + "; choose a free address");
-      if (!has_range || !floating.subnet.contains(ip)) continue;
-      is_on_lan = true;
-      has_candidate = has_candidate || node->feature_level >= kHardwareLevel;
+      if (has_range && floating.subnet.contains(ip)) is_on_lan = true;
     }
   }
   if (!is_on_lan)
     return invalid("the floating address " + text +
                    " is outside the boards' network: no node is in " + subnet +
                    "; choose a free address in their subnet, with its prefix length");
-  if (!has_candidate || draft.cluster()->feature_level < kHardwareLevel)
-    return Error{Errc::kPrecondition,
-                 "a floating address needs a newer version of edgeswarm on all managers, and on a "
-                 "node in " +
-                     subnet + "; update them first"};
   return {};
 }
 

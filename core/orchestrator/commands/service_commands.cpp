@@ -216,8 +216,7 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
 
   Service after = *before;
   apply_spec(after, command.spec);
-  after.is_spec_repeated =
-      command.spec == before->spec && draft.has_feature_level(Service::kSpecRepeatedLevel);
+  after.is_spec_repeated = command.spec == before->spec;
   if (after.job_status) on_job_changed(draft, before.get(), after, context.wall);
   const bool scales = after.spec.task == before->spec.task &&
                       unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);

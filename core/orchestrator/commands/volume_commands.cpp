@@ -190,7 +190,7 @@ Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& d
 }
 
 void apply_mirror_labels(state::Draft& draft, const Service* before, const Service& after) {
-  if (!draft.has_feature_level(kLifecycleLevel) || !mounts_named_volume(*after.spec.task) ||
+  if (!mounts_named_volume(*after.spec.task) ||
       (before != nullptr && before->spec.task == after.spec.task))
     return;
   // The names of volumes may have placeholders.

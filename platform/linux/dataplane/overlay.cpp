@@ -286,8 +286,6 @@ FirewallSpec Overlay::rules() const {
     if (keep_source_services_.empty()) continue;
     rules.own_addresses.insert(bytes_of(peer.ip));
     for (const std::string& ip : peer.own_addresses) rules.own_addresses.insert(bytes_of(ip));
-    // A node of an older version knows no return paths for IPv6.
-    if (peer.own_addresses.empty()) rules.keeps_sources.erase(Family::kIpv6);
   }
   return rules;
 }

@@ -17,8 +17,7 @@ constexpr const char* kProbeDevice = "es--probe";
 // 169.254.0.2, which no host of a LAN may choose (RFC 3927 §2.1). All nodes use the same one. In
 // the tunnel, NAT replaces it with the node's address in the ingress network.
 constexpr uint32_t kProbeAddress = 0xa9fe0002;
-// Probes send a SYN to this closed port. An older version does not pass it on to its probe
-// namespace. The host then answers, because its firewall must accept the port for gossip.
+// Probes send a SYN to this closed port. The host's firewall must accept it anyway, for gossip.
 constexpr uint16_t kProbePort = 7946;
 
 // Creates the namespace on the file `path` if it does not exist, and restores its addresses and

@@ -66,7 +66,7 @@ Result<TarSplitReader> TarSplitReader::open(const std::string& directory,
   reader.file_.reset(std::fopen(tar_split.c_str(), "re"));
   if (reader.file_) return reader;
   if (errno != ENOENT) return os::os_error("cannot open " + tar_split);
-  return not_found("an older version of edgeswarm has stored this image; load or pull it again");
+  return not_found("the tar-split metadata of a layer is missing; load or pull the image again");
 }
 
 Result<bool> TarSplitReader::next(Step& step) {

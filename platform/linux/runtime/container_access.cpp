@@ -26,9 +26,7 @@ Status ContainerRuntime::signal(TaskId task, int number) {
 Result<os::FileHandle> ContainerRuntime::open_input(TaskId task) const {
   ES_TRY(const RunningContainer* const container, running(task));
   if (auto input = os::copy_descriptor(container->shim_process(), kShimInput)) return input;
-  return Error{Errc::kUnsupported,
-               "cannot reach the input of this task: this needs Linux 5.6, and a task that this "
-               "version of edgeswarm has started"};
+  return Error{Errc::kUnsupported, "cannot reach the input of this task: this needs Linux 5.6"};
 }
 
 // Checks before and after the open, because the PID may be reused once the container has exited.

@@ -84,7 +84,7 @@ Result<OciRuntime> find_oci_runtime(const std::string& configured) {
 OciRuntime find_creator(const OciRuntime& current, const std::string& recorded_path,
                         const std::string& state_path) {
   if (executable(recorded_path)) return {kind_of(recorded_path), recorded_path};
-  // Older versions record no path.
+  // The recorded runtime has been uninstalled or moved, so its state shows which kind it was.
   OciRuntime::Kind kind = current.kind;
   if (os::exists(state_path + "/status")) kind = OciRuntime::Kind::kCrun;
   if (os::exists(state_path + "/state.json")) kind = OciRuntime::Kind::kRunc;

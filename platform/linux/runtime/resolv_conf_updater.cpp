@@ -55,8 +55,7 @@ void ResolvConfUpdater::remove(const TaskDirectory& directory) {
 }
 
 void ResolvConfUpdater::update(const std::string& directory) const {
-  std::string mounted = directory + "/etc/resolv.conf";
-  if (!os::exists(mounted)) mounted = directory + "/resolv.conf";  // of an older version
+  const std::string mounted = directory + "/etc/resolv.conf";
   const std::string copy = directory + "/" + kWrittenResolvConfFile;
   const auto own = os::read_small_file(directory + "/" + kOwnResolvConfFile);
   const auto written = os::read_small_file(copy);

@@ -104,14 +104,12 @@ void TaskDirectory::unmount() const {
   unmount_etc(path_);
 }
 
-// Older versions have the files for /etc in the directory itself.
 void TaskDirectory::shrink() const {
   unmount();
   static_cast<void>(os::remove_tree(runtime_state_path_).ok());
-  for (const char* name :
-       {"config.json", "hostname", "hosts", "resolv.conf", "docker-init", "console", "stop", "shim",
-        "pid", "exit.tmp", "health", "probe.json", kNameServersFile, kOwnResolvConfFile,
-        kWrittenResolvConfFile, kOciRuntimeFile, kApiSocketFile})
+  for (const char* name : {"config.json", "docker-init", "console", "stop", "shim", "pid",
+                           "exit.tmp", "health", "probe.json", kNameServersFile, kOwnResolvConfFile,
+                           kWrittenResolvConfFile, kOciRuntimeFile, kApiSocketFile})
     unlink((path_ + "/" + name).c_str());
 }
 

@@ -20,7 +20,7 @@ RecordLines parse_record(std::string_view text);
 
 // The process id of the container; 0 if it has not started.
 int read_container_pid(const std::string& task_directory);
-// kUnknown if the container has not started, or if its shim is of an older version.
+// kUnknown if the container has not started.
 Storage read_storage(const std::string& task_directory);
 // The process id of the shim; 0 if the shim has not written it yet.
 int read_shim_pid(const std::string& task_directory);

@@ -94,11 +94,11 @@ ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignme
   return log;
 }
 
-std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from, bool is_patterned) {
+std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from) {
   for (auto at = static_cast<size_t>(round_up(from, kSectorBytes));
        at + kSectorBytes <= bytes.size(); at += kSectorBytes) {
     const std::string_view sector = bytes.substr(at, kSectorBytes);
-    const bool may_be_erased = sector[0] == '\xff' || (is_patterned && sector[0] == '\0');
+    const bool may_be_erased = sector[0] == '\xff' || sector[0] == '\0';
     if (may_be_erased && sector.find_first_not_of(sector[0]) == sector.npos) return at;
   }
   return std::nullopt;

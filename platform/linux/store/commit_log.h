@@ -44,9 +44,9 @@ Result<std::string> read_log(Disk& disk, size_t file_bytes, size_t unit_bytes,
 // Finds the records of `epoch` anywhere in `bytes`, so damage does not hide the ones after it.
 ScannedLog scan_log(std::string_view bytes, const Epoch& epoch, uint32_t alignment_bytes);
 
-// Returns the offset of the first sector of 512 bytes, at or after `from`, that has only ones, or
-// only zeros if `is_patterned` (see Superblock).
-std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from, bool is_patterned);
+// Returns the offset of the first sector of 512 bytes, at or after `from`, that has only ones or
+// only zeros.
+std::optional<size_t> find_erased_sector(std::string_view bytes, size_t from);
 
 // Errors of all methods: kIo.
 class CommitLog {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/model/feature_level.h"
 #include "platform/linux/store/edge_db.h"
 #include "platform/linux/store/snapshot_file.h"
 
@@ -18,12 +19,7 @@ Result<std::unique_ptr<EdgeDb>> EdgeDb::open(Disk& disk, const crypto::Aead& aea
                                              const Geometry& geometry, ports::Loaded& loaded) {
   // Format 1 has none of our files, so it would look like an empty or a damaged store.
   ES_TRY(const bool is_format1, disk.exists(kFormat1File));
-  if (is_format1) {
-    return Error{
-        Errc::kUnsupported,
-        "store/edge.db in the data directory has format 1, which this version cannot read: "
-        "move the data directory away, and create or join a cluster again"};
-  }
+  if (is_format1) return unsupported_data();
   std::unique_ptr<EdgeDb> edge(new EdgeDb(disk, aead, geometry));
   ES_TRY(const bool was_created, disk.exists(kCreatedMarkerFile));
   if (!was_created) {

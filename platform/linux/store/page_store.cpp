@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/model/feature_level.h"
 #include "core/wire/codec.h"
 #include "platform/linux/store/page_delta.h"
 
@@ -48,10 +49,10 @@ Status PageStore::erase() {
 
 Status PageStore::recover(CorruptionReport& corruption) {
   ES_TRY(const NewestSuperblock newest, read_superblock(disk_, data_key_));
+  if (!newest.superblock.is_log_patterned) return unsupported_data();
   generation_ = newest.superblock.generation;
   intact_superblock_ = newest.copy;
   summary_ = newest.superblock.summary;
-  is_log_patterned_ = newest.superblock.is_log_patterned;
   if (newest.superblock.log_bytes != 0) ES_CHECK(replay_log(newest, corruption));
   // After a reopen, the counters of the disk are ahead of the stored ones.
   if (summary_.wear.flushes > disk_.wear().flushes) disk_.wear() = summary_.wear;
@@ -75,8 +76,8 @@ Status PageStore::replay_log(const NewestSuperblock& newest, CorruptionReport& c
   if (log.newest_header > last + 1)
     return corrupt(commit_name(last + 1) + " and all commits after it are damaged");
   dropped_torn_commit_ = log.newest_header > last;
-  erased_offset_ = find_erased_sector(bytes, log.end_offset, is_log_patterned_);
-  needs_refill_ = find_erased_sector(bytes, 0, is_log_patterned_).has_value();
+  erased_offset_ = find_erased_sector(bytes, log.end_offset);
+  needs_refill_ = find_erased_sector(bytes, 0).has_value();
   if (log.first_from_copy != 0 && log.first_from_copy < log.newest_header)
     corruption.add(commit_name(log.first_from_copy) + " is damaged, but its copy is intact");
 
@@ -114,9 +115,8 @@ Status PageStore::make_writable() {
     ES_CHECK(disk_.sync(kPagesFile));
   }
   ES_CHECK(begin_epoch(false));
-  // So damage is reported only once, and an older version's log gets the pattern.
-  if (std::exchange(needs_refill_, false) || !is_log_patterned_) ES_CHECK(log_.refill());
-  is_log_patterned_ = true;
+  // The log is filled again, so that an erased sector is reported only once.
+  if (std::exchange(needs_refill_, false)) ES_CHECK(log_.refill());
   return disk_.sync_directory();
 }
 
@@ -212,8 +212,7 @@ Status PageStore::begin_epoch(bool is_last) {
   }
   ++disk_.wear().checkpoints;
   summary_.wear = disk_.wear();
-  const Superblock superblock{++generation_, summary_, geometry_.alignment_bytes, log_bytes,
-                              is_log_patterned_};
+  const Superblock superblock{++generation_, summary_, geometry_.alignment_bytes, log_bytes, true};
   ES_CHECK(write_superblock(disk_, epoch, superblock, intact_superblock_));
   dirty_pages_.clear();
   if (is_last) return {};

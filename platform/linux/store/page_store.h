@@ -101,8 +101,7 @@ class PageStore {
   std::string corrupt_page_slot_;
   bool dropped_torn_commit_ = false;
   bool is_log_truncated_ = false;
-  bool is_log_patterned_ = true;  // see Superblock
-  bool needs_refill_ = false;     // the log has an erased sector
+  bool needs_refill_ = false;  // the log has an erased sector
   std::optional<size_t> erased_offset_;
 };
 

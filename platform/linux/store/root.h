@@ -70,8 +70,7 @@ struct Root {
   // owner has recorded the loss with its hard state.
   uint64_t lost_index = 0;
   uint64_t lost_term = 0;  // its term, or a later one; 0: unknown
-  // Term of entry last_index, or of a later entry that was truncated; 0: an older version wrote
-  // that entry.
+  // Term of entry last_index, or of a later entry that was truncated.
   uint64_t last_term = 0;
 
   static constexpr auto fields() {

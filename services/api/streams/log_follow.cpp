@@ -193,7 +193,7 @@ void LogFollow::update_sources() {
   }
 }
 
-// An older node does not say when it has sent all earlier lines.
+// A node that is slow or silent must not hold back the lines of the other nodes for long.
 void LogFollow::limit_waiting() {
   if (!request_.follow || !merge_.awaits_any()) return;
   merge_timer_ = call_->system.after(kMergeTimeout, [weak = weak_from_this()] {

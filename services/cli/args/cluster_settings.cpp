@@ -138,7 +138,7 @@ Status set_new_unlock_key(const Console& console, EngineClient& engine, bool qui
     return current.error();
   }
   if (text_at(*current, "/UnlockKey") == key) return {};
-  // A daemon of an older version draws its own key, or another client has changed it since.
+  // Another client has changed the key since.
   console.err("That key is not in effect. Keep the following one instead.\n");
   return print_unlock_key(console, engine, quiet);
 }

@@ -49,17 +49,14 @@ Status update_program(const Console& console, EngineClient* daemon, const Bundle
   ProgramFiles files(data_dir);
   ES_CHECK(files.stage(bundle, programs, installed, 0, os::Cancellation()));
   const std::string done = "Installed " + files.record().change->target;
-  // A daemon of an earlier version does not know this request.
-  const Result<Json> begun =
-      daemon == nullptr ? not_found("") : daemon->post("/edgeswarm/v1/upgrade/trial");
-  if (!begun.ok() && begun.error().code != Errc::kNotFound) {
-    ES_CHECK(files.go_back(begun.error().message));
-    return begun.error();
-  }
-  if (!begun.ok()) {
+  if (daemon == nullptr) {
     ES_CHECK(files.request_trial_in_place());
     console.out(done + ". Restart the daemon to use it; tasks keep running.\n");
     return {};
+  }
+  if (const Result<Json> begun = daemon->post("/edgeswarm/v1/upgrade/trial"); !begun.ok()) {
+    ES_CHECK(files.go_back(begun.error().message));
+    return begun.error();
   }
   console.out("Trying the new program for a while; tasks keep running.\n");
   ES_CHECK(await_trial(*daemon, data_dir));

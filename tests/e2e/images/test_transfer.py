@@ -100,15 +100,3 @@ def test_slow_link(lab):
     shape(lab, "1gbit")
 
 
-def test_previous_version(lab):
-    """A node of the previous version sends an image, and receives one."""
-    if not os.environ.get("ES_PREVIOUS"):
-        pytest.skip("ES_PREVIOUS does not name a binary of the previous version")
-    older = lab.board("older")
-    older.stop_daemon()
-    older.binary = os.environ["ES_PREVIOUS"]
-    older.start_daemon()
-    older.es("join", lab["m1"].es("join-token", "-q", "worker"))
-    for number, sender in enumerate(("older", "m1")):
-        load(lab, sender, f"mixed:{number}", release_layer(text_files(100, 32_000), number))
-        roll_out(lab["m1"].es, f"mixed{number}", f"mixed:{number}", len(lab.boards))

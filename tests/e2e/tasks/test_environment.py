@@ -109,7 +109,7 @@ def test_abandoned_execs(lab):
 
 @pytest.mark.parametrize("first, second", (("runc", "crun"), ("crun", "runc")))
 def test_change_of_runtime(lab, first, second):
-    """Health checks and exec go on, also for a task of an older version, which has not recorded its runtime."""
+    """Health checks and exec go on, also for a task whose recorded runtime cannot be found."""
     board = lab[first]
     board.es("service", "create", "-d", "--name", "probed", "--replicas", "2", "--health-cmd", "echo >>/probes",
              "--health-interval", "200ms", "--health-retries", "1", *SLEEPER)

@@ -21,10 +21,9 @@ struct Bench {
   Service service;
   uint64_t slots = 0;
 
-  explicit Bench(uint32_t feature_level = kFeatureLevel) {
+  Bench() {
     Cluster cluster;
     cluster.id = ClusterId::draw(prng);
-    cluster.feature_level = feature_level;
     service.id = ServiceId::draw(prng);
     service.spec.name = "web";
     state::Draft draft(tables);
@@ -311,12 +310,6 @@ TEST_CASE("a service has a VIP in the ingress network while it publishes a port 
   CHECK(vips_with(PublishMode::kIngress) == std::vector{vip});
   CHECK(vips_with(PublishMode::kHost).empty());
   CHECK(bench.tables.addresses().empty());
-}
-
-TEST_CASE("nothing is allocated before all managers know networks") {
-  Bench bench(kFirstFeatureLevel);
-  CHECK(address_of(bench.place(bench.assigned())) == "none");
-  CHECK(bench.tables.rows<Network>().empty());
 }
 
 }  // namespace es::allocator

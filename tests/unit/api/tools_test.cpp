@@ -102,9 +102,6 @@ TEST_CASE("a task whose restart was requested gets a successor at once, against 
 
 TEST_CASE("after an update that changes nothing, PreviousSpec equals Spec, but a rollback works") {
   ApiFixture it;
-  Cluster cluster = *it.cluster.replica().cluster();
-  cluster.feature_level = Service::kSpecRepeatedLevel;
-  it.cluster.put(cluster);
   it.create("web");
   const auto update = [&](const char* user, const std::string& more = "") {
     Json service = it.call("GET", "/services/web")->json();

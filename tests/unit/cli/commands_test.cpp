@@ -184,12 +184,8 @@ Cluster::Output deploy_text(const Cluster& cluster, const std::string& text, con
 }
 
 TEST_CASE("a changed secret gets a new version, and the one before it stays for the rollback") {
-  const Cluster cluster([](api::FakeCluster& fake) {
-    fake.membership.local.state = api::SwarmState::kActive;
-    Node node = *fake.replica().node(fake.node_named("es1"));
-    node.feature_level = kFeatureLevel;  // the first level has no secrets
-    fake.put(node);
-  });
+  const Cluster cluster(
+      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
   const auto deploy = [&](const std::string& content, const char* flag = "-q") {
     const auto output = deploy_text(
         cluster,

@@ -21,7 +21,7 @@ std::string keepers_of(const std::string& nodes, const std::string& image,
   for (size_t i = 0; i < nodes.size(); ++i) {
     Node node;
     node.id = NodeId{{1, i + 1}};
-    node.feature_level = kDeployLevel;
+    node.feature_level = kFeatureLevel;
     node.spec.role = i == 0 ? NodeRole::kManager : NodeRole::kWorker;
     node.description.platform = kKeeperPlatform;
     if (i >= 2) node.spec.labels["rack"] = "b";

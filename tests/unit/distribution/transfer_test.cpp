@@ -78,7 +78,6 @@ struct Peer final : ClusterLink, SourceSelector {
 
   Lan& lan;
   const NodeId id;
-  bool is_older = false;  // behaves as a node below kDeployLevel
   bool is_fetching = false;
   uint64_t dies_after_bytes = UINT64_MAX;
   std::deque<Peer*> sources;
@@ -114,16 +113,9 @@ Peer::Peer(Lan& network, uint64_t number)
 Status Peer::send(NodeId to, const driver::Envelope& envelope, const SocketAddress&) {
   Peer& other = *std::ranges::find(lan.peers, to, &Peer::id);
   lan.post([this, &other, content = envelope.content]() mutable {
-    if (auto* request = std::get_if<wire::BlobRequest>(&content)) {
-      if (other.is_older) {
-        request->part = wire::BlobPart::kChunk;
-        request->range_start = request->range_bytes = 0;
-        request->omitted.clear();
-      }
+    if (const auto* request = std::get_if<wire::BlobRequest>(&content))
       return other.server.receive(id, *request, other.is_fetching);
-    }
-    auto& reply = std::get<wire::BlobChunk>(content);
-    if (is_older) reply.entity_tag = 0;
+    const auto& reply = std::get<wire::BlobChunk>(content);
     if (server.sent_bytes() > dies_after_bytes) return other.client.peer_lost(id);
     other.client.receive(id, reply);
     other.replies.push_back({reply.request, {}, reply.is_missing, reply.is_coming});
@@ -162,24 +154,19 @@ TEST_CASE("transfer: a node with a similar layer gets only what it lacks") {
   CHECK(source.server.sent_bytes() < 30'000);
 }
 
-TEST_CASE("slow: transfer: another source continues, whatever the versions are") {
+TEST_CASE("slow: transfer: another source continues where the first one has died") {
   if (!layers::is_root()) return;
   const std::string tar = sample_tar();
-  for (const int older : {0, 1, 2, 3}) {
-    CAPTURE(older);
-    Lan lan;
-    Peer& first = lan.add();
-    Peer& second = lan.add();
-    Peer& receiver = lan.add();
-    first.is_older = (older & 1) != 0;
-    second.is_older = (older & 2) != 0;
-    first.dies_after_bytes = 2'000'000;
-    first.load(tar);
-    receiver.fetch(second.load(tar), {&first, &second});
-    REQUIRE(lan.run());
-    CHECK(receiver.outcome.ok());
-    CHECK(second.server.sent_bytes() < (older == 0 ? 2'000'000 : tar.size() - 1'000'000));
-  }
+  Lan lan;
+  Peer& first = lan.add();
+  Peer& second = lan.add();
+  Peer& receiver = lan.add();
+  first.dies_after_bytes = 2'000'000;
+  first.load(tar);
+  receiver.fetch(second.load(tar), {&first, &second});
+  REQUIRE(lan.run());
+  CHECK(receiver.outcome.ok());
+  CHECK(second.server.sent_bytes() < 2'000'000);
 }
 
 TEST_CASE("transfer: a source that lacks the layer says so") {

@@ -238,7 +238,7 @@ TEST_CASE(
     }
     NodeDescription description = bench.driver().node().description();
     description.hostname = "w1";
-    bench.deliver(bench.peer, wire::Register{description, {"10.0.0.2", 2377}, 7, 1});
+    bench.deliver(bench.peer, wire::Register{description, {"10.0.0.2", 2377}, 7, 1, kFeatureLevel});
     uint64_t session = 0;
     for (const auto& [to, bytes] : bench.sent) {
       const auto message = std::get<node::Message>(wire::decode<Envelope>(bytes).value().content);

@@ -333,10 +333,4 @@ TEST_CASE("erased blocks at the end of the log are reported once") {
   }
 }
 
-TEST_CASE("zeros are unused space in a log that an older version has filled") {
-  const std::string log = std::string(1024, '\0') + std::string(512, '\xff');
-  CHECK(find_erased_sector(log, 1, true) == size_t{512});
-  CHECK(find_erased_sector(log, 1, false) == size_t{1024});
-}
-
 }  // namespace es::store

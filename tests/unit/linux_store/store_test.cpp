@@ -226,7 +226,7 @@ TEST_CASE("a store of format 1 is refused, and stays as it is") {
     const auto store = open_on(disk, loaded);
     REQUIRE_FALSE(store.ok());
     CHECK(store.error().code == Errc::kUnsupported);
-    CHECK(store.error().message.starts_with("store/edge.db in the data directory has format 1"));
+    CHECK(store.error() == unsupported_data());
     CHECK(disk.files == files);
   }
 }

@@ -53,10 +53,14 @@ TEST_CASE("a stored label may get another value, unless it is a setting and that
   CHECK_FALSE(check_labels(LabelPlace::kContainer, {{kPidLabel, "b"}}, {{kPidLabel, "a"}}).ok());
 }
 
-TEST_CASE("only a setting in its place needs a feature level") {
-  CHECK(feature_level_of(LabelPlace::kContainer, {{kPidLabel, "host"}}) == kHardwareLevel);
-  CHECK(feature_level_of(LabelPlace::kService, {{kPidLabel, "host"}}) == kFirstFeatureLevel);
+#ifdef ES_SAMPLE_OBJECTS
+TEST_CASE("only a new setting in its place needs a feature level") {
+  const Labels sample{{"edgeswarm.sample.a", "1"}};
+  CHECK(feature_level_of(LabelPlace::kContainer, sample) == kFeatureLevel + 1);
+  CHECK(feature_level_of(LabelPlace::kService, sample) == 0);
+  CHECK(feature_level_of(LabelPlace::kContainer, {{kPidLabel, "host"}}) == 0);
 }
+#endif
 
 TEST_CASE("a device is HOST[:CONTAINER][:PERMISSIONS] or a CDI name") {
   const std::pair<const char*, const char*> cases[] = {

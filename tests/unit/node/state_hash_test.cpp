@@ -48,17 +48,6 @@ TEST_CASE(
   CHECK(restored.state_hash() == tables.state_hash());
 }
 
-TEST_CASE("tables from an older version have no state hash, and are never compared") {
-  state::Tables older;
-  REQUIRE(older.restore(std::string("\x08\x07", 2)).ok());  // only field 1, the index
-  CHECK(older.index() == 7);
-  static_cast<void>(older.apply(8, change(1)));
-  CHECK(older.state_hash() == 0);
-  StateHashLog hashes;
-  hashes.record(older);
-  CHECK(hashes.compare(8, 1234) == Comparison::kUnknown);
-}
-
 TEST_CASE("how a manager compares its state hash with the leader's") {
   state::Tables tables;
   StateHashLog hashes;
@@ -75,7 +64,6 @@ TEST_CASE("how a manager compares its state hash with the leader's") {
   CHECK(hashes.compare(5, known[1]) == Comparison::kDiffers);  // that entry changed no tables
   CHECK(hashes.compare(1, 5) == Comparison::kUnknown);
   CHECK(hashes.compare(7, 5) == Comparison::kNotYet);
-  CHECK(hashes.compare(4, 0) == Comparison::kUnknown);  // from an older version
   for (uint64_t i = 4; i < 4 + kMaxStateHashes; ++i) {
     static_cast<void>(tables.apply(2 * i, change(i)));
     hashes.record(tables);

@@ -11,7 +11,7 @@ TEST_CASE("an image is superseded when it leaves the rollback, until it gets a n
   state::Tables tables;
   Cluster cluster;
   cluster.id = ClusterId{{1, 1}};
-  cluster.feature_level = kDeployLevel;
+  cluster.feature_level = kFeatureLevel;
   REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);
   state::Draft draft(tables);
   Node node;

@@ -4,20 +4,22 @@
 
 namespace es::orchestrator {
 
+#ifdef ES_SAMPLE_OBJECTS
 TEST_CASE("a setting is refused while a node that could run its tasks does not know it") {
   SmallCluster cluster;
   cluster.add_node("new");
   cluster.add_node("old");
-  cluster.change_node("new", [](Node& node) { node.feature_level = kHardwareLevel; });
-  cluster.change_node("old", [](Node& node) { node.feature_level = kHardwareLevel - 1; });
+  cluster.change_node("new", [](Node& node) { node.feature_level = kSampleLevel; });
+  cluster.change_node("old", [](Node& node) { node.feature_level = kFeatureLevel; });
   ServiceSpec spec = spec_of("app");
-  spec.task.own().container.labels[kPrivilegedLabel] = "true";
+  spec.task.own().container.labels["edgeswarm.sample.a"] = "true";
   const auto refused = cluster.execute(CreateService{spec});
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().message.starts_with("node old runs an older version"));
   spec.task.own().placement.constraints = {"node.hostname!=old"};
   CHECK(cluster.execute(CreateService{spec}).ok());
 }
+#endif
 
 TEST_CASE("settings that contradict each other are refused") {
   const Labels cases[] = {

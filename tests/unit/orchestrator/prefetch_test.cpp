@@ -10,7 +10,7 @@ namespace {
 // Each of two nodes runs one task, and the update of the first one waits for its image.
 struct SlowUpdate {
   const std::string image = "app:2@sha256:" + std::string(64, '2');
-  SmallCluster cluster{kHardwareLevel};
+  SmallCluster cluster;
 
   explicit SlowUpdate(bool is_global, FailureAction action = FailureAction::kPause,
                       int64_t memory_bytes = 0) {

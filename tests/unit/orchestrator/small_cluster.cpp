@@ -9,13 +9,12 @@
 
 namespace es::orchestrator {
 
-SmallCluster::SmallCluster(uint32_t feature_level)
+SmallCluster::SmallCluster()
     : loop_(std::make_unique<ControlLoop>(1)),
       scheduler_(std::make_unique<scheduler::Scheduler>()) {
   state::Draft draft(tables_);
   Cluster cluster;
   cluster.id = ClusterId::draw(prng_);
-  cluster.feature_level = feature_level;
   draft.put(cluster);
   propose(draft);
 }

@@ -21,8 +21,7 @@ constexpr int64_t kMiB = int64_t{1} << 20;
 
 class SmallCluster {
  public:
-  SmallCluster() : SmallCluster(kFirstFeatureLevel) {}
-  explicit SmallCluster(uint32_t feature_level);
+  SmallCluster();
 
   // The node is ready at once.
   NodeId add_node(const std::string& name, int64_t memory_bytes = kGiB, Labels labels = {});

@@ -24,7 +24,7 @@ struct RestoredTables {
   explicit RestoredTables(bool has_volume, uint64_t replicas = 1) {
     Cluster cluster;
     cluster.id = ClusterId{{2, 1}};
-    cluster.feature_level = kLifecycleLevel;
+    cluster.feature_level = kFeatureLevel;
     cluster.restored_at = WallTime{1'000};
     cluster.is_restoring = true;
     REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);

@@ -14,7 +14,7 @@ struct UpgradeRig {
   explicit UpgradeRig(std::string_view names) {
     Cluster cluster;
     cluster.id = ClusterId{{1, 1}};
-    cluster.feature_level = kLifecycleLevel;
+    cluster.feature_level = kFeatureLevel;
     REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);
     for (const char name : names) add(name);
     edit('A', [this](Node& node) { node.description.upgrade.bundle = bundle; });
@@ -25,7 +25,7 @@ struct UpgradeRig {
     Node node;
     node.id = id(name);
     node.description.hostname = {name};
-    node.feature_level = kLifecycleLevel;
+    node.feature_level = kFeatureLevel;
     if (name < 'a') {
       node.spec.role = NodeRole::kManager;
       node.manager = ManagerInfo{static_cast<uint64_t>(name)};
@@ -182,7 +182,7 @@ TEST_CASE("a rollback undoes the last upgrade that a node has completed") {
 }
 
 TEST_CASE("an upgrade holds the feature level, and cannot be rolled back once that has risen") {
-  constexpr uint32_t kNext = kLifecycleLevel + 1;
+  constexpr uint32_t kNext = kFeatureLevel + 1;
   UpgradeRig rig("Ax");
   CHECK(rig.start(true) == "there is no upgrade to roll back");
   CHECK_FALSE(holds_feature_level(rig.draft, kNext));
@@ -205,7 +205,7 @@ TEST_CASE("an upgrade holds the feature level, and cannot be rolled back once th
 }
 
 TEST_CASE("a correction or a rollback that fails on a manager still holds the feature level") {
-  constexpr uint32_t kNext = kLifecycleLevel + 1;
+  constexpr uint32_t kNext = kFeatureLevel + 1;
   for (const bool is_rollback : {false, true}) {
     UpgradeRig rig("Ax");
     REQUIRE(rig.start() == "");

@@ -17,7 +17,7 @@ struct MirroredCopy {
   MirroredCopy() {
     Cluster cluster;
     cluster.id = ClusterId{{2, 1}};
-    cluster.feature_level = kLifecycleLevel;
+    cluster.feature_level = kFeatureLevel;
     REQUIRE_FALSE(tables.apply(1, {{}, WallTime{5}, {cluster}}).refused);
     copy.id = VolumeCopyId{{3, 1}};
     copy.name = "data";

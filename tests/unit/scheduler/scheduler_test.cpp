@@ -116,22 +116,18 @@ TEST_CASE("reservations are exact: the 17th task of 256 MiB waits, and says why"
   CHECK(bench.reason() == "none is pending");
 }
 
-TEST_CASE("an older node gets no task whose health check, secret or volume it would ignore") {
-  std::vector<ContainerSpec> containers(3);
-  containers[0].health_check = HealthCheck{{"CMD", "true"}};
-  containers[1].secrets.emplace_back();
-  containers[2].mounts = {{MountType::kVolume, "data", "/data"}};
-  for (const ContainerSpec& container : containers) {
-    Bench bench;
-    bench.add("n1", [](Node& node) { node.feature_level = 2; });
-    bench.service.spec.task.own().container = container;
-    bench.place(1);
-    CHECK(bench.reason() == "no suitable node (edgeswarm needs an update on 1 node)");
-    bench.add("n2", [](Node& node) { node.feature_level = 3; });
-    bench.run();
-    CHECK(bench.placement()["n2"] == 1);
-  }
+#ifdef ES_SAMPLE_OBJECTS
+TEST_CASE("an older node gets no task with a setting that it would ignore") {
+  Bench bench;
+  bench.add("n1", [](Node& node) { node.feature_level = kFeatureLevel; });
+  bench.service.spec.task.own().container.labels["edgeswarm.sample.a"] = "true";
+  bench.place(1);
+  CHECK(bench.reason() == "no suitable node (edgeswarm needs an update on 1 node)");
+  bench.add("n2", [](Node& node) { node.feature_level = kSampleLevel; });
+  bench.run();
+  CHECK(bench.placement()["n2"] == 1);
 }
+#endif
 
 TEST_CASE("a node without the memory controller accepts only tasks without a memory reservation") {
   Bench bench;

@@ -60,8 +60,8 @@ struct TrackerBench final : View {
       }
     }
   }
-  void search(NodeId from, const std::string& key, bool is_tracked = true) {
-    tracker.receive(from, wire::ImageSearch{1, key, {}, is_tracked});
+  void search(NodeId from, const std::string& key) {
+    tracker.receive(from, wire::ImageSearch{1, key, {}});
     advance();
   }
   // All nodes reply to all polls.
@@ -84,15 +84,13 @@ wire::ImageOffer held_image(const char* content, bool is_original, bool is_compa
 }  // namespace
 
 TEST_CASE("of two nodes that search for an image that nobody has, the second waits for the first") {
-  for (const bool is_tracked : {true, false}) {
-    TrackerBench leader;
-    leader.search(Ids::kWorker, sim::digest_of_content("app"), is_tracked);
-    leader.search(Ids::kOther, sim::digest_of_content("app"), is_tracked);
-    CHECK(leader.polls.size() == 1);
-    leader.reply();
-    CHECK(leader.replies[Ids::kWorker].at(0) == wire::ImageOffers{1, {}, false});
-    CHECK(leader.replies[Ids::kOther].at(0).offers.at(0).node == Ids::kWorker);
-  }
+  TrackerBench leader;
+  leader.search(Ids::kWorker, sim::digest_of_content("app"));
+  leader.search(Ids::kOther, sim::digest_of_content("app"));
+  CHECK(leader.polls.size() == 1);
+  leader.reply();
+  CHECK(leader.replies[Ids::kWorker].at(0) == wire::ImageOffers{1, {}, false});
+  CHECK(leader.replies[Ids::kOther].at(0).offers.at(0).node == Ids::kWorker);
 }
 
 TEST_CASE("a worker cannot ask for a name that none of its tasks has") {
@@ -143,14 +141,6 @@ TEST_CASE("the reply for a digest names a node that is down only if it has the i
     leader.reply();
     CHECK(leader.replies[Ids::kWorker].at(0).missing_manager == (down == Ids::kOther ? "n4" : ""));
   }
-}
-
-TEST_CASE("an older node hears of no worker's image while a manager is down") {
-  TrackerBench leader;
-  leader.down = Ids::kSecondManager;
-  leader.search(Ids::kManager, "app:1", false);
-  leader.reply({{Ids::kWorker, held_image("app", true)}});
-  CHECK(leader.replies[Ids::kManager].at(0).offers.empty());
 }
 
 TEST_CASE("workers are not asked for a name that was loaded on a manager") {

@@ -510,10 +510,10 @@ TEST_CASE("slow: tables can be filled up to their limit, and can then be restore
   CHECK(again.snapshot() == tables.snapshot());
 }
 
-TEST_CASE("slow: an older version's snapshot beyond the limit is loaded, and may only shrink") {
+TEST_CASE("slow: a snapshot beyond the limit is loaded, and may only shrink") {
   Tables tables;
   fill(tables, kMaxRows);
-  // Current versions cannot make such tables, so join two snapshots.
+  // No change can make such tables, so join two snapshots.
   MoreTasks more;
   for (const Action& action :
        tasks_from(*tables.service(ServiceId{{1, 1}}), 300'001, 150).actions) {

@@ -64,6 +64,7 @@ TEST_CASE(
     "them") {
   LoneLeader alone;
   wire::Register registration;
+  registration.feature_level = kFeatureLevel;
   registration.description.hostname = "renamed";
   alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, registration); });
   const auto infos = alone.take<wire::SessionInfo>();
@@ -180,7 +181,10 @@ TEST_CASE("commands queue up to a bound of bytes") {
 
 TEST_CASE("new messages for the same state of a task are stored at a limited rate") {
   LoneLeader alone;
-  alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, wire::Register{}); });
+  alone.in_step([&](Step& step) {
+    alone.leader->register_node(step, kWorker,
+                                {.description = {}, .address = {}, .feature_level = kFeatureLevel});
+  });
   alone.complete_writes();
   const auto sessions = alone.take<wire::SessionInfo>();
   REQUIRE_FALSE(sessions.empty());

@@ -120,18 +120,46 @@ TEST_CASE("a node with an older version can be a worker, but not a manager") {
         "node worker runs an older version of edgeswarm; update it before you promote it");
 }
 
-TEST_CASE("a worker that does not know the secret of tunnels cannot join a cluster that has one") {
-  ClusterOptions options;
-  options.network_plan.tunnel_secret = 7;
-  Cluster cluster(options);
+TEST_CASE("a node below the oldest supported level cannot join, not even as a worker") {
+  Cluster cluster(ClusterOptions{});
   form(cluster, 1, 0);
   Board& old = cluster.add("old", board_description(), NodeRole::kWorker, NodeAvailability::kActive,
                            {}, "wrong");
   REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
-  old.install(kNetworkPlanLevel - 1);
+  old.install(kMinFeatureLevel - 1);
   old.join(0, cluster.tables()->cluster()->join_secrets.worker, NodeAvailability::kActive);
   REQUIRE(cluster.run_until(seconds(20), [&] { return !old.join_refusal().empty(); }));
-  CHECK(old.join_refusal().ends_with("update it first"));
+  CHECK(old.join_refusal() == kUnsupportedNode);
+}
+
+TEST_CASE("a member below the oldest supported level gets no session until it is updated") {
+  Cluster cluster(ClusterOptions{});
+  form(cluster, 1, 1);
+  Board& worker = cluster.board(1);
+  const auto runs_task = [&] {
+    const auto tasks = cluster.tables()->tasks_of_node(worker.id());
+    return !tasks.empty() && tasks.front()->status.state == TaskState::kRunning;
+  };
+  install(cluster, worker, kMinFeatureLevel - 1);
+  ServiceSpec spec = service("app");
+  spec.task.own().placement.constraints = {"node.role==worker"};
+  REQUIRE(cluster.command(orchestrator::CreateService{spec}).ok());
+  CHECK_FALSE(cluster.run_until(seconds(30), runs_task));
+  CHECK(cluster.tables()->node(worker.id())->feature_level == kFeatureLevel);
+  install(cluster, worker, kFeatureLevel);
+  CHECK(cluster.run_until(seconds(30), runs_task));
+}
+
+TEST_CASE("a manager refuses tables below the oldest supported level") {
+  es::Cluster old;
+  old.id = ClusterId{{1, 1}};
+  old.feature_level = kMinFeatureLevel - 1;
+  ports::Loaded loaded;
+  loaded.snapshot = node::Replica::first_batch(1, {{}, {}, {old}}).snapshot;
+  loaded.hard_state = {1, 0};
+  const auto started = node::Replica::start(1, 1, loaded);
+  REQUIRE_FALSE(started.ok());
+  CHECK(started.error() == unsupported_data());
 }
 
 }  // namespace es::sim
