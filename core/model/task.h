@@ -108,13 +108,15 @@ struct TaskStatus {
   std::string err;      // why it failed, in one sentence
   ContainerStatus container;
   Restarts restarts = {};
+  // The command that the scheduler recommends for a pending task; empty if it recommends none.
+  std::string advice = {};
 
   static constexpr auto fields() {
     using T = TaskStatus;
     return field_list(field(1, "Timestamp", &T::timestamp), field(2, "State", &T::state),
                       field(3, "Message", &T::message), field(4, "Err", &T::err),
                       field(5, "ContainerStatus", &T::container),
-                      field(6, "Restarts", &T::restarts));
+                      field(6, "Restarts", &T::restarts), field(7, "Advice", &T::advice));
   }
   bool operator==(const TaskStatus&) const = default;
 };

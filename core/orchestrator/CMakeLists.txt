@@ -1,1 +1,1 @@
-es_module(orchestrator DEPS allocator state)
+es_module(orchestrator DEPS allocator placement state)

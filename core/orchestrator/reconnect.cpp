@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include "core/model/task_devices.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/slot.h"
-#include "core/state/constraint.h"
+#include "core/placement/filter.h"
 #include "core/state/reservations.h"
 
 namespace es::orchestrator {
@@ -28,27 +27,25 @@ bool has_replacement(const Round& round, const Slot& slot, Predicate has) {
   });
 }
 
-bool is_eligible(const Round& round, const Service& service, const Task& task, const Node& node) {
-  Resources others = round.draft.base().usage_of(node.id).reserved;
-  state::subtract(others, task.spec->resources.reservations);
-  return node.spec.availability != NodeAvailability::kDrain &&
-         missing_device(node.devices, devices_of(*task.spec)) == nullptr &&
-         state::meets_constraints(service.spec.task->placement.constraints, node) &&
-         state::fits(state::allocatable(node), others, task.spec->resources.reservations);
+// The service's constraints count, because a change of only these does not replace a task.
+bool may_stay(const Round& round, const Service& service, Task task, const Ref<Node>& node) {
+  task.spec.own().placement.constraints = service.spec.task->placement.constraints;
+  return placement::may_stay(placement::request_for(round.draft, task),
+                             placement::candidate_without(round.draft, node, task));
 }
 
 // An original that does not serve, as after a reboot, still has its node's data and images. It
 // stays unless a replacement has started. So does one that has ended meanwhile: its restart policy
 // then decides.
 bool should_resume(const Round& round, const Service& service, const Slot& slot, const Task& task,
-                   const Node& node) {
+                   const Ref<Node>& node) {
   const auto serves = [](const Task& other) { return is_serving(other.status); };
   // A paused update leaves the old tasks running, because the new ones may not work.
   const bool is_only_one_that_works =
       is_update_paused(service) && serves(task) && !has_replacement(round, slot, serves);
-  if (is_dirty(service, task, &node) && !is_only_one_that_works) return false;
+  if (is_dirty(service, task, node.get()) && !is_only_one_that_works) return false;
   if (is_unhealthy(task.status) && !is_terminal(task.status.state)) return false;
-  if (!is_eligible(round, service, task, node)) return false;
+  if (!may_stay(round, service, task, node)) return false;
   const auto has_completed = [&](const Ref<Task>& other) {
     return other->status.state == TaskState::kComplete &&
            other->job_iteration == task.job_iteration;
@@ -96,7 +93,7 @@ void reconcile_original(Round& round, const Service& service, const Slot& slot, 
                             gives_up ? Connectivity::kConnected : Connectivity::kDisconnected);
   }
   if (!is_decided_now) return;
-  if (should_resume(round, service, slot, task, *node))
+  if (should_resume(round, service, slot, task, node))
     resume(round, service, slot, task);
   else
     set_connectivity(round, task, Connectivity::kConnected);

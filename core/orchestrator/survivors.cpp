@@ -9,8 +9,8 @@
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/volume_disputes.h"
+#include "core/placement/filter.h"
 #include "core/state/bounds.h"
-#include "core/state/constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/volume_bindings.h"
 
@@ -42,12 +42,16 @@ class TaskAdoption {
 // A specification names its secrets and networks by their random IDs. So a node cannot get at a
 // secret by claiming a task, unless it has had one with that secret.
 bool TaskAdoption::fits_service(const Task& reported, const Service& service) const {
+  using enum placement::Filter;
   const Task fresh = state::new_task_of(service, reported.id, {});
+  // The tables still have the backup's tasks and devices of the node, so these cannot be judged.
+  const auto outdated = {kResources, kHostPorts, kMaxTasks, kDevices, kFreeDevices};
   return *reported.spec == *fresh.spec && reported.job_iteration == fresh.job_iteration &&
          reported.host_ports.size() == fresh.host_ports.size() &&
          (reported.slot == 0) == is_global(service) && reported.slot <= state::kMaxRows &&
-         node_.spec.availability != NodeAvailability::kDrain &&
-         state::meets_constraints(fresh.spec->placement.constraints, node_);
+         placement::may_stay(placement::request_for(draft_, fresh),
+                             placement::candidate_without(draft_, draft_.node(node_.id), fresh),
+                             outdated);
 }
 
 bool TaskAdoption::has_valid_addresses(const Task& reported) const {

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "core/model/task_devices.h"
 #include "core/orchestrator/slot.h"
-#include "core/state/constraint.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -13,22 +11,6 @@ namespace es::orchestrator {
 namespace {
 
 using state::Ref;
-
-// The slots of services that exist, and use one of the copies.
-std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopies& copies) {
-  std::vector<VolumeClaim> claims;
-  for (const Ref<VolumeCopy>& copy : copies) {
-    for (const VolumeClaim& claim : copy->claims) {
-      const Ref<Service> service = draft.service_by_name(claim.service);
-      if (service && service->spec.mode.replicated &&
-          claim.slot <=
-              std::max<uint64_t>(service->spec.mode.replicated->replicas.value_or(1), 1) &&
-          std::ranges::count(claims, claim) == 0)
-        claims.push_back(claim);
-    }
-  }
-  return claims;
-}
 
 // The tasks of a job claim no volumes, but its next run needs all of them on one node.
 bool job_mounts_both(const state::Draft& draft, const std::string& first,
@@ -43,16 +25,6 @@ bool job_mounts_both(const state::Draft& draft, const std::string& first,
   });
 }
 
-// What the node's tasks reserve, and those that follow other volumes to it.
-Resources promised_resources(const state::Draft& draft, const Node& node) {
-  Resources taken = draft.base().usage_of(node.id).reserved;
-  VolumeCopies arriving = draft.all<VolumeCopy>();
-  std::erase_if(arriving, [&](const auto& one) { return !one->move || one->move->to != node.id; });
-  for (const VolumeClaim& claim : live_claims(draft, arriving))
-    state::add(taken, draft.service_by_name(claim.service)->spec.task->resources.reservations);
-  return taken;
-}
-
 // Prefers a node that has most of the data already, and then the one with the fewest tasks.
 Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
                            const VolumeCopies& copies) {
@@ -61,10 +33,11 @@ Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liv
                       node.description.board.is_impaired(),
                       draft.base().usage_of(node.id).task_count, node.meta.created_index);
   };
+  const OwnerCheck owners(draft, liveness, copies);
   Ref<Node> best;
   for (const Ref<Node>& node : draft.nodes()) {
     if ((!best || rank(*node) < rank(*best)) &&
-        fault_as_owner(draft, liveness, copies, *node).empty())
+        why_not_owner(draft, liveness, copies, owners, *node).empty())
       best = node;
   }
   return best;
@@ -89,8 +62,8 @@ VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& 
   return group;
 }
 
-std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& liveness,
-                            const VolumeCopy& copy, const Node& node) {
+std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopy& copy, const Node& node) {
   if (liveness.of(node.id) == NodeState::kDown) return "is down";
   if (liveness.of(node.id) != NodeState::kReady) return "is not ready";
   if (node.spec.availability == NodeAvailability::kDrain) return "is drained";
@@ -99,28 +72,12 @@ std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& li
   return {};
 }
 
-std::string fault_as_owner(const state::Draft& draft, const state::Liveness& liveness,
-                           const VolumeCopies& copies, const Node& node) {
+std::string why_not_owner(const state::Draft& draft, const state::Liveness& liveness,
+                          const VolumeCopies& copies, const OwnerCheck& owners, const Node& node) {
   for (const Ref<VolumeCopy>& copy : copies) {
-    if (std::string fault = fault_as_mirror(draft, liveness, *copy, node); !fault.empty())
-      return fault;
+    if (std::string why = why_not_mirror(draft, liveness, *copy, node); !why.empty()) return why;
   }
-  if (node.spec.availability == NodeAvailability::kPause) return "is paused";
-  Resources taken = promised_resources(draft, node);
-  for (const VolumeClaim& claim : live_claims(draft, copies)) {
-    const TaskSpec& task = *draft.service_by_name(claim.service)->spec.task;
-    const std::string service = "service " + claim.service;
-    if (!state::meets_constraints(task.placement.constraints, node))
-      return "does not meet the constraints of " + service;
-    if (!runs_any(node.description.platform, task.placement.image_platforms))
-      return "cannot run the image of " + service;
-    if (missing_device(node.devices, devices_of(task)) != nullptr)
-      return "lacks a device of " + service;
-    if (!state::fits(state::allocatable(node), taken, task.resources.reservations))
-      return "has no room for the reservations of " + service;
-    state::add(taken, task.resources.reservations);
-  }
-  return {};
+  return owners.why_ineligible(node.id);
 }
 
 Status check_movable(const state::Draft& draft, const state::Liveness& liveness,

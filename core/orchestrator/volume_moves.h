@@ -7,22 +7,22 @@
 
 #include "core/base/prng.h"
 #include "core/base/result.h"
+#include "core/orchestrator/owner_check.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
 
 namespace es::orchestrator {
 
-using VolumeCopies = std::vector<state::Ref<VolumeCopy>>;
-
 // Returns `copy`, and after it the copies of its node that some task needs together with it.
 VolumeCopies mounted_together(const state::Draft& draft, const state::Ref<VolumeCopy>& copy);
 
 // Returns why the node cannot keep a mirror of the copy, as in "is down"; empty: it can.
-std::string fault_as_mirror(const state::Draft& draft, const state::Liveness& liveness,
-                            const VolumeCopy& copy, const Node& node);
-// The same for becoming the owner of these copies, and running their tasks.
-std::string fault_as_owner(const state::Draft& draft, const state::Liveness& liveness,
-                           const VolumeCopies& copies, const Node& node);
+std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liveness,
+                           const VolumeCopy& copy, const Node& node);
+// Returns why the node cannot become the owner of the copies and run their tasks; empty: it can.
+// `owners` is the check for these copies.
+std::string why_not_owner(const state::Draft& draft, const state::Liveness& liveness,
+                          const VolumeCopies& copies, const OwnerCheck& owners, const Node& node);
 
 // Errors: kPrecondition if the copies, which are mounted_together(), cannot leave their node now.
 Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
@@ -31,7 +31,7 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
 // Adds a mirror on the node, unless there is one.
 void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng);
 
-// Pre: check_movable(), and `to` has no fault_as_owner().
+// Pre: check_movable(), and why_not_owner() is empty for `to`.
 void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool is_drain,
                 Prng& prng);
 // If the node is drained, starts a move for each bound volume that another node can take, unless

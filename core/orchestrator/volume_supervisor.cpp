@@ -34,16 +34,17 @@ bool is_useful(Round& round, const VolumeCopy& copy, const VolumeMirror& mirror)
 Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
   // After a promotion, volumes that are mounted together must be on one node again.
   const VolumeCopies group = mounted_together(round.draft, copy);
+  const OwnerCheck owners(round.draft, round.liveness, group);
   const auto rank = [&](const Node& node) {
     return std::tuple(
         std::ranges::none_of(group, [&](const auto& one) { return one->mirror_on(node.id); }),
-        !fault_as_owner(round.draft, round.liveness, group, node).empty(),
+        !why_not_owner(round.draft, round.liveness, group, owners, node).empty(),
         node.description.board.is_impaired(), round.draft.base().copies_mirrored_on(node.id).size(),
         node.meta.created_index);
   };
   Ref<Node> best;
   for (const Ref<Node>& node : round.draft.nodes()) {
-    if (fault_as_mirror(round.draft, round.liveness, *copy, *node).empty() &&
+    if (why_not_mirror(round.draft, round.liveness, *copy, *node).empty() &&
         (!best || rank(*node) < rank(*best)))
       best = node;
   }

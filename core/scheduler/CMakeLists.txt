@@ -1,1 +1,1 @@
-es_module(scheduler DEPS state)
+es_module(scheduler DEPS state placement)

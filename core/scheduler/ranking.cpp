@@ -14,7 +14,7 @@ namespace {
 // Finds the least loaded label value at one level, and keeps only its nodes in `among` and
 // `passing`.
 void keep_least_loaded(const std::string& descriptor, ServiceId service,
-                       const std::vector<Candidate>& all, std::vector<size_t>& among,
+                       const std::vector<placement::Candidate>& all, std::vector<size_t>& among,
                        std::vector<size_t>& passing) {
   std::map<std::string, int64_t> load;  // by label value; a missing label is the value ""
   const auto value_of = [&](size_t i) { return state::label_of(*all[i].node, descriptor); };
@@ -32,11 +32,11 @@ void keep_least_loaded(const std::string& descriptor, ServiceId service,
 
 }  // namespace
 
-std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all,
+std::vector<int64_t> spread_load(const Task& task, const std::vector<placement::Candidate>& all,
                                  size_t index) {
   const std::vector<PlacementPreference>& preferences = task.spec->placement.preferences;
   std::vector<int64_t> load(preferences.size());
-  for (const Candidate& other : all) {
+  for (const placement::Candidate& other : all) {
     for (size_t level = 0; level < preferences.size(); ++level) {
       const std::string& descriptor = preferences[level].spread.descriptor;
       if (state::label_of(*other.node, descriptor) != state::label_of(*all[index].node, descriptor))
@@ -48,7 +48,7 @@ std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>&
   return load;
 }
 
-size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
+size_t best_candidate(const Task& task, const std::vector<placement::Candidate>& all,
                       const std::vector<size_t>& passing, const FailureTracker& failures,
                       Instant now) {
   ES_ASSERT(!passing.empty());

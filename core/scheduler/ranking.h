@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "core/model/task.h"
-#include "core/scheduler/candidate.h"
+#include "core/placement/candidate.h"
 #include "core/scheduler/failures.h"
 
 namespace es::scheduler {
@@ -14,12 +14,13 @@ namespace es::scheduler {
 // level, it chooses the label value whose nodes (including those that do not pass) have the fewest
 // tasks of the service. Then, among these nodes: fewest recent failures once there are too many,
 // fewest tasks of the service, fewest tasks, oldest member.
-size_t best_candidate(const Task& task, const std::vector<Candidate>& all,
+size_t best_candidate(const Task& task, const std::vector<placement::Candidate>& all,
                       const std::vector<size_t>& passing, const FailureTracker& failures,
                       Instant now);
 
 // Returns how many tasks of the service share each preference's label value with the node
 // all[index], and last how many are on that node. Lower is better, compared in this order.
-std::vector<int64_t> spread_load(const Task& task, const std::vector<Candidate>& all, size_t index);
+std::vector<int64_t> spread_load(const Task& task, const std::vector<placement::Candidate>& all,
+                                 size_t index);
 
 }  // namespace es::scheduler

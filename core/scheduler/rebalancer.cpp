@@ -6,7 +6,7 @@
 
 #include "core/model/restart_policy.h"
 #include "core/model/task_volumes.h"
-#include "core/scheduler/filter.h"
+#include "core/placement/filter.h"
 #include "core/scheduler/ranking.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
@@ -56,7 +56,7 @@ class MovePlanner {
     const auto from = candidates_.index_of(task.node_id);
     const auto home = candidates_.index_of(task.home_node);
     if (!from || !home || is_less_reliable(*home, *from) ||
-        !FilterPipeline().passes(request_for(draft_, task), node(*home)))
+        placement::first_failure(placement::request_for(draft_, task), node(*home)))
       return false;
     candidates_.remove(task);
     const bool is_even =
@@ -87,7 +87,7 @@ class MovePlanner {
   }
 
  private:
-  const Candidate& node(size_t index) const { return candidates_.all()[index]; }
+  const placement::Candidate& node(size_t index) const { return candidates_.all()[index]; }
 
   bool is_less_reliable(size_t to, size_t from) const {
     return node(to).is_impaired() && !node(from).is_impaired();
@@ -101,14 +101,14 @@ class MovePlanner {
 
   // Each move lowers a load, so rebalancing ends.
   std::optional<size_t> better_node(const Task& task, size_t from, NodeId only_to) {
-    const Request request = request_for(draft_, task);
+    const placement::Request request = placement::request_for(draft_, task);
     std::optional<size_t> best;
     candidates_.remove(task);
     std::vector<int64_t> lowest =
         only_to.empty() ? load(task, from) : spread_load(task, candidates_.all(), from);
     for (size_t i = 0; i < candidates_.all().size(); ++i) {
       if (!only_to.empty() && node(i).node->id != only_to) continue;
-      if (is_less_reliable(i, from) || !FilterPipeline().passes(request, node(i))) continue;
+      if (is_less_reliable(i, from) || placement::first_failure(request, node(i))) continue;
       std::vector<int64_t> levels = load(task, i);
       if (levels >= lowest) continue;
       lowest = std::move(levels);
@@ -132,7 +132,7 @@ class MovePlanner {
   Draft& draft_;
   WallTime wall_;
   Prng& prng_;
-  Candidates candidates_;
+  placement::Candidates candidates_;
 };
 
 void forget_home(Draft& draft, const std::set<TaskId>& tasks) {

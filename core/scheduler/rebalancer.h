@@ -11,7 +11,7 @@
 
 #include "core/base/prng.h"
 #include "core/model/failover.h"
-#include "core/scheduler/candidate.h"
+#include "core/placement/candidate.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
 #include "core/state/liveness.h"

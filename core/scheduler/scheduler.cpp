@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "core/scheduler/candidate.h"
-#include "core/scheduler/filter.h"
+#include "core/placement/candidate.h"
+#include "core/placement/filter.h"
 #include "core/scheduler/ranking.h"
 #include "core/state/device_bindings.h"
 #include "core/state/prefetch.h"
@@ -20,6 +20,11 @@ namespace es::scheduler {
 
 namespace {
 
+using placement::Candidate;
+using placement::DeviceConstraint;
+using placement::FilterPipeline;
+using placement::PendingReason;
+using placement::Request;
 using state::Draft;
 using state::Ref;
 using state::TaskGroup;
@@ -46,7 +51,8 @@ void sort_by_priority(const Draft& draft, std::vector<Ref<Task>>& tasks,
                       const state::Successors& successors) {
   std::set<TaskId> first;
   for (const Ref<Task>& task : tasks) {
-    if (successors.contains({task->service_id, task->id}) || reclaims_devices(draft, *task))
+    if (successors.contains({task->service_id, task->id}) ||
+        placement::reclaims_devices(draft, *task))
       first.insert(task->id);
   }
   const auto priority = [&](const Ref<Task>& task) {
@@ -123,7 +129,7 @@ class Round {
         candidates_(draft, liveness) {}
 
   bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
-  std::string pending_reason(const Task& task) const { return filter_nodes(task).pending_reason; }
+  PendingReason pending_reason(const Task& task) const { return filter_nodes(task).pending_reason; }
 
   // The spread does not count a task that runs only until its successor has its image. Call this
   // once for a service.
@@ -163,20 +169,23 @@ class Round {
   }
 
   // No effect if the task has a node by now.
-  void mark_pending(const Task& task, const std::string& why) {
+  void mark_pending(const Task& task, const PendingReason& why) {
     const Ref<Task> current = draft_.task(task.id);
-    if (!state::needs_node(*current) || current->status.err == why) return;
+    if (!state::needs_node(*current) ||
+        (current->status.err == why.text && current->status.advice == why.advice))
+      return;
     Task waiting = *current;
     waiting.status.timestamp = wall_;
     waiting.status.message = "pending task scheduling";
-    waiting.status.err = why;
+    waiting.status.err = why.text;
+    waiting.status.advice = why.advice;
     draft_.put(std::move(waiting));
   }
 
  private:
   struct FilterResult {
     std::vector<size_t> passing;
-    std::string pending_reason;
+    PendingReason pending_reason;
   };
 
   // Returns why the node does not get the task.
@@ -184,11 +193,7 @@ class Round {
     const auto index = candidates_.index_of(node);
     if (!index) return draft_.node(node) ? "runs no tasks" : "was removed";
     const Candidate& owner = candidates_.all()[*index];
-    const NodeAvailability availability = owner.node->spec.availability;
-    if (owner.state == NodeState::kDown) return "is down";
-    if (availability == NodeAvailability::kDrain) return "is drained";
-    if (availability == NodeAvailability::kPause) return "is paused";
-    if (owner.state != NodeState::kReady || owner.disconnected_count() > 0) return "is not ready";
+    if (!owner.is_available()) return placement::why_unavailable(owner);
     const DeviceConstraint& wanted = request.devices;
     if (const DeviceMapping* absent = unreported_device(owner.node->devices, wanted.devices))
       return "does not have device " + absent->host;
@@ -213,13 +218,15 @@ class Round {
     return ready.empty() ? others : ready;
   }
 
-  std::string volume_reason(const Request& request) const {
+  PendingReason volume_reason(const Request& request) const {
     const VolumeCopy& copy = *request.volumes.copies.front();
     const auto index = candidates_.index_of(copy.node_id);
-    if (index && candidates_.all()[*index].state == NodeState::kReady) {
-      if (copy.move) return "volume " + copy.name + " is moving to " + hostname_of(copy.move->to);
+    const Candidate* const owner = index ? &candidates_.all()[*index] : nullptr;
+    if (owner != nullptr && owner->state == NodeState::kReady) {
+      if (copy.move) return {"volume " + copy.name + " is moving to " + hostname_of(copy.move->to)};
       if (!copy.promoted_from.empty())
-        return "the mirror of volume " + copy.name + " on " + copy.hostname + " is being promoted";
+        return {"the mirror of volume " + copy.name + " on " + copy.hostname +
+                " is being promoted"};
     }
     std::string fault = fault_of(request, copy.node_id);
     const DeviceConstraint& wanted = request.devices;
@@ -227,7 +234,7 @@ class Round {
         wanted.devices.empty() ? std::vector<NodeId>() : nodes_with(wanted);
     if (!nodes.empty() && std::ranges::count(nodes, copy.node_id) == 0)
       fault += "; the task has its " + wanted.text() + " on " + hostname_of(nodes.front());
-    return stranded_reason(draft_, copy, fault);
+    return placement::stranded_reason(draft_, copy, owner, fault);
   }
 
   // `filtered`: the explanation of the filters.
@@ -247,15 +254,15 @@ class Round {
   FilterResult filter_nodes(const Task& task) const {
     FilterResult found;
     FilterPipeline pipeline;
-    const Request request = request_for(draft_, task);
+    const Request request = placement::request_for(draft_, task);
     const auto check = [&](size_t i) {
       if (pipeline.passes(request, candidates_.all()[i])) found.passing.push_back(i);
     };
     if (!task.node_id.empty()) {
       if (const auto index = candidates_.index_of(task.node_id)) check(*index);
-      if (found.passing.empty()) found.pending_reason = pipeline.explanation();
+      if (found.passing.empty()) found.pending_reason.text = pipeline.explanation();
       if (request.devices.in_use.contains(task.node_id))
-        found.pending_reason = "the node " + request.devices.in_use.at(task.node_id);
+        found.pending_reason.text = "the node " + request.devices.in_use.at(task.node_id);
       return found;
     }
     if (awaits_device_reports_ && request.devices.awaits_report(candidates_.all())) return found;
@@ -268,10 +275,11 @@ class Round {
     } else if (!request.volumes.copies.empty()) {
       found.pending_reason = volume_reason(request);
     } else if (!request.devices.devices.empty()) {
-      found.pending_reason = device_reason(request, pipeline.explanation());
+      found.pending_reason.text = device_reason(request, pipeline.explanation());
     } else {
       const std::string why = pipeline.explanation();
-      found.pending_reason = why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
+      found.pending_reason.text =
+          why.empty() ? "no suitable node" : "no suitable node (" + why + ")";
     }
     return found;
   }
@@ -281,7 +289,7 @@ class Round {
   Instant now_;
   WallTime wall_;
   bool awaits_device_reports_;
-  Candidates candidates_;
+  placement::Candidates candidates_;
 };
 
 }  // namespace
@@ -357,7 +365,7 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   }
   // Do this after all placements, so that the next run finds the same reasons.
   for (const auto& [group, task] : unschedulable) {
-    const std::string why = round.pending_reason(*task);
+    const PendingReason why = round.pending_reason(*task);
     const auto known = reasons_.find(group);
     const bool is_new_reason = known == reasons_.end() || known->second != why;
     queue.each(group, [&](const Ref<Task>& waiting) {

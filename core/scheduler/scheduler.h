@@ -15,6 +15,7 @@
 #include <string>
 
 #include "core/base/time.h"
+#include "core/placement/pending_reason.h"
 #include "core/scheduler/failures.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
@@ -48,7 +49,7 @@ class Scheduler {
 
   FailureTracker failures_;
   // Why the tasks of a group have no node. The status of each task says the same.
-  std::map<state::TaskGroup, std::string> reasons_;
+  std::map<state::TaskGroup, placement::PendingReason> reasons_;
   std::set<state::TaskGroup> shrunk_groups_;  // groups that a task has left since the last run
   bool needs_resync_ = true;
   // After a service has named devices, its tasks wait until all nodes have looked for them, but not

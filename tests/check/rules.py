@@ -22,11 +22,13 @@ from documents import document_violations, documents
 CORE = {"base": set(), "text_template": {"base"}, "model": {"base", "text_template"}, "wire": {"base", "model"}}
 for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
-for _module in ("scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
+for _module in ("placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
     CORE[_module] = {"base", "model", "wire", "state"}
 CORE["membership"] = {"base"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
 CORE["orchestrator"].add("allocator")  # a command must know whether a range is free
+for _module in ("scheduler", "orchestrator"):
+    CORE[_module].add("placement")  # both give nodes to tasks
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 

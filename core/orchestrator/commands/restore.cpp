@@ -6,7 +6,6 @@
 
 #include "core/orchestrator/volume_disputes.h"
 #include "core/orchestrator/volume_moves.h"
-#include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
@@ -43,13 +42,13 @@ Result<state::Ref<VolumeCopy>> lost_copy(const state::Draft& draft, const std::s
   return copy;
 }
 
-bool can_run_users(const state::Draft& draft, const VolumeCopy& copy, const Node& node) {
-  return node.spec.availability == NodeAvailability::kActive &&
-         std::ranges::all_of(copy.claims, [&](const VolumeClaim& claim) {
-           const state::Ref<Service> service = draft.service_by_name(claim.service);
-           return !service ||
-                  state::meets_constraints(service->spec.task->placement.constraints, node);
-         });
+// A node counts as ready if it has reported since the restore began.
+state::Liveness confirmed_nodes(const state::Draft& draft) {
+  state::Liveness liveness;
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    if (!node->is_unconfirmed) liveness.set(node->id, NodeState::kReady);
+  }
+  return liveness;
 }
 
 // An unbound copy belongs to its board, as that of a global service does. The new manager gets
@@ -89,13 +88,14 @@ Result<NodeId> restore_target(const state::Draft& draft, const std::string& name
   if (imported && imported->state == CopyState::kUnbound && draft.node(manager) &&
       imported->meta.created_index >= draft.node(manager)->meta.created_index)
     return manager;
+  const OwnerCheck owners(draft, confirmed_nodes(draft), {copy});
   NodeId best;
   std::tuple<bool, bool, bool> best_rank;
   for (const state::Ref<Node>& node : draft.nodes()) {
     if (node->is_unconfirmed || (node->id != from && state::copy_on(draft, name, node->id)))
       continue;
     // The other volumes of its task may still be with an owner that has lost only this one.
-    const std::tuple rank(can_run_users(draft, *copy, *node), node->id == from,
+    const std::tuple rank(owners.why_ineligible(node->id).empty(), node->id == from,
                           node->id == manager);
     if (!best.empty() && rank <= best_rank) continue;
     best = node->id;

@@ -106,7 +106,8 @@ Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft
   }
   const VolumeCopies copies = mounted_together(draft, copy);
   ES_CHECK(check_movable(draft, context.liveness, copies));
-  if (const std::string fault = fault_as_owner(draft, context.liveness, copies, *target);
+  const OwnerCheck owners(draft, context.liveness, copies);
+  if (const std::string fault = why_not_owner(draft, context.liveness, copies, owners, *target);
       !fault.empty()) {
     return Error{Errc::kPrecondition, "volume " + copy->name + " cannot move to " +
                                           target->description.hostname + ", which " + fault +
@@ -158,7 +159,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       (mirror->age_at_loss ? " before its node was lost" : " since its last pass"));
   warn_about_release(draft, context.liveness, *copy, result.warnings);
   if (const std::string fault =
-          fault_as_owner(draft, context.liveness, {copy}, *draft.node(mirror->node_id));
+          OwnerCheck(draft, context.liveness, {copy}).why_ineligible(mirror->node_id);
       !fault.empty())
     result.warnings.push_back(holder + " " + fault + "; tasks wait until you change that");
   promote_mirror(draft, *copy, *mirror, context.wall, context.prng);

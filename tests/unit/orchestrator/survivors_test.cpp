@@ -8,7 +8,7 @@
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/commands/restore.h"
 #include "core/orchestrator/volume_inventory.h"
-#include "core/scheduler/volume_constraint.h"
+#include "core/placement/volume_constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/volume_bindings.h"
 #include "tests/unit/orchestrator/small_cluster.h"

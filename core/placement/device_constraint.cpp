@@ -1,11 +1,11 @@
-#include "core/scheduler/device_constraint.h"
+#include "core/placement/device_constraint.h"
 
 #include <algorithm>
 
 #include "core/state/device_bindings.h"
 #include "core/state/reservations.h"
 
-namespace es::scheduler {
+namespace es::placement {
 namespace {
 
 constexpr size_t kMaxDevicesNamed = 4;  // keeps a pending reason short
@@ -68,4 +68,4 @@ bool reclaims_devices(const state::Draft& draft, const Task& task) {
          });
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -1,4 +1,4 @@
-#include "core/scheduler/candidate.h"
+#include "core/placement/candidate.h"
 
 #include <algorithm>
 #include <tuple>
@@ -7,19 +7,33 @@
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
 
-namespace es::scheduler {
+namespace es::placement {
+
+namespace {
+
+Candidate committed_candidate(const state::Draft& draft, const state::Ref<Node>& node,
+                              NodeState state) {
+  Candidate candidate{node, state, state::allocatable(*node), &draft.base().usage_of(node->id), {}};
+  state::subtract(candidate.free, candidate.committed->reserved);
+  return candidate;
+}
+
+}  // namespace
+
+Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
+                            const Task& task) {
+  Candidate candidate = committed_candidate(draft, node, NodeState::kReady);
+  const state::Ref<Task> committed = draft.base().task(task.id);
+  if (committed && committed->node_id == node->id) candidate.drafted.remove(*committed);
+  return candidate;
+}
 
 Candidates::Candidates(const state::Draft& draft, const state::Liveness& liveness) {
   std::vector<state::Ref<Node>> ready = draft.nodes();
   for (const state::Ref<Node>& node : ready) {
     if (!state::runs_tasks(*node)) continue;
-    Candidate candidate{node,
-                        liveness.of(node->id),
-                        state::allocatable(*node),
-                        &draft.base().usage_of(node->id),
-                        {}};
+    Candidate candidate = committed_candidate(draft, node, liveness.of(node->id));
     candidate.has_inventory = liveness.has_inventory(node->id);
-    state::subtract(candidate.free, candidate.committed->reserved);
     all_.push_back(std::move(candidate));
   }
   std::erase_if(ready,
@@ -52,4 +66,4 @@ void Candidates::remove(const Task& task) {
   if (const auto index = index_of(task.node_id)) all_[*index].drafted.remove(task);
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "core/model/task_devices.h"
-#include "core/scheduler/candidate.h"
+#include "core/placement/candidate.h"
 #include "core/state/draft.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 struct DeviceConstraint {
   DeviceList devices;                    // empty: any node will do
@@ -36,4 +36,4 @@ DeviceConstraint device_constraint_of(const state::Draft& draft, const Task& tas
 // Returns true if the task names devices, and an earlier task of its slot has had a node.
 bool reclaims_devices(const state::Draft& draft, const Task& task);
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -1,13 +1,13 @@
-#include "core/scheduler/volume_constraint.h"
+#include "core/placement/volume_constraint.h"
 
 #include <algorithm>
 
 #include "core/model/task_volumes.h"
-#include "core/scheduler/volume_dispute.h"
+#include "core/placement/volume_dispute.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
-namespace es::scheduler {
+namespace es::placement {
 namespace {
 
 using state::Draft;
@@ -55,7 +55,7 @@ bool may_add_copy(const Draft& draft, const Service& service, const std::string&
 // Returns the copies of one volume among which the task must choose; none: it gets a new one. Sets
 // `conflict` if nothing shows which of several has the right data.
 Copies copies_for(const Draft& draft, const Service& service, const Task& task, const Copies& all,
-                  std::string& conflict) {
+                  PendingReason& conflict) {
   const Copies bound = in_state(all, CopyState::kBound);
   const VolumeClaim claim{service.spec.name, task.slot};
   Copies copies = filtered(bound, [&](const VolumeCopy& copy) { return copy.has_claim(claim); });
@@ -91,10 +91,10 @@ Copies copies_for(const Draft& draft, const Service& service, const Task& task, 
     return !node || state::meets_constraints(task.spec->placement.constraints, *node);
   });
   if (copies.size() > 1) {
-    conflict = location_of(draft, copies) +
-               ", and no copy is in use; choose one with a constraint, or set the others aside "
-               "with `edgeswarm volume release " +
-               copies.front()->name + " --node NODE`";
+    conflict = PendingReason::advising(
+        location_of(draft, copies) +
+            ", and no copy is in use; choose one with a constraint, or set the others aside with",
+        "edgeswarm volume release " + copies.front()->name + " --node NODE");
   }
   return copies;
 }
@@ -126,10 +126,12 @@ void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& con
   Copies common = filtered(constraint.copies,
                            [&](const VolumeCopy& copy) { return has_node(copies, copy.node_id); });
   if (common.empty()) {
-    constraint.conflict =
+    constraint.conflict = {
         location_of(draft, constraint.copies) + ", but " + location_of(draft, copies) +
-        "; bring them together with `edgeswarm volume move`, or start without the "
-        "data of one with `edgeswarm volume release`";
+            "; bring them together with `edgeswarm volume move`, or start without the "
+            "data of one with `edgeswarm volume release`",
+        "edgeswarm volume move " + copies.front()->name + " " +
+            state::hostname_of(draft, *constraint.copies.front())};
   } else {
     constraint.copies = std::move(common);
   }
@@ -164,30 +166,41 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
     }
     for (const Ref<VolumeCopy>& copy : all) exclude_if_in_transit(*copy, constraint);
     restrict_to(draft, copies_for(draft, *service, task, all, constraint.conflict), constraint);
-    if (std::string why = dispute_reason(draft, name, {service->spec.name, task.slot});
+    if (PendingReason why = dispute_reason(draft, name, {service->spec.name, task.slot});
         !why.empty())
       constraint.conflict = std::move(why);
   }
   return constraint;
 }
 
-std::string stranded_reason(const Draft& draft, const VolumeCopy& copy, const std::string& fault) {
+// The advice that keeps the most data comes first.
+PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const Candidate* owner,
+                              const std::string& fault) {
   const std::string& hostname = state::hostname_of(draft, copy);
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
   const std::string where = "volume " + copy.name + " is on " + hostname + ", which " + fault;
-  const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname) + "`";
+  const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname);
+  const std::string release = "edgeswarm volume release " + arguments;
   const VolumeMirror* const mirror = state::newest_mirror(copy);
-  if (mirror != nullptr && (fault.starts_with("is down") || !draft.node(copy.node_id))) {
-    return where + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
-           (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
-                                : ", of unknown age") +
-           ", run `edgeswarm volume promote " + arguments;
+  const bool is_lost =
+      owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
+  if (mirror != nullptr && is_lost) {
+    return PendingReason::advising(
+        where + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
+            (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
+                                 : ", of unknown age") +
+            ", run",
+        "edgeswarm volume promote " + arguments);
   }
-  if (!copy.move_error.empty() && fault.starts_with("is drained")) {
-    return where + "; " + copy.move_error + "; try again with `edgeswarm volume move " + copy.name +
-           " NODE`";
-  }
-  return where + "; to start without its data, run `edgeswarm volume release " + arguments;
+  if (owner == nullptr || owner->state != NodeState::kReady || copy.has_options)
+    return PendingReason::advising(where + "; to start without its data, run", release);
+  const std::string move =
+      "edgeswarm volume move " + copy.name + " NODE" + (is_only_copy ? "" : " --from " + hostname);
+  if (!copy.move_error.empty() && owner->node->spec.availability == NodeAvailability::kDrain)
+    return PendingReason::advising(where + "; " + copy.move_error + "; try again with", move);
+  return {
+      where + "; move it with `" + move + "`, or to start without its data, run `" + release + "`",
+      move};
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -1,4 +1,4 @@
-#include "core/scheduler/filter.h"
+#include "core/placement/filter.h"
 
 #include <algorithm>
 #include <numeric>
@@ -9,41 +9,24 @@
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 namespace {
 
-std::string on_nodes(const char* reason, size_t count) {
-  return std::string(reason) + " on " + std::to_string(count) + (count == 1 ? " node" : " nodes");
-}
-
-// A node that has just returned gets no tasks until it is decided which of its old ones resume.
-bool is_ready(const Request&, const Candidate& candidate) {
-  return candidate.state == NodeState::kReady && candidate.disconnected_count() == 0 &&
-         candidate.node->spec.availability == NodeAvailability::kActive;
-}
-std::string explain_ready(size_t count) {
-  return count == 1 ? "1 node not available for new tasks"
-                    : std::to_string(count) + " nodes not available for new tasks";
-}
+bool is_available(const Request&, const Candidate& candidate) { return candidate.is_available(); }
 
 bool can_reserve_memory(const Request& request, const Candidate& candidate) {
   return request.task.spec->resources.reservations.memory_bytes == 0 ||
          candidate.node->description.memory_controller;
 }
-std::string explain_memory(size_t count) { return on_nodes("memory controller off", count); }
 
 bool has_resources(const Request& request, const Candidate& candidate) {
   return state::fits(candidate.free, candidate.drafted.reserved,
                      request.task.spec->resources.reservations);
 }
-std::string explain_resources(size_t count) { return on_nodes("insufficient resources", count); }
 
 bool meets_constraints(const Request& request, const Candidate& candidate) {
   return state::meets_constraints(request.task.spec->placement.constraints, *candidate.node);
-}
-std::string explain_constraints(size_t count) {
-  return on_nodes("scheduling constraints not satisfied", count);
 }
 
 bool runs_image(const Request& request, const Candidate& candidate) {
@@ -57,42 +40,28 @@ bool runs_image(const Request& request, const Candidate& candidate) {
   return runs_any(node, placement.image_platforms) &&
          (placement.platforms.empty() || std::ranges::any_of(placement.platforms, runs_named));
 }
-std::string explain_platform(size_t count) { return on_nodes("unsupported platform", count); }
 
 bool is_new_enough(const Request& request, const Candidate& candidate) {
   return candidate.node->feature_level >=
          feature_level_of(LabelPlace::kContainer, request.task.spec->container.labels);
 }
-std::string explain_version(size_t count) { return on_nodes("edgeswarm needs an update", count); }
 
 bool has_networks(const Request& request, const Candidate& candidate) {
   const NodeDescription& node = candidate.node->description;
   if (!has_own_network(*request.task.spec)) return true;
   return node.task_networks && (node.overlay_networks || !request.needs_tunnel);
 }
-std::string explain_networks(size_t count) {
-  return on_nodes("kernel does not support the task's networks", count);
-}
 
 bool has_data_path(const Request& request, const Candidate& candidate) {
   return !candidate.is_isolated || !has_own_network(*request.task.spec);
-}
-std::string explain_data_path(size_t count) {
-  return on_nodes("no data path to the rest of the cluster", count);
 }
 
 bool can_encrypt(const Request& request, const Candidate& candidate) {
   return !request.is_encrypted || !candidate.node->description.tunnel_key.empty();
 }
-std::string explain_encryption(size_t count) {
-  return on_nodes("no WireGuard in the kernel, which encrypted networks need,", count);
-}
 
 bool has_ipv6(const Request& request, const Candidate& candidate) {
   return !request.has_ipv6 || candidate.node->description.ipv6_networks;
-}
-std::string explain_ipv6(size_t count) {
-  return on_nodes("no IPv6, which the task's networks need,", count);
 }
 
 bool has_free_ports(const Request& request, const Candidate& candidate) {
@@ -102,61 +71,114 @@ bool has_free_ports(const Request& request, const Candidate& candidate) {
                0;
   });
 }
-std::string explain_ports(size_t count) { return on_nodes("host-mode port already in use", count); }
 
 bool below_max_replicas(const Request& request, const Candidate& candidate) {
   const uint64_t limit = request.task.spec->placement.max_replicas;
   return limit == 0 || static_cast<uint64_t>(candidate.count_of(request.task.service_id)) < limit;
 }
-std::string explain_max_replicas(size_t) { return "max replicas per node limit exceed"; }
 
 bool has_volumes(const Request& request, const Candidate& candidate) {
   return request.volumes.allows(candidate.node->id) &&
          (candidate.has_inventory || !request.volumes.needs_inventory);
 }
-std::string explain_volumes(size_t count) {
-  return on_nodes("volumes not yet reported or set aside", count);
-}
 
 bool has_devices(const Request& request, const Candidate& candidate) {
   return request.devices.is_present_on(*candidate.node);
 }
-std::string explain_devices(size_t count) { return on_nodes("missing device", count); }
 
 bool has_free_devices(const Request& request, const Candidate& candidate) {
   return !request.devices.in_use.contains(candidate.node->id);
 }
-std::string explain_device_use(size_t count) { return on_nodes("serial device in use", count); }
 
 bool below_max_tasks(const Request&, const Candidate& candidate) {
   return candidate.held_count() < int64_t{kMaxTasksPerNode};
 }
-std::string explain_max_tasks(size_t count) {
-  return on_nodes(("limit of " + std::to_string(kMaxTasksPerNode) + " tasks reached").c_str(),
-                  count);
+
+struct FilterRow {
+  bool (*passes)(const Request& request, const Candidate& candidate);
+  // Docker Swarm's words for the failure, which " on 2 nodes" follows.
+  const char* summary;
+  // What the node does or lacks, which " service db" follows.
+  const char* fault;
+};
+
+// The rows have the order of the enumeration Filter.
+static_assert(kMaxTasksPerNode == 2000, "change the summary below");
+constexpr std::array<FilterRow, kFilterCount> kFilters = {{
+    {is_available, "", ""},
+    {can_reserve_memory, "memory controller off",
+     "has no memory controller for the reservation of"},
+    {has_resources, "insufficient resources", "has no room for the reservations of"},
+    {meets_constraints, "scheduling constraints not satisfied", "does not meet the constraints of"},
+    {runs_image, "unsupported platform", "cannot run the image of"},
+    {is_new_enough, "edgeswarm needs an update", "needs a newer edgeswarm for"},
+    {has_devices, "missing device", "lacks a device of"},
+    {has_free_devices, "serial device in use", "has given another task a serial device of"},
+    {has_networks, "kernel does not support the task's networks",
+     "has a kernel that does not support the networks of"},
+    {has_data_path, "no data path to the rest of the cluster",
+     "has no data path to the other nodes for"},
+    {can_encrypt, "no WireGuard in the kernel, which encrypted networks need,",
+     "has no WireGuard for the encrypted networks of"},
+    {has_ipv6, "no IPv6, which the task's networks need,", "has no IPv6 for the networks of"},
+    {has_free_ports, "host-mode port already in use", "has given another task a host-mode port of"},
+    {below_max_replicas, "", "has the most replicas that a node may have of"},
+    {below_max_tasks, "limit of 2000 tasks reached", "has too many tasks to take one of"},
+    // The scheduler explains the other causes of this failure itself.
+    {has_volumes, "volumes not yet reported or set aside", "does not have the volumes of"},
+}};
+
+std::string explain(Filter failed, size_t node_count) {
+  const std::string nodes = std::to_string(node_count) + (node_count == 1 ? " node" : " nodes");
+  if (failed == Filter::kAvailable) return nodes + " not available for new tasks";
+  if (failed == Filter::kMaxReplicas) return "max replicas per node limit exceed";
+  return kFilters[static_cast<size_t>(failed)].summary + (" on " + nodes);
+}
+
+using FilterMask = uint32_t;
+
+FilterMask mask_of(std::initializer_list<Filter> filters) {
+  FilterMask mask = 0;
+  for (const Filter one : filters) mask |= FilterMask{1} << static_cast<size_t>(one);
+  return mask;
+}
+
+std::optional<Filter> first_failure_outside(FilterMask skipped, const Request& request,
+                                            const Candidate& candidate) {
+  for (size_t i = 0; i < kFilterCount; ++i) {
+    if ((skipped >> i & 1) == 0 && !kFilters[i].passes(request, candidate))
+      return static_cast<Filter>(i);
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
-const std::array<Filter, kFilterCount> kFilters = {{
-    {is_ready, explain_ready},
-    // Before has_resources: without the controller, a node offers no memory.
-    {can_reserve_memory, explain_memory},
-    {has_resources, explain_resources},
-    {meets_constraints, explain_constraints},
-    {runs_image, explain_platform},
-    {is_new_enough, explain_version},
-    {has_devices, explain_devices},
-    {has_free_devices, explain_device_use},
-    {has_networks, explain_networks},
-    {has_data_path, explain_data_path},
-    {can_encrypt, explain_encryption},
-    {has_ipv6, explain_ipv6},
-    {has_free_ports, explain_ports},
-    {below_max_replicas, explain_max_replicas},
-    {below_max_tasks, explain_max_tasks},
-    {has_volumes, explain_volumes},  // the scheduler explains the other causes itself
-}};
+std::optional<Filter> first_failure(const Request& request, const Candidate& candidate,
+                                    std::initializer_list<Filter> skipped) {
+  return first_failure_outside(mask_of(skipped), request, candidate);
+}
+
+bool may_stay(const Request& request, const Candidate& candidate,
+              std::initializer_list<Filter> skipped) {
+  const FilterMask only_for_new_tasks =
+      mask_of({Filter::kAvailable, Filter::kNetworks, Filter::kDataPath, Filter::kEncryption,
+               Filter::kIpv6, Filter::kMaxReplicas, Filter::kVolumes});
+  return candidate.node->spec.availability != NodeAvailability::kDrain &&
+         !first_failure_outside(only_for_new_tasks | mask_of(skipped), request, candidate);
+}
+
+const char* why_unavailable(const Candidate& candidate) {
+  const NodeAvailability availability = candidate.node->spec.availability;
+  if (candidate.state == NodeState::kDown) return "is down";
+  if (availability == NodeAvailability::kDrain) return "is drained";
+  return availability == NodeAvailability::kPause ? "is paused" : "is not ready";
+}
+
+std::string why_ineligible(Filter failed, const Request& request, const Candidate& candidate) {
+  if (failed == Filter::kAvailable) return why_unavailable(candidate);
+  return kFilters[static_cast<size_t>(failed)].fault + (" service " + request.task.service_name);
+}
 
 Request request_for(const state::Draft& draft, const Task& task) {
   Request request{task};
@@ -178,12 +200,9 @@ Request request_for(const state::Draft& draft, const Task& task) {
 }
 
 bool FilterPipeline::passes(const Request& request, const Candidate& candidate) {
-  for (size_t i = 0; i < kFilterCount; ++i) {
-    if (kFilters[i].passes(request, candidate)) continue;
-    ++rejections_[i];
-    return false;
-  }
-  return true;
+  const std::optional<Filter> failed = first_failure_outside(0, request, candidate);
+  if (failed) ++rejections_[static_cast<size_t>(*failed)];
+  return !failed;
 }
 
 std::string FilterPipeline::explanation() const {
@@ -195,9 +214,9 @@ std::string FilterPipeline::explanation() const {
   for (const size_t i : order) {
     if (rejections_[i] == 0) continue;
     if (!text.empty()) text += "; ";
-    text += kFilters[i].explain(rejections_[i]);
+    text += explain(static_cast<Filter>(i), rejections_[i]);
   }
   return text;
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -1,13 +1,13 @@
-#include "core/scheduler/volume_dispute.h"
+#include "core/placement/volume_dispute.h"
 
 #include <algorithm>
 
 #include "core/state/volume_bindings.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
-std::string dispute_reason(const state::Draft& draft, const std::string& name,
-                           const VolumeClaim& claim) {
+PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
+                             const VolumeClaim& claim) {
   std::vector<state::Ref<VolumeCopy>> copies = draft.copies_named(name);
   std::erase_if(copies, [](const auto& copy) { return copy->state != CopyState::kBound; });
   if (std::ranges::any_of(copies, [&](const auto& copy) { return copy->has_claim(claim); }))
@@ -31,15 +31,17 @@ std::string dispute_reason(const state::Draft& draft, const std::string& name,
     text += " is on " + owner + " according to the backup";
   if (older->is_missing) text += ", but is no longer there";
   if (const VolumeMirror* mirror = state::newest_mirror(*older); mirror && newer == nullptr) {
-    return text + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
-           ", run `edgeswarm volume promote " + name + " --node " + owner + "`";
+    return PendingReason::advising(text + "; to start with its mirror on " +
+                                       state::hostname_of(draft, mirror->node_id) + ", run",
+                                   "edgeswarm volume promote " + name + " --node " + owner);
   }
   if (newer == nullptr)
     text += "; to start without its data";
   else
     text += "; " + other + " has a copy that may be newer; to use that one";
-  return text + ", run `edgeswarm volume release " + name + " --node " +
-         (owner == other ? older->node_id.to_string() : owner) + "`";
+  return PendingReason::advising(text + ", run",
+                                 "edgeswarm volume release " + name + " --node " +
+                                     (owner == other ? older->node_id.to_string() : owner));
 }
 
-}  // namespace es::scheduler
+}  // namespace es::placement

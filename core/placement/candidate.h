@@ -13,7 +13,7 @@
 #include "core/state/liveness.h"
 #include "core/state/node_usage.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 struct Candidate {
   state::Ref<Node> node;
@@ -25,6 +25,12 @@ struct Candidate {
   bool has_inventory = false;  // see Liveness::has_inventory()
   bool is_isolated = false;    // see state::is_isolated()
 
+  // Returns true if the node takes new tasks. A node that has just returned takes none until it is
+  // decided which of its old tasks resume.
+  bool is_available() const {
+    return state == NodeState::kReady && disconnected_count() == 0 &&
+           node->spec.availability == NodeAvailability::kActive;
+  }
   bool is_impaired() const { return node->description.board.is_impaired(); }
   int64_t held_count() const { return committed->held_count + drafted.held_count; }
   int64_t task_count() const { return committed->task_count + drafted.task_count; }
@@ -35,6 +41,10 @@ struct Candidate {
     return committed->count_of(service) + drafted.count_of(service);
   }
 };
+
+// Returns the node as a candidate for a task that is already on it, without counting that task.
+Candidate candidate_without(const state::Draft& draft, const state::Ref<Node>& node,
+                            const Task& task);
 
 // All nodes that run tasks, in the order in which they joined. If everything else is equal, the
 // scheduler chooses the oldest member.
@@ -55,4 +65,4 @@ class Candidates {
   std::map<NodeId, size_t> indexes_;
 };
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -6,16 +6,18 @@
 #include <vector>
 
 #include "core/model/volume_copy.h"
+#include "core/placement/candidate.h"
+#include "core/placement/pending_reason.h"
 #include "core/state/draft.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 struct VolumeConstraint {
   // The task must run on the node of one of these copies, all of one volume. Empty: on any node.
   std::vector<state::Ref<VolumeCopy>> copies;
   // These nodes have yet to set a released copy aside or to promote a mirror, or hand the volume over
   std::set<NodeId> excluded;
-  std::string conflict;  // why no node is possible, with the remedy; empty: no conflict
+  PendingReason conflict;  // why no node is possible; empty: no conflict
 
   // A removed node had a copy. Any node that has not reported its volumes may be the same board.
   bool needs_inventory = false;
@@ -26,9 +28,10 @@ struct VolumeConstraint {
 // Returns the constraint for a task that needs a node.
 VolumeConstraint volume_constraint_of(const state::Draft& draft, const Task& task);
 
-// Returns the pending reason of a task whose data is in `copy`. `fault` is what the node does:
-// "is down".
-std::string stranded_reason(const state::Draft& draft, const VolumeCopy& copy,
-                            const std::string& fault);
+// Returns the pending reason of a task whose data is in `copy`, on a node that does not get the
+// task. `fault` says why not: "is paused". `owner` is that node; null if it was removed or runs no
+// tasks.
+PendingReason stranded_reason(const state::Draft& draft, const VolumeCopy& copy,
+                              const Candidate* owner, const std::string& fault);
 
-}  // namespace es::scheduler
+}  // namespace es::placement

@@ -4,13 +4,14 @@
 
 #include <string>
 
+#include "core/placement/pending_reason.h"
 #include "core/state/draft.h"
 
-namespace es::scheduler {
+namespace es::placement {
 
 // Returns the pending reason, with the remedy, for a task with this claim that mounts the volume
 // `name`; empty if its owner is not in doubt.
-std::string dispute_reason(const state::Draft& draft, const std::string& name,
-                           const VolumeClaim& claim);
+PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
+                             const VolumeClaim& claim);
 
-}  // namespace es::scheduler
+}  // namespace es::placement

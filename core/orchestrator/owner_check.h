@@ -1,0 +1,38 @@
+#pragma once
+// OwnerCheck: decides whether a node could own some volumes, by asking the placement filters about
+// the tasks that would follow the volumes there. Moves, drains, mirrors and restores use it.
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "core/placement/filter.h"
+
+namespace es::orchestrator {
+
+using VolumeCopies = std::vector<state::Ref<VolumeCopy>>;
+
+// Returns the claims on the copies whose slots exist, each claim once.
+std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopies& copies);
+
+class OwnerCheck {
+ public:
+  // `draft` must outlive the check, and must not change meanwhile.
+  OwnerCheck(const state::Draft& draft, const state::Liveness& liveness,
+             const VolumeCopies& copies);
+
+  // Returns why the node could not run all tasks that claim the copies, as in "is paused"; empty if
+  // it could.
+  std::string why_ineligible(NodeId node) const;
+
+ private:
+  void add_expected_tasks(placement::Candidate& candidate) const;
+
+  const state::Draft& draft_;
+  const placement::Candidates candidates_;
+  const std::vector<VolumeClaim> claims_;
+  std::deque<Task> tasks_;                    // one for each claim
+  std::vector<placement::Request> requests_;  // refer to `tasks_`
+};
+
+}  // namespace es::orchestrator

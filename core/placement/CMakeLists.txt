@@ -1,0 +1,1 @@
+es_module(placement DEPS state)

@@ -1,0 +1,84 @@
+#pragma once
+// The filters are the one answer to the question whether a node can run a task. Whatever gives a
+// task a node asks them: the scheduler, the rebalancer, moves of volumes, drains, restores, and the
+// resumption of a disconnected task. A caller to which a filter does not apply skips it by name, so
+// a new filter applies to all callers.
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <string>
+
+#include "core/model/task.h"
+#include "core/placement/candidate.h"
+#include "core/placement/device_constraint.h"
+#include "core/placement/volume_constraint.h"
+
+namespace es::placement {
+
+// A task that needs a node, and what it needs there.
+struct Request {
+  const Task& task;
+  bool needs_tunnel = false;  // other nodes must reach the task
+  bool is_encrypted = false;  // one of the task's networks is encrypted
+  bool has_ipv6 = false;      // one of the task's networks has IPv6
+  VolumeConstraint volumes = {};
+  DeviceConstraint devices = {};
+};
+
+// The result refers to `task`.
+Request request_for(const state::Draft& draft, const Task& task);
+
+// The filters, in the order of the checks. The first filter that fails is the reason for a node.
+enum class Filter : uint8_t {
+  kAvailable,
+  kMemoryController,  // before kResources: without the controller, a node offers no memory
+  kResources,
+  kConstraints,
+  kPlatform,
+  kVersion,
+  kDevices,
+  kFreeDevices,
+  kNetworks,
+  kDataPath,
+  kEncryption,
+  kIpv6,
+  kHostPorts,
+  kMaxReplicas,
+  kMaxTasks,
+  kVolumes,
+};
+constexpr size_t kFilterCount = static_cast<size_t>(Filter::kVolumes) + 1;
+
+// Returns the first filter, apart from the skipped ones, that refuses the node; nothing if the node
+// can run the task.
+std::optional<Filter> first_failure(const Request& request, const Candidate& candidate,
+                                    std::initializer_list<Filter> skipped = {});
+
+// Returns true if a task that already runs on the node may stay there. A running task is not stopped
+// by a pause of its node, has its networks and volumes, and is not among the tasks that `candidate`
+// counts.
+bool may_stay(const Request& request, const Candidate& candidate,
+              std::initializer_list<Filter> skipped = {});
+
+// Returns why a node fails Filter::kAvailable, as in "is drained".
+const char* why_unavailable(const Candidate& candidate);
+// Returns why a node fails the filter, as in "has no free host port for service db".
+std::string why_ineligible(Filter failed, const Request& request, const Candidate& candidate);
+
+// Applies the filters to tasks and nodes, and counts the reasons (SwarmKit: scheduler/pipeline.go).
+class FilterPipeline {
+ public:
+  bool passes(const Request& request, const Candidate& candidate);
+
+  // Returns the reasons in Docker Swarm's words, the most frequent first: "insufficient resources on
+  // 4 nodes; scheduling constraints not satisfied on 1 node". Empty if no node was refused.
+  std::string explanation() const;
+
+ private:
+  std::array<size_t, kFilterCount> rejections_{};
+};
+
+}  // namespace es::placement
