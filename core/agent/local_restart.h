@@ -6,9 +6,6 @@
 
 namespace es::agent {
 
-// The message of a task whose container was stopped for a reboot.
-constexpr const char* kStoppedByShutdown = "stopped because the node shuts down";
-
 // Returns when the task should get its next container if no leader decides otherwise, or kNever:
 // a task that has ended, or a successor that waits for its restart delay. Call it after each change
 // of the task, because the delay begins with the first call.

@@ -34,20 +34,16 @@ inline bool condition_allows_restart(const RestartPolicy& policy, TaskState stat
   return state != TaskState::kComplete || (policy.condition == RestartCondition::kAny && !is_job);
 }
 
-// The message of a task for which its node had no room. That is not the task's fault.
-constexpr const char* kRejectedByAdmission = "rejected";
-
-// The message of a task that `docker restart` has ended. It gets a successor, whatever its restart
+// Returns true if `docker restart` has ended the task. It gets a successor, whatever its restart
 // policy says.
-constexpr const char* kRestartRequested = "a client requested a restart";
 inline bool was_restart_requested(const TaskStatus& status) {
-  return status.state == TaskState::kShutdown && status.message == kRestartRequested;
+  return status.state == TaskState::kShutdown && status.reason == TaskReason::kRestartRequested;
 }
 
 // The Restarts::failure_streak of whatever follows a container that ended with `status`. An exit
 // code of 0 is no failure: some services do their work once per restart delay.
 inline uint64_t next_failure_streak(const TaskStatus& status) {
-  if (status.message == kRejectedByAdmission) return status.restarts.failure_streak;
+  if (status.reason == TaskReason::kAdmission) return status.restarts.failure_streak;
   const bool has_failed =
       status.state == TaskState::kFailed || status.state == TaskState::kRejected;
   return has_failed ? status.restarts.failure_streak + 1 : 0;

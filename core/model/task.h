@@ -101,6 +101,26 @@ struct Restarts {
   bool operator==(const Restarts&) const = default;
 };
 
+// Why a task has its status, for the cases on which code depends. The texts of a status are only for
+// people.
+enum class TaskReason : uint8_t {
+  kNone = 0,
+  kAdmission = 1,         // its node had no room for it, which is not the task's fault
+  kEvicted = 2,           // its node no longer meets its constraints or reservations
+  kRestartRequested = 3,  // `docker restart` has ended it
+  kNodeShutdown = 4,      // its container was stopped for a reboot
+  kVolume = 5,            // it is pending because of where its volumes are
+};
+constexpr auto enum_names(TaskReason) {
+  using enum TaskReason;
+  return std::array{EnumName{kNone, "none"},
+                    EnumName{kAdmission, "admission"},
+                    EnumName{kEvicted, "evicted"},
+                    EnumName{kRestartRequested, "restart-requested"},
+                    EnumName{kNodeShutdown, "node-shutdown"},
+                    EnumName{kVolume, "volume"}};
+}
+
 struct TaskStatus {
   WallTime timestamp;  // of the node that observed it
   TaskState state = TaskState::kNew;
@@ -108,6 +128,7 @@ struct TaskStatus {
   std::string err;      // why it failed, in one sentence
   ContainerStatus container;
   Restarts restarts = {};
+  TaskReason reason = TaskReason::kNone;
   // The command that the scheduler recommends for a pending task; empty if it recommends none.
   std::string advice = {};
 
@@ -116,7 +137,8 @@ struct TaskStatus {
     return field_list(field(1, "Timestamp", &T::timestamp), field(2, "State", &T::state),
                       field(3, "Message", &T::message), field(4, "Err", &T::err),
                       field(5, "ContainerStatus", &T::container),
-                      field(6, "Restarts", &T::restarts), field(7, "Advice", &T::advice));
+                      field(6, "Restarts", &T::restarts), field(7, "Advice", &T::advice),
+                      field(8, "Reason", &T::reason));
   }
   bool operator==(const TaskStatus&) const = default;
 };

@@ -13,7 +13,7 @@ namespace {
 using state::Ref;
 
 constexpr const char* kMessage = "task rejected by constraint enforcer";
-constexpr const char* kReason = "assigned node no longer meets constraints";
+constexpr const char* kEvictionError = "assigned node no longer meets constraints";
 
 // Returns true if this draft changed the node so that it no longer satisfies the constraints, or
 // made it active again.
@@ -46,7 +46,8 @@ void evict(Round& round, RestartSupervisor& restarts, const Task& task) {
   Task evicted = task;
   evicted.status.timestamp = round.wall;
   evicted.status.message = kMessage;
-  evicted.status.err = kReason;
+  evicted.status.err = kEvictionError;
+  evicted.status.reason = TaskReason::kEvicted;
   round.draft.put(evicted);
   const Ref<Service> service = round.draft.service(task.service_id);
   if (service)
@@ -87,9 +88,11 @@ void enforce_on_service(Round& round, RestartSupervisor& restarts, ServiceId id)
 }
 
 TaskStatus status_to_record(const Task& task, TaskStatus seen) {
-  if (task.status.err != kReason || is_terminal(task.status.state)) return seen;
+  seen.advice.clear();  // only the scheduler may recommend a command
+  if (task.status.reason != TaskReason::kEvicted || is_terminal(task.status.state)) return seen;
   seen.message = kMessage;
-  seen.err = kReason;
+  seen.err = kEvictionError;
+  seen.reason = TaskReason::kEvicted;
   if (is_terminal(seen.state)) seen.state = TaskState::kRejected;
   return seen;
 }

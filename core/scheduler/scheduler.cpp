@@ -179,6 +179,7 @@ class Round {
     waiting.status.message = "pending task scheduling";
     waiting.status.err = why.text;
     waiting.status.advice = why.advice;
+    waiting.status.reason = why.reason;
     draft_.put(std::move(waiting));
   }
 
@@ -270,10 +271,10 @@ class Round {
     const auto last = candidates_.index_of(request.devices.last_node);
     if (last && std::ranges::count(found.passing, *last) > 0) found.passing = {*last};
     if (!found.passing.empty()) return found;
-    if (!request.volumes.conflict.empty()) {
-      found.pending_reason = request.volumes.conflict;
-    } else if (!request.volumes.copies.empty()) {
-      found.pending_reason = volume_reason(request);
+    const placement::VolumeConstraint& volumes = request.volumes;
+    if (!volumes.conflict.empty() || !volumes.copies.empty()) {
+      found.pending_reason = volumes.conflict.empty() ? volume_reason(request) : volumes.conflict;
+      found.pending_reason.reason = TaskReason::kVolume;
     } else if (!request.devices.devices.empty()) {
       found.pending_reason.text = device_reason(request, pipeline.explanation());
     } else {

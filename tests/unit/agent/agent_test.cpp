@@ -46,7 +46,7 @@ TEST_CASE("tasks of one service share one copy of its specification, even after 
     records.push_back(
         wire::decode<TaskRecord>(wire::encode(TaskRecord{local.task, local.status})).value());
   }
-  bench.agent = Agent(NodeDescription{});
+  bench.replace_agent(NodeDescription{});
   bench.agent.restore(Instant{}, kWall, records, {});
   records.clear();
   CHECK(bench.agent.tasks().size() == 6);
@@ -213,7 +213,7 @@ TEST_CASE("a terminal state is reported only once it is saved; other reports do 
   bench.run(1);
   bench.exit(1, 0);
   bool saved = false;
-  const Agent::IsUnsaved is_unsaved = [&saved](TaskId id) { return id == id_of(1) && !saved; };
+  const IsUnsaved is_unsaved = [&saved](TaskId id) { return id == id_of(1) && !saved; };
   CHECK_FALSE(bench.agent.take_report(Instant{1}, is_unsaved));
   bench.run(2);
   const auto running = bench.agent.take_report(Instant{2}, is_unsaved);

@@ -90,6 +90,12 @@ struct Bench {
     agent.container_event(kWall, id_of(of), exited);
   }
 
+  // Replaces the agent with a new one, as a restart of the daemon does.
+  void replace_agent(NodeDescription node) {
+    std::destroy_at(&agent);
+    std::construct_at(&agent, std::move(node));
+  }
+
   Agent agent;
   uint64_t number = kSession;
   uint64_t sequence = 0;

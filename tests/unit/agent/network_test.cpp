@@ -33,7 +33,7 @@ struct NetworkBench : Bench {
     return writes;
   }
   void reboot(Instant now) {
-    agent = Agent(NodeDescription{});
+    replace_agent(NodeDescription{});
     std::vector<NetworkRecord> records;
     for (const auto& [id, record] : disk)
       records.push_back(wire::decode<NetworkRecord>(record).value());

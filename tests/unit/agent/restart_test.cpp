@@ -104,7 +104,7 @@ TEST_CASE("other tasks start again after a reboot, and do not serve until then")
 
 TEST_CASE("a task whose restart began without a leader does not serve until it runs") {
   Bench bench;
-  bench.agent = Agent(node_with(offer(1 << 30)));
+  bench.replace_agent(node_with(offer(1 << 30)));
   TaskStatus saved;
   saved.state = TaskState::kPreparing;  // the start of a container is not saved
   bench.agent.restore(Instant{0}, kWall, {{task(1), saved}}, {});

@@ -87,7 +87,7 @@ TEST_CASE("a task whose restart was requested gets a successor at once, against 
   Task ended;
   for (const auto& [id, task] : it.cluster.replica().rows<Task>()) ended = *task;
   ended.status.state = TaskState::kShutdown;
-  ended.status.message = kRestartRequested;
+  ended.status.reason = TaskReason::kRestartRequested;
   it.cluster.put(ended);
   it.cluster.tick();
   size_t successors = 0;

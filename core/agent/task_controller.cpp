@@ -1,0 +1,528 @@
+#include "core/agent/task_controller.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/agent/container.h"
+#include "core/agent/local_dependencies.h"
+#include "core/agent/local_restart.h"
+#include "core/agent/observed_status.h"
+#include "core/model/restart_policy.h"
+#include "core/wire/codec.h"
+
+namespace es::agent {
+
+namespace {
+
+// A program often ends because its device is gone, before the host has said so. So the end of a
+// container with devices is reported this much later. Must exceed the time until the next scan.
+constexpr Duration kDeviceExitDelay = seconds(1);
+// The grace period of a container that has lost a device, unless its service sets one. With the
+// usual 10 s, a program that ignores the stop signal would follow its device too late.
+constexpr Duration kDeviceGracePeriod = seconds(2);
+
+// Returns true if an earlier container of the task may have left files or anonymous volumes.
+bool may_have_remains(const LocalTask& local) {
+  return (local.container == ContainerPhase::kNone && local.is_restored) ||
+         is_interrupted(local.status) ||
+         (local.status.restarts.local_count > 0 && !is_terminal(local.status.state));
+}
+
+void resolve_device_paths(const DeviceInventory& present, ports::ContainerConfig& config) {
+  for (DeviceMapping& mapping : config.settings.devices) {
+    // Without udev, or before it has made the link, a by-id name is not a file.
+    const NodeDevice* const device = find_device(present, mapping.host);
+    if (device == nullptr || !has_identity(mapping.host)) continue;
+    // libusb opens a device by its numbers.
+    if (device->kind == DeviceClass::kUsb && mapping.container == mapping.host)
+      mapping.container = device->path;
+    mapping.host = device->path;
+  }
+}
+
+}  // namespace
+
+void TaskController::restore(WallTime wall, std::vector<TaskRecord> records,
+                             const std::vector<ports::AdoptedContainer>& containers) {
+  for (TaskRecord& record : records) {
+    LocalTask& local = tasks_.assigned[record.task.id];
+    local.task = std::move(record.task);
+    specs_.share(local.task);
+    local.volumes = named_volumes(local.task, node_);
+    local.devices.named = devices_of(*local.task.spec);
+    if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
+    local.status = std::move(record.status);
+    local.is_stopped_by_shutdown = local.status.reason == TaskReason::kNodeShutdown;
+    // What made the task fail may have been repaired.
+    if (wants_to_run(local.task)) local.status.restarts.failure_streak = 0;
+    // Probes that succeed are not saved. The log tells whether the task has become healthy.
+    if (!is_terminal(local.status.state) && !is_unhealthy(local.status) &&
+        !is_interrupted(local.status))
+      local.status.container.health = HealthState::kHealthy;
+    local.container =
+        is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
+    local.is_restored = local.container == ContainerPhase::kNone;
+  }
+  for (const ports::AdoptedContainer& found : containers) {
+    const auto known = tasks_.assigned.find(found.task);
+    if (known == tasks_.assigned.end()) {  // its record was never written, or was being removed
+      if (const auto* started = std::get_if<ports::ContainerStarted>(&found.last))
+        tasks_.terminating[found.task].unclaimed = *started;
+      else
+        container_event(wall, found.task, found.last);
+      continue;
+    }
+    // An end was already reported. A container that still runs must be stopped.
+    if (is_terminal(known->second.status.state) &&
+        !std::holds_alternative<ports::ContainerStarted>(found.last))
+      continue;
+    known->second.container = ContainerPhase::kStarting;
+    known->second.is_adopted = true;
+    container_event(wall, found.task, found.last);
+  }
+}
+
+void TaskController::accept(WallTime wall, const Task& task) {
+  if (const auto known = tasks_.assigned.find(task.id); known != tasks_.assigned.end()) {
+    LocalTask& local = known->second;
+    const TaskState before = local.task.desired_state;
+    // Until the leader has decided about a disconnected task, its container stays as it is.
+    local.task.connectivity = task.connectivity;
+    local.task.waits_for = task.waits_for;
+    if (!task.may_resume()) local.task.desired_state = task.desired_state;
+    adopt_terminal_status(local, task.status);
+    if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
+    local.task.status = task.status;
+    adopt_earlier_run(wall, local);
+    adopt_running_status(wall, local);
+    reconcile(wall, local);
+    if (task.may_resume()) local.mark_unreported();
+    // If there are no managers after a boot, the saved desired state decides.
+    if (local.task.desired_state != before) save(local);
+    return;
+  }
+  const std::optional<std::string> rejection = wants_to_run(task) || task.may_resume()
+                                                   ? tasks_.admission_error(task, node_.resources)
+                                                   : std::nullopt;
+  LocalTask& local = tasks_.assigned[task.id];
+  local.task = task;
+  specs_.share(local.task);
+  if (task.may_resume()) local.task.desired_state = TaskState::kReady;
+  local.volumes = named_volumes(task, node_);
+  local.devices.named = devices_of(*task.spec);
+  local.status = task.status;
+  const auto found = tasks_.terminating.extract(task.id);
+  if (found && found.mapped().unclaimed) {
+    local.is_adopted = true;
+    on_started(wall, local, *found.mapped().unclaimed);
+    save(local);
+  } else if (found) {  // forgotten, and assigned again before its container has ended
+    local.container = ContainerPhase::kStopping;
+  } else if (is_terminal(task.status.state)) {
+    local.container = ContainerPhase::kGone;
+  } else if (rejection) {
+    update_status(wall, local, TaskState::kRejected, "rejected", *rejection,
+                  TaskReason::kAdmission);
+    log_decision("task rejected by this node", task, *rejection);
+  } else {
+    if (has_ended_in_reboot(local, task.status))
+      recover_from_reboot(wall, local);
+    else if (task.status.state < TaskState::kAccepted)
+      update_status(wall, local, TaskState::kAccepted, "accepted");
+    reconcile(wall, local);
+  }
+}
+
+// The task has not failed, so its restart policy does not apply. It keeps its node, its addresses
+// and its anonymous volumes.
+void TaskController::recover_from_reboot(WallTime wall, LocalTask& local) {
+  if (!runs_once(local.task)) {
+    if (local.is_restored || !is_interrupted(local.status)) interrupt(wall, local, "restarting");
+    return;
+  }
+  local.container = ContainerPhase::kExited;  // its files may still exist
+  // Its processes may, too, if the runtime has lost its own records of them
+  effects_.push_back(StopContainer{local.task.id});
+  local.status.container.pid = 0;
+  update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node restarted");
+  save(local);
+}
+
+void TaskController::reconcile(WallTime wall, LocalTask& local) {
+  if (is_terminal(local.status.state)) return;
+  if (!wants_to_run(local.task)) {
+    request_stop(wall, local);
+    return;
+  }
+  switch (local.container) {
+    case ContainerPhase::kNone:
+      if (shutdown_ != ShutdownPhase::kNone) break;
+      local.container = ContainerPhase::kPreparing;
+      local.is_stopped_by_shutdown = false;
+      local.status.reason = TaskReason::kNone;
+      if (is_interrupted(local.status)) local.status.message = "restarting";
+      update_status(wall, local, TaskState::kPreparing, "preparing");
+      save(local);
+      effects_.push_back(MountImage{local.task.id, local.task.spec->container.image,
+                                    local.task.spec->container.login});
+      break;
+    case ContainerPhase::kPrepared:
+      if (!is_desired_to_work(local.task) || shutdown_ != ShutdownPhase::kNone) break;
+      if (local.task.may_resume() && !is_offline_) break;  // it may have been replaced
+      if (auto obstacle = obstacle_to_start(local))
+        update_status(wall, local, local.status.state, std::move(*obstacle));
+      else
+        start(wall, local);
+      break;
+    case ContainerPhase::kRunning:  // an earlier daemon may have begun to stop it
+      if (is_unhealthy(local.status)) request_stop(wall, local);
+      break;
+    default:
+      break;
+  }
+}
+
+// Returns what a prepared task waits for; nothing if it can start.
+std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& local) const {
+  if (is_offline_) {
+    if (auto dependency = local_dependency_to_wait_for(local.task, tasks_.assigned))
+      return dependency;
+  } else if (!local.task.waits_for.empty()) {
+    return local.task.waits_for;
+  }
+  for (const std::string& volume : local.volumes) {
+    if (volumes_.is_released(volume)) return "waiting until volume " + volume + " is set aside";
+    if (volumes_.is_in_transit(volume)) return "waiting for the move of volume " + volume;
+    // With start-first, and among replicas, the other task is not stopping when this one starts.
+    if (tasks_.has_open(volume, true))
+      return "waiting until the previous task has closed volume " + volume;
+  }
+  const DeviceList& wanted = local.devices.named;
+  if (wanted.empty()) return std::nullopt;
+  const DeviceMapping* const absent = unreported_device(devices_.inventory(), wanted);
+  if (absent != nullptr || devices_.fingerprint(wanted) == 0)
+    return "waiting for device " + (absent != nullptr ? *absent : wanted.front()).host;
+  if (const DeviceMapping* const taken = tasks_.taken_device(devices_.inventory(), wanted))
+    return "waiting until another task has closed device " + taken->host;
+  return std::nullopt;
+}
+
+void TaskController::preparing(Instant now, TaskId id, const std::string& message) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end() || known->second.container != ContainerPhase::kPreparing)
+    return;
+  LocalTask& local = known->second;
+  if (message != local.status.message || local.preparation.due() != kNever)
+    local.preparation.set(now, message);
+}
+
+void TaskController::prepared(WallTime wall, TaskId id, Result<Prepared> outcome) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end() || known->second.container != ContainerPhase::kPreparing) {
+    // The task was forgotten in the meantime, or a start that an earlier daemon requested has
+    // succeeded. In the second case, the prepared files are in use.
+    if (known == tasks_.assigned.end() || !owns_process(known->second.container)) unmount_image(id);
+    return;
+  }
+  LocalTask& local = known->second;
+  if (!outcome.ok()) {
+    local.container = ContainerPhase::kExited;
+    if (!wants_to_run(local.task)) return request_stop(wall, local);
+    update_status(wall, local, TaskState::kRejected, "preparing", outcome.error().message);
+    save(local);
+    return;
+  }
+  local.container = ContainerPhase::kPrepared;
+  prepared_.insert_or_assign(id, std::move(outcome).value());
+  update_status(wall, local, TaskState::kReady, "prepared");
+  reconcile(wall, local);
+}
+
+void TaskController::start(WallTime wall, LocalTask& local) {
+  const auto prepared = prepared_.find(local.task.id);
+  ES_ASSERT(prepared != prepared_.end());
+  auto config = make_container_config(local.task, prepared->second.image, prepared->second.rootfs,
+                                      node_, files_);
+  prepared_.erase(prepared);
+  if (is_interrupted(local.status))  // its message may say that it waits
+    update_status(wall, local, TaskState::kRunning, "restarting");
+  update_status(wall, local, TaskState::kStarting, "starting");
+  if (!config.ok()) {
+    local.container = ContainerPhase::kExited;
+    update_status(wall, local, TaskState::kFailed, "starting", config.error().message);
+    save(local);
+    return;
+  }
+  local.container = ContainerPhase::kStarting;
+  if (!is_interrupted(local.status)) {  // otherwise, it would count as serving from now on
+    local.status.container.health =
+        config->health_check ? HealthState::kStarting : HealthState::kHealthy;
+  }
+  resolve_device_paths(devices_.inventory(), *config);
+  if (!local.devices.named.empty() && !runs_once(local.task)) {
+    local.devices.fingerprint = devices_.fingerprint(local.devices.named);
+    save(local);  // the devices may change while no daemon runs
+  }
+  effects_.push_back(StartContainer{std::move(config).value()});
+}
+
+void TaskController::container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end()) {
+    if (const auto* started = std::get_if<ports::ContainerStarted>(&event)) {
+      // No record says what it reserves. The leader may still assign its task before the container
+      // has ended.
+      if (auto& unclaimed = tasks_.terminating[id].unclaimed)
+        unclaimed = *started;
+      else
+        effects_.push_back(StopContainer{id});
+    } else {
+      if (tasks_.terminating.erase(id) > 0) effects_.push_back(SaveTask{id, std::nullopt});
+      effects_.push_back(RemoveContainer{id});
+      unmount_image(id);
+    }
+    return;
+  }
+  LocalTask& local = known->second;
+  if (local.is_restored) local.mark_unreported();  // now it is an observation
+  if (const auto* container = std::get_if<ports::ContainerStarted>(&event)) {
+    on_started(wall, local, *container);
+  } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
+    local.container = ContainerPhase::kExited;
+    if (is_terminal(local.status.state)) return;  // as in on_exited()
+    if (interrupt_for_shutdown(wall, local)) return;
+    update_status(wall, local, TaskState::kFailed, "starting", failed->reason);
+    save(local);
+  } else {
+    on_exited(wall, local, std::get<ports::ContainerExited>(event));
+  }
+}
+
+void TaskController::on_started(WallTime wall, LocalTask& local,
+                                const ports::ContainerStarted& container) {
+  // If the task was stopped while it started, StopContainer was already sent, and the exit will
+  // follow.
+  const bool runs = container.pid != 0;
+  if (local.container != ContainerPhase::kStopping)
+    local.container = runs ? ContainerPhase::kRunning : ContainerPhase::kStarting;
+  // The container was starting when its task was reported as failed.
+  if (is_terminal(local.status.state)) return request_stop(wall, local);
+  if (!runs) return reconcile(wall, local);
+  if (is_interrupted(local.status)) {
+    if (!container.health_check) local.status.container.health = HealthState::kHealthy;
+    local.status.message = "waiting for the health check";
+    local.status.reason = TaskReason::kNone;
+    local.mark_unreported();
+  }
+  local.status.container.container_id = local.task.id.to_string();
+  local.status.container.pid = container.pid;
+  local.status.container.storage = container.storage;
+  if (container.health_check) {
+    if (local.container == ContainerPhase::kRunning)
+      health_.watch(local.task.id, *container.health_check);
+    update_status(wall, local, TaskState::kStarting, "waiting for the health check");
+    adopt_running_status(wall, local);
+  } else {
+    update_status(wall, local, TaskState::kRunning, "started");
+  }
+  reconcile(wall, local);
+}
+
+// The log may say that the task was healthy under an earlier daemon. The leader then ignores
+// reports of earlier states, so the task is running, and only its health tells whether it serves.
+void TaskController::adopt_running_status(WallTime wall, LocalTask& local) {
+  const TaskStatus& logged = local.task.status;
+  if (logged.state != TaskState::kRunning || !container_runs(local.status)) return;
+  const Health* health = health_.find(local.task.id);
+  if (health != nullptr && health->state == HealthState::kStarting && !is_serving(logged) &&
+      !is_unhealthy(local.status))
+    local.status.container.health = HealthState::kStarting;
+  if (local.status.state == TaskState::kStarting)
+    update_status(wall, local, TaskState::kRunning, "started");
+}
+
+void TaskController::probed(Instant now, WallTime wall, TaskId id, Probe probe) {
+  const std::optional<HealthState> state = health_.record_probe(now, id, std::move(probe));
+  if (!state) return;
+  effects_.emplace_back(AnnounceHealth{id, *state});
+  LocalTask& local = tasks_.assigned.at(id);
+  if (std::exchange(local.status.container.health, *state) != *state) local.mark_unreported();
+  if (state == HealthState::kHealthy)
+    return update_status(wall, local, TaskState::kRunning, "started");
+  const int64_t failures = health_.find(id)->failing_streak;
+  log_decision("stopping an unhealthy task", local.task,
+               "consecutive failures of its health check: " + std::to_string(failures));
+  // The task gets no new connections from now on. It fails only when its processes have ended,
+  // because it holds its slot and its reservations until then.
+  update_status(wall, local, local.status.state, "stopping the unhealthy container");
+  save(local);
+  request_stop(wall, local);
+}
+
+// Whatever ends a container while the board shuts down, it says nothing about the task.
+bool TaskController::interrupt_for_shutdown(WallTime wall, LocalTask& local) {
+  if (!local.is_stopped_by_shutdown && shutdown_ != ShutdownPhase::kStopping) return false;
+  if (!wants_to_run(local.task) || runs_once(local.task)) return false;
+  health_.forget(local.task.id);
+  interrupt(wall, local, "stopped because the node shuts down");
+  local.status.reason = TaskReason::kNodeShutdown;
+  save(local);  // a daemon that starts before the reboot finds the exit, too
+  return true;
+}
+
+void TaskController::request_restart(TaskId id) {
+  const auto known = tasks_.assigned.find(id);
+  if (known != tasks_.assigned.end() && owns_process(known->second.container))
+    known->second.is_restart_requested = true;
+}
+
+void TaskController::on_exited(WallTime wall, LocalTask& local,
+                               const ports::ContainerExited& exit) {
+  health_.stop(local.task.id);
+  const bool is_restart = std::exchange(local.is_restart_requested, false);
+  const bool was_stopped =
+      std::exchange(local.container, ContainerPhase::kExited) == ContainerPhase::kStopping;
+  // The reason for the end was already reported, and this is only how it was stopped
+  if (is_terminal(local.status.state)) return;
+  if (interrupt_for_shutdown(wall, local)) return;
+  record_exit(wall, local, exit, was_stopped, is_restart);
+  save(local);
+}
+
+Instant TaskController::supervise_devices(Instant now, WallTime wall, LocalTask& local) {
+  TaskDevices& devices = local.devices;
+  if (devices.fingerprint == 0) return kNever;
+  const uint64_t present = devices_.fingerprint(devices.named);
+  const bool has_changed = present != 0 && present != devices.fingerprint;
+  if (owns_process(local.container)) {
+    if (has_changed && !std::exchange(devices.are_lost, true)) {
+      if (!local.task.spec->container.stop_grace_period) devices.kill_at = now + kDeviceGracePeriod;
+      if (local.container != ContainerPhase::kStopping) stop_container(local);
+    }
+    if (now < devices.kill_at) return devices.kill_at;
+    effects_.emplace_back(KillContainer{local.task.id});
+    return devices.kill_at = kNever;
+  }
+  const bool has_ended = is_terminal(local.status.state) && wants_to_run(local.task) &&
+                         !is_terminal(local.task.status.state);
+  const bool restarts = has_ended && (has_changed || devices.are_lost);
+  devices.report_at = earlier(devices.report_at, now + kDeviceExitDelay);
+  if (has_ended && !restarts && now < devices.report_at) return devices.report_at;
+  devices = {std::move(devices.named)};
+  if (!restarts) return kNever;
+  prepare_restart(local, "restarting a task", "one of its devices was removed or has changed");
+  interrupt(wall, local, "restarting");
+  save(local);
+  return kNever;
+}
+
+void TaskController::prepare_restart(const LocalTask& local, Literal message,
+                                     std::string_view reason) {
+  log_decision(message, local.task, reason);
+  health_.forget(local.task.id);
+  unmount_image(local.task.id);
+}
+
+void TaskController::set_shutdown(ShutdownPhase phase) {
+  shutdown_ = phase;
+  if (phase != ShutdownPhase::kStopping) return;
+  stop_unclaimed({});
+  for (auto& [id, local] : tasks_.assigned) {
+    if (!owns_process(local.container) || local.container == ContainerPhase::kStopping) continue;
+    local.is_stopped_by_shutdown = true;
+    stop_container(local);
+  }
+}
+
+void TaskController::request_stop(WallTime wall, LocalTask& local) {
+  switch (local.container) {
+    case ContainerPhase::kPreparing:  // prepared() continues
+      effects_.push_back(CancelImagePull{local.task.id});
+      return;
+    case ContainerPhase::kStopping:
+      return;
+    case ContainerPhase::kStarting:
+    case ContainerPhase::kRunning:
+      return stop_container(local);
+    case ContainerPhase::kPrepared:
+      prepared_.erase(local.task.id);
+      local.container = ContainerPhase::kExited;
+      break;
+    case ContainerPhase::kNone:  // anonymous volumes outlast a reboot
+      local.container = may_have_remains(local) ? ContainerPhase::kExited : ContainerPhase::kGone;
+      break;
+    case ContainerPhase::kExited:
+    case ContainerPhase::kGone:
+      break;
+  }
+  update_status(wall, local, TaskState::kShutdown, "shutdown");
+  save(local);
+}
+
+void TaskController::stop_container(LocalTask& local) {
+  local.container = ContainerPhase::kStopping;
+  health_.stop(local.task.id);
+  effects_.push_back(StopContainer{local.task.id});
+}
+
+void TaskController::forget(TaskId id) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end()) return;
+  LocalTask& local = known->second;
+  const bool stops =
+      local.container == ContainerPhase::kRunning || local.container == ContainerPhase::kStarting;
+  if (stops) effects_.push_back(StopContainer{id});
+  if (local.container == ContainerPhase::kPreparing) effects_.push_back(CancelImagePull{id});
+  // A container that is being prepared, started or stopped is removed when its event finds no task:
+  // see prepared() and container_event().
+  if (local.container == ContainerPhase::kExited ||
+      (!owns_process(local.container) && may_have_remains(local)))
+    effects_.push_back(RemoveContainer{id});
+  if (local.container == ContainerPhase::kExited || local.container == ContainerPhase::kPrepared)
+    unmount_image(id);
+  if (stops || local.container == ContainerPhase::kStopping) {
+    // Its reservation is free only when its processes have ended. A daemon that starts in the
+    // meantime must know this, too.
+    tasks_.terminating[id] = {local.task.spec->resources.reservations, local.volumes};
+    tasks_.terminating[id].devices = local.devices.named;
+    local.task.desired_state = std::max(local.task.desired_state, TaskState::kShutdown);
+    save(local);
+  } else {
+    effects_.push_back(SaveTask{id, std::nullopt});
+  }
+  prepared_.erase(id);
+  health_.forget(id);
+  const ServiceId service = local.task.service_id;
+  tasks_.assigned.erase(known);
+  specs_.release(service);
+}
+
+void TaskController::forget_all_except(const std::set<TaskId>& assigned) {
+  std::vector<TaskId> unassigned;
+  for (const auto& [id, local] : tasks_.assigned) {
+    if (!assigned.contains(id)) unassigned.push_back(id);
+  }
+  for (const TaskId id : unassigned) forget(id);
+  stop_unclaimed(assigned);
+}
+
+void TaskController::stop_unclaimed(const std::set<TaskId>& except) {
+  for (auto& [id, container] : tasks_.terminating) {
+    if (!except.contains(id) && std::exchange(container.unclaimed, std::nullopt))
+      effects_.push_back(StopContainer{id});
+  }
+}
+
+void TaskController::save(const LocalTask& local) {
+  const TaskRecord record{local.task, local.status, local.devices.fingerprint};
+  effects_.push_back(SaveTask{local.task.id, wire::encode(record)});
+  network_.save_all(effects_);
+}
+
+void TaskController::log_decision(Literal message, const Task& task, std::string_view reason) {
+  const LogFields fields{
+      {"service", task.service_name}, {"slot", task.slot}, {"task", task.id}, {"reason", reason}};
+  effects_.emplace_back(LogRecord{LogLevel::kInfo, "agent", message, fields});
+}
+
+}  // namespace es::agent

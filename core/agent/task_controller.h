@@ -1,0 +1,111 @@
+#pragma once
+// TaskController: takes each task of this node through its states, from the mount of its image to
+// the removal of its container (SwarmKit: agent/exec/controller.go). It knows nothing of sessions;
+// the Agent tells it which tasks the node has, and when it must act without a leader.
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "core/agent/effects.h"
+#include "core/agent/health_checks.h"
+#include "core/agent/local_tasks.h"
+#include "core/agent/network_cache.h"
+#include "core/agent/node_devices.h"
+#include "core/agent/node_volumes.h"
+#include "core/agent/secret_store.h"
+#include "core/agent/spec_pool.h"
+#include "core/model/node.h"
+
+namespace es::agent {
+
+enum class ShutdownPhase : uint8_t {
+  kNone,      // the board stays on
+  kDraining,  // no container starts, and the running ones wait until they get no more traffic
+  kStopping,  // the containers are being stopped
+};
+
+class TaskController {
+ public:
+  // All arguments belong to the Agent, and outlive the controller.
+  TaskController(const NodeDescription& node, const SecretStore& files, const NodeVolumes& volumes,
+                 const NodeDevices& devices, NetworkCache& network, std::vector<Effect>& effects)
+      : node_(node),
+        files_(files),
+        volumes_(volumes),
+        devices_(devices),
+        network_(network),
+        effects_(effects) {}
+
+  LocalTasks& tasks() { return tasks_; }
+  const LocalTasks& tasks() const { return tasks_; }
+  SpecPool& specs() { return specs_; }
+  HealthChecks& health() { return health_; }
+  const HealthChecks& health() const { return health_; }
+
+  // While the node is offline, it decides by itself what a leader would decide.
+  void set_offline(bool is_offline) { is_offline_ = is_offline; }
+  bool is_offline() const { return is_offline_; }
+  // ShutdownPhase::kStopping stops all containers without ending their tasks.
+  void set_shutdown(ShutdownPhase phase);
+  ShutdownPhase shutdown() const { return shutdown_; }
+
+  // Takes the records of an earlier run, and the containers that were found.
+  void restore(WallTime wall, std::vector<TaskRecord> records,
+               const std::vector<ports::AdoptedContainer>& containers);
+  // Accepts or rejects a new task. The desired state of a known task may have changed.
+  void accept(WallTime wall, const Task& task);
+  // Removes everything of a task that is no longer assigned to this node.
+  void forget(TaskId id);
+  // Forgets all tasks, and stops all unclaimed containers, that are not in `assigned`.
+  void forget_all_except(const std::set<TaskId>& assigned);
+  // Takes the next step towards the desired state of the task.
+  void reconcile(WallTime wall, LocalTask& local);
+
+  // The Agent describes these five events.
+  void preparing(Instant now, TaskId id, const std::string& message);
+  void prepared(WallTime wall, TaskId id, Result<Prepared> outcome);
+  void container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event);
+  void probed(Instant now, WallTime wall, TaskId id, Probe probe);
+  void request_restart(TaskId id);
+
+  // Replaces the task's container if its devices have changed. That needs no leader, and is no
+  // failure of the task (docs/decisions/0045). Returns when to call it again.
+  Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
+  // Removes the image and the health state of a container that has ended, so that the task can get a
+  // new container.
+  void prepare_restart(const LocalTask& local, Literal message, std::string_view reason);
+  // Writes the task's record to disk.
+  void save(const LocalTask& local);
+
+ private:
+  void recover_from_reboot(WallTime wall, LocalTask& local);
+  std::optional<std::string> obstacle_to_start(const LocalTask& local) const;
+  void start(WallTime wall, LocalTask& local);
+  void request_stop(WallTime wall, LocalTask& local);
+  void stop_container(LocalTask& local);
+  void stop_unclaimed(const std::set<TaskId>& except);
+  void on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
+  void adopt_running_status(WallTime wall, LocalTask& local);
+  bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
+  void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
+  void unmount_image(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
+  void log_decision(Literal message, const Task& task, std::string_view reason);
+
+  const NodeDescription& node_;
+  const SecretStore& files_;
+  const NodeVolumes& volumes_;
+  const NodeDevices& devices_;
+  NetworkCache& network_;
+  std::vector<Effect>& effects_;
+  LocalTasks tasks_;
+  SpecPool specs_;
+  std::map<TaskId, Prepared> prepared_;  // root file systems of tasks that wait to start
+  HealthChecks health_;
+  bool is_offline_ = false;
+  ShutdownPhase shutdown_ = ShutdownPhase::kNone;
+};
+
+}  // namespace es::agent
