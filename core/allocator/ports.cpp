@@ -125,9 +125,13 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
   for (const PublishedPort& port : spec.ports) {
     if (port.published == 0) continue;
     const std::string number = std::to_string(port.published);
+    const auto in_use_by = [&](const std::string& user) {
+      return Error{Errc::kInvalid, "port '" + number + "' is already in use by " + user,
+                   Reason::kPortInUse};
+    };
     const auto refuse = [&](const Ref<Service>& owner, const char* as) {
-      return invalid("port '" + number + "' is already in use by service '" + owner->spec.name +
-                     "' (" + owner->id.to_string() + ") as " + as + " port");
+      return in_use_by("service '" + owner->spec.name + "' (" + owner->id.to_string() + ") as " +
+                       as + " port");
     };
     if (const auto owner = ingress_owner_of(draft, key_of(port), id))
       return refuse(owner, "an ingress");
@@ -136,8 +140,7 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
         return refuse(owner, "a host-published");
     }
     if (const auto node = node_that_uses(draft, port, id))
-      return invalid("port '" + number + "' is already in use by a task on node " +
-                     node->description.hostname);
+      return in_use_by("a task on node " + node->description.hostname);
     if (is_reserved_port(draft, key_of(port)))
       return invalid("port '" + number + "' cannot be published: the nodes of the cluster use it");
   }

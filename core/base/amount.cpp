@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 
 #include "core/base/ascii.h"
@@ -18,6 +20,20 @@ Result<Number> parse_decimal_integer(std::string_view text, const char* expected
   if (text.empty() || code != std::errc() || end != text.data() + text.size())
     return invalid(expected);
   return number;
+}
+
+std::string scaled(uint64_t size_bytes, double base, const char* format,
+                   const std::array<const char*, 6>& units) {
+  double value = static_cast<double>(size_bytes);
+  size_t unit = 0;
+  // If a value would be rounded up to the base, use the next unit.
+  while (value >= base - 0.5 && unit + 1 < units.size()) {
+    value /= base;
+    ++unit;
+  }
+  std::array<char, 64> buffer{};
+  std::snprintf(buffer.data(), buffer.size(), format, value, units[unit]);
+  return buffer.data();
 }
 
 }  // namespace
@@ -124,6 +140,20 @@ Result<uint64_t> parse_count(std::string_view text) {
 
 Result<int64_t> parse_integer(std::string_view text) {
   return parse_decimal_integer<int64_t>(text, "must be a whole number");
+}
+
+std::string human_size(uint64_t size_bytes) {
+  return scaled(size_bytes, 1000, "%.3g%s", {"B", "kB", "MB", "GB", "TB", "PB"});
+}
+
+std::string human_memory(uint64_t size_bytes) {
+  return scaled(size_bytes, 1024, "%.4g%s", {"B", "KiB", "MiB", "GiB", "TiB", "PiB"});
+}
+
+std::string celsius_text(int64_t millicelsius) {
+  const int64_t tenths = std::llabs(millicelsius / 100);
+  return (millicelsius < 0 ? "-" : "") + std::to_string(tenths / 10) + "." +
+         std::to_string(tenths % 10) + " °C";
 }
 
 }  // namespace es

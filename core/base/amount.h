@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "core/base/result.h"
@@ -45,5 +46,12 @@ Result<int64_t> parse_cpus(std::string_view text);
 // Both parse a decimal integer; a count is not negative. Errors: kInvalid.
 Result<uint64_t> parse_count(std::string_view text);
 Result<int64_t> parse_integer(std::string_view text);
+
+// Formats a size with powers of 1000 and 3 digits, as Docker does for images: "4.27MB".
+std::string human_size(uint64_t size_bytes);
+// Formats a size with powers of 1024, as Docker does for memory: "512MiB".
+std::string human_memory(uint64_t size_bytes);
+// "48.3 °C"
+std::string celsius_text(int64_t millicelsius);
 
 }  // namespace es

@@ -3,6 +3,8 @@
 // operations only. Bugs are assertions, and normal outcomes (not the leader, no suitable node) have
 // types of their own.
 
+#include <array>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -10,6 +12,7 @@
 #include <variant>
 
 #include "core/base/assert.h"
+#include "core/base/fields.h"
 
 namespace es {
 
@@ -30,12 +33,46 @@ enum class Errc {
   kTimeout,
 };
 
+// Which failure it is, for the cases on which code depends. The API sends it beside the message.
+// Code never looks at the text of an error, which is only for people.
+enum class Reason : uint8_t {
+  kNone = 0,
+  kNoLeader = 1,       // the managers have no leader
+  kNodeTimeout = 2,    // another node has not answered in time
+  kPortInUse = 3,      // another service or task has a port that is to be published
+  kOutOfSequence = 4,  // Errc::kOutOfSequence, which has no HTTP status of its own
+  kNoSuchTask = 5,     // no task, container or service has the name
+  kShuttingDown = 6,   // the node shuts down
+  kFenced = 7,         // another board has the node's identity
+};
+constexpr auto enum_names(Reason) {
+  using enum Reason;
+  return std::array{EnumName{kNone, "none"},
+                    EnumName{kNoLeader, "no-leader"},
+                    EnumName{kNodeTimeout, "node-timeout"},
+                    EnumName{kPortInUse, "port-in-use"},
+                    EnumName{kOutOfSequence, "out-of-sequence"},
+                    EnumName{kNoSuchTask, "no-such-task"},
+                    EnumName{kShuttingDown, "shutting-down"},
+                    EnumName{kFenced, "fenced"}};
+}
+
 struct Error {
+  Error() = default;
+  Error(Errc kind, std::string text, Reason why = Reason::kNone)
+      : code(kind), reason(why), message(std::move(text)) {}
+
   Errc code = Errc::kInvalid;
+  Reason reason = Reason::kNone;
   std::string message;  // one clear sentence for a person, without a trailing dot
 
   bool operator==(const Error&) const = default;
 };
+
+// Returns the error with `prefix` in front of its message.
+inline Error prefixed(const std::string& prefix, const Error& error) {
+  return {error.code, prefix + error.message, error.reason};
+}
 
 template <class T>
 class [[nodiscard]] Result {

@@ -23,7 +23,6 @@ constexpr int64_t kDefaultTaskHistory = 5;
 constexpr Duration kDefaultHeartbeatInterval = seconds(5);
 
 constexpr size_t kUnlockKeyBytes = 32;  // as in Docker Swarm
-Level = 4;                              // the first feature level with NetworkPlan
 
 struct ClusterSpec {
   std::string name = "default";

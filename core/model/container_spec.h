@@ -112,10 +112,4 @@ inline bool has_files(const ContainerSpec& container) {
   return !container.secrets.empty() || !container.configs.empty();
 }
 
-const bool is_checked = container.health_check && container.health_check->has_command();
-const bool has_volumes = std::ranges::any_of(container.mounts, &Mount::is_volume);
-return std::max(is_checked || has_volumes || has_files(container) ? 3 : kFirstFeatureLevel,
-                feature_level_of(LabelPlace::kContainer, container.labels));
-}
-
 }  // namespace es

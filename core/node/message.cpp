@@ -9,6 +9,7 @@ CommandReply refusal_of(uint64_t request, const Error& error) {
   refusal.request = request;
   refusal.error_code = static_cast<uint8_t>(error.code) + 1;
   refusal.error_message = error.message;
+  refusal.error_reason = error.reason;
   return refusal;
 }
 

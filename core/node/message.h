@@ -41,13 +41,15 @@ struct CommandReply {
   std::string error_message;
   orchestrator::CommandResult result;
   bool not_leader = false;  // nothing was done; another manager may be asked
+  Reason error_reason = Reason::kNone;
 
   static constexpr auto fields() {
     using C = CommandReply;
     return field_list(field(1, "Request", &C::request), field(2, "AppliedIndex", &C::applied_index),
                       field(3, "ErrorCode", &C::error_code),
                       field(4, "ErrorMessage", &C::error_message), field(5, "Answer", &C::result),
-                      field(6, "NotLeader", &C::not_leader));
+                      field(6, "NotLeader", &C::not_leader),
+                      field(7, "ErrorReason", &C::error_reason));
   }
   bool operator==(const CommandReply&) const = default;
 };

@@ -1,1 +1,1 @@
-es_module(api DEPS json http logs agent identity membership orchestrator scheduler ports images)
+es_module(api DEPS json schema http logs agent identity membership orchestrator scheduler ports images)

@@ -12,7 +12,7 @@ Status check_manager(const LocalStatus& status) {
         "connect this node to swarm and try again.");
   }
   if (status.state == SwarmState::kLocked) return membership::swarm_is_locked();
-  if (!status.error.empty()) return unavailable(status.error);
+  if (!status.error.empty()) return Error{Errc::kUnavailable, status.error, status.reason};
   return unavailable(
       "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "
       "state. Please run this command on a manager node or promote the current node to a manager.");

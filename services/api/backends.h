@@ -32,17 +32,11 @@
 #include "platform/linux/os/file_handle.h"
 #include "services/api/notification.h"
 #include "services/api/streams/watchers.h"
+#include "services/schema/swarm_state.h"
 
 namespace es::api {
 
-// Docker's names for the local state of a node.
-enum class SwarmState : uint8_t { kInactive, kPending, kActive, kError, kLocked };
-constexpr auto enum_names(SwarmState) {
-  return std::array{EnumName{SwarmState::kInactive, "inactive"},
-                    EnumName{SwarmState::kPending, "pending"},
-                    EnumName{SwarmState::kActive, "active"}, EnumName{SwarmState::kError, "error"},
-                    EnumName{SwarmState::kLocked, "locked"}};
-}
+using schema::SwarmState;
 
 struct ManagerAddress {
   NodeId node;
@@ -58,6 +52,7 @@ struct LocalStatus {
   std::optional<NodeId> leader;          // as far as this node knows
   std::vector<ManagerAddress> managers;  // as far as this node knows
   FloatingStatus floating = {};
+  Reason reason = Reason::kNone;  // of `error`
 };
 
 struct InitOptions {

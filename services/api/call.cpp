@@ -68,7 +68,9 @@ void Call::reply_warnings(const std::vector<std::string>& warnings) const {
 }
 
 void Call::fail(const Error& error) const {
-  responder.send(http::error_response(status_of(error.code), error.message));
+  const bool is_stale = error.code == Errc::kOutOfSequence;
+  responder.send(http::error_response(status_of(error.code), error.message,
+                                      is_stale ? Reason::kOutOfSequence : error.reason));
 }
 
 }  // namespace es::api

@@ -11,9 +11,9 @@ namespace {
 // must say so, and not blame the leader.
 bool has_local_copy(const Call& call) {
   const state::Tables* const tables = call.cluster.tables();
-  const std::string error = call.membership.status().error;
+  const LocalStatus status = call.membership.status();
   return tables != nullptr && tables->cluster() != nullptr &&
-         (error.empty() || error.starts_with("The swarm does not have a leader"));
+         (status.error.empty() || status.reason == Reason::kNoLeader);
 }
 
 void use_local_copy(const Call& call, const Done<void>& done) {

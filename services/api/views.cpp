@@ -63,7 +63,7 @@ NodeView node_view(const Backends& backends, const Node& node) {
   return view;
 }
 
-std::string fault_tolerance_warning(const Backends& backends) {
+FaultToleranceWarning fault_tolerance_warning(const Backends& backends) {
   const state::Tables* tables = backends.cluster.tables();
   const LocalStatus status = backends.membership.status();
   if (tables == nullptr || !status.error.empty()) return {};
@@ -76,18 +76,20 @@ std::string fault_tolerance_warning(const Backends& backends) {
   }
   const bool has_third_board = tables->rows<Node>().size() >= 3;
   const std::string start = "the managers tolerate no failure: ";
-  const std::string promote = "`edgeswarm node promote NODE`";
+  const auto advising = [&](const char* text, const std::string& command) {
+    return FaultToleranceWarning{start + text + " with `" + command + "`", command};
+  };
+  const std::string promote = "edgeswarm node promote NODE";
   if (managers == 1 && has_third_board)
-    return start + "there is only one manager; add two more with " + promote;
-  if (managers == 2) {
-    return start + "a quorum of two managers needs both; " +
-           (has_third_board
-                ? "add a third with " + promote
-                : "join a third manager, or keep only one with `edgeswarm node demote NODE`");
-  }
+    return advising("there is only one manager; add two more", promote);
+  if (managers == 2 && has_third_board)
+    return advising("a quorum of two managers needs both; add a third", promote);
+  if (managers == 2)
+    return advising("a quorum of two managers needs both; join a third manager, or keep only one",
+                    "edgeswarm node demote NODE");
   if (managers < 3 || reachable != managers / 2 + 1) return {};
-  return start + "only " + std::to_string(reachable) + " of " + std::to_string(managers) +
-         " are reachable, and the quorum needs them all; start or replace the others";
+  return {start + "only " + std::to_string(reachable) + " of " + std::to_string(managers) +
+          " are reachable, and the quorum needs them all; start or replace the others"};
 }
 
 namespace {

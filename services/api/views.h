@@ -16,7 +16,11 @@ NodeView node_view(const Backends& backends, const Node& node);
 
 // Returns a warning if the loss of one manager would cost the quorum; empty: none is needed. One
 // manager is normal for one or two boards.
-std::string fault_tolerance_warning(const Backends& backends);
+struct FaultToleranceWarning {
+  std::string text;
+  std::string advice = {};  // the command that the text recommends, if any
+};
+FaultToleranceWarning fault_tolerance_warning(const Backends& backends);
 
 // Returns the current status of a task. `self` is this node. For tasks of other nodes, this is the
 // reported status in the tables. For its own tasks, this node uses its own observation: a status

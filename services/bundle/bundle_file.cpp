@@ -13,7 +13,7 @@ Result<BundleFile> BundleFile::open(const std::string& path,
   ES_TRY(const os::FileHandle file, os::open_file(path, O_RDONLY));
   ES_TRY(const std::string start, os::read_rest(file.get(), path, kMaxHeaderBytes));
   auto header = parse_header(start, trusted);
-  if (!header.ok()) return Error{header.error().code, path + " " + header.error().message};
+  if (!header.ok()) return prefixed(path + " ", header.error());
   const off_t size = lseek(file.get(), 0, SEEK_END);
   if (size < 0) return invalid(path + " must be a regular file");
   uint64_t rest = static_cast<uint64_t>(size) - header->size_bytes;

@@ -172,7 +172,7 @@ struct CdiSearch {
       if (!file.ok()) {
         damage = "; cannot read " + path + ": " + file.error().message;
       } else if (const Status added = add_devices(*file, found); !added.ok()) {
-        return Error{added.error().code, path + ": " + added.error().message};
+        return prefixed(path + ": ", added.error());
       }
     }
     for (const std::string& name : found) missing.erase(name);

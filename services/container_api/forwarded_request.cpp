@@ -70,7 +70,8 @@ Result<bool> ForwardedRequest::write(std::string_view bytes) const {
   while (!bytes.empty()) {
     ES_TRY(const bool is_ready,
            job_.cancellation().wait(socket_.get(), POLLIN | POLLOUT, kForwardedTimeout));
-    if (!is_ready) return about(unavailable("it does not answer"));
+    if (!is_ready)
+      return about(Error{Errc::kUnavailable, "it does not answer", Reason::kNodeTimeout});
     pollfd response{socket_.get(), POLLIN, 0};
     if (poll(&response, 1, 0) > 0) return false;
     const ssize_t size = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);

@@ -24,7 +24,7 @@ class ForwardedRequest final : public layers::ByteSource {
 
  private:
   Result<bool> write(std::string_view bytes) const;
-  Error about(const Error& error) const { return {error.code, subject_ + error.message}; }
+  Error about(const Error& error) const { return prefixed(subject_, error); }
 
   const loop::Job& job_;
   const std::string subject_;

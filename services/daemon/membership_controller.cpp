@@ -91,11 +91,17 @@ api::LocalStatus MembershipController::status() const {
   status.state = api::SwarmState::kActive;
   // A single manager becomes the leader shortly after its start.
   const bool lacks_leader = member->node().tables() != nullptr && !member->node().leader();
-  if (lacks_leader && member->node().managers().size() > 1) status.error = node::kNoLeader;
+  const auto set_error = [&status](std::string text, Reason reason) {
+    status.error = std::move(text);
+    status.reason = reason;
+  };
+  if (lacks_leader && member->node().managers().size() > 1)
+    set_error(node::kNoLeader, Reason::kNoLeader);
   if (member->is_shutting_down())
-    status.error = "this node is shutting down; if it stays on, run `edgeswarm shutdown --cancel`";
-  if (const auto error = member->node().service_error()) status.error = error->message;
-  if (const auto& why = member->node().fence_reason()) status.error = *why;
+    set_error("this node is shutting down; if it stays on, run `edgeswarm shutdown --cancel`",
+              Reason::kShuttingDown);
+  if (const auto error = member->node().service_error()) set_error(error->message, error->reason);
+  if (const auto& why = member->node().fence_reason()) set_error(*why, Reason::kFenced);
   status.node = member->node().membership().node;
   status.address = member->node().membership().address;
   status.is_manager = member->node().tables() != nullptr;

@@ -59,8 +59,7 @@ void PeerMirrors::connect(NodeId to, VolumeMirrorId mirror, Done<os::FileHandle>
   streams_.open(to, target, [done = std::move(done)](const Status& answer) {
     int ends[2] = {-1, -1};
     if (!answer.ok())
-      done(
-          Error{answer.error().code, "cannot reach the receiving node: " + answer.error().message});
+      done(prefixed("cannot reach the receiving node: ", answer.error()));
     else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
       done(os::os_error("cannot create a socket"));
     else

@@ -8,7 +8,7 @@ namespace es::daemon {
 
 namespace {
 
-const Error kNoAnswer{Errc::kUnavailable, "it does not answer"};
+const Error kNoAnswer{Errc::kUnavailable, "it does not answer", Reason::kNodeTimeout};
 const Error kTooManyStreams{Errc::kLimit, "too many streams to tasks are open; end one"};
 
 }  // namespace

@@ -10,7 +10,7 @@ namespace es::daemon {
 
 namespace {
 
-Error about_bundle(const Error& error) { return {error.code, "the bundle " + error.message}; }
+Error about_bundle(const Error& error) { return prefixed("the bundle ", error); }
 
 // Reads the file again, so that a key is added or withdrawn without a restart.
 std::vector<std::string> trusted_bundle_keys(const config::Settings& settings) {

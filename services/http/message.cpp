@@ -132,10 +132,11 @@ std::string_view reason_phrase(int status) {
   return "Unknown";
 }
 
-Response error_response(int status, std::string_view message) {
+Response error_response(int status, std::string_view message, Reason reason) {
   JsonWriter body;
   body.begin_object();
   body.member("message", message);
+  if (reason != Reason::kNone) body.member("reason", to_string(reason));
   body.end_object();
   return {status, {{"Content-Type", "application/json"}}, body.bytes() + "\n"};
 }

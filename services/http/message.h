@@ -63,6 +63,7 @@ struct Response {
 std::string_view reason_phrase(int status);
 
 // An error as Docker's clients read it: {"message": …}, Content-Type exactly "application/json".
-Response error_response(int status, std::string_view message);
+// A reason is sent as the further member "reason", which these clients ignore.
+Response error_response(int status, std::string_view message, Reason reason = Reason::kNone);
 
 }  // namespace es::http

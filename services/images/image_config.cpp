@@ -92,8 +92,7 @@ Result<ports::Image> read_image_config(std::string_view json_text) {
     return Error{Errc::kLimit, "the image's configuration is larger than 1 MiB"};
   auto document = parse_as_docker(json_text);
   auto image = document.ok() ? read(*document) : Result<ports::Image>(std::move(document).error());
-  if (!image.ok())
-    return Error{image.error().code, "the image's configuration: " + image.error().message};
+  if (!image.ok()) return prefixed("the image's configuration: ", image.error());
   image->id = layers::digest_of(json_text);
   return image;
 }

@@ -18,6 +18,7 @@ std::string Path::to_string() const {
 }
 
 Status Path::unknown() const {
+  if (is_lenient_) return {};
   if (unknown_ == nullptr) return invalid("unknown field \"" + to_string() + "\"");
   if (unknown_->size() < kMaxUnknownNames) unknown_->push_back(to_string());
   return {};

@@ -22,6 +22,15 @@ class Path {
   // The document itself. Unknown members are not errors; their paths are added to `unknown`.
   explicit Path(UnknownNames& unknown) : unknown_(&unknown) {}
 
+  // Returns the path of a document that a newer version may have written. Its unknown members are
+  // ignored, and an unknown name of an enumeration leaves the default value.
+  static Path lenient() {
+    Path path;
+    path.is_lenient_ = true;
+    return path;
+  }
+  bool is_lenient() const { return is_lenient_; }
+
   // The parent outlives the child; both live on the stack.
   Path member(std::string_view name) const { return Path(this, name, kNotAnElement); }
   Path element(size_t index) const { return Path(this, {}, index); }
@@ -38,7 +47,11 @@ class Path {
 
  private:
   Path(const Path* parent, std::string_view name, size_t index)
-      : parent_(parent), name_(name), index_(index), unknown_(parent->unknown_) {}
+      : parent_(parent),
+        name_(name),
+        index_(index),
+        unknown_(parent->unknown_),
+        is_lenient_(parent->is_lenient_) {}
 
   static constexpr size_t kNotAnElement = static_cast<size_t>(-1);
 
@@ -46,6 +59,7 @@ class Path {
   std::string_view name_;
   size_t index_ = kNotAnElement;
   UnknownNames* unknown_ = nullptr;
+  bool is_lenient_ = false;
 };
 
 }  // namespace es::json

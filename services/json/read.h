@@ -66,7 +66,7 @@ struct Reader {
   {
     std::string name;
     ES_CHECK(read_string(in, name, at));
-    if (name.empty() || from_string(name, value)) return {};
+    if (name.empty() || from_string(name, value) || at.is_lenient()) return {};
     std::vector<std::string_view> names;
     for (const auto& one : enum_names(T{})) names.push_back(one.name);
     return unknown_name(name, names, at);

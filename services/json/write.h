@@ -2,6 +2,7 @@
 // write(value): converts a value of any field type to JSON, according to Docker's conventions.
 // Durations are in nanoseconds, times are in RFC 3339 format, and IDs and enumerations are strings.
 // Zero values are omitted (Go's omitempty), unless reading would then return a different value.
+// A struct with `kWritesDefaults` is not Docker's, and omits only its empty optional members.
 
 #include <map>
 #include <optional>
@@ -106,6 +107,10 @@ Json Writer<T>::write(const T& object)
     if (is_hidden<T>(one.name)) return;
     if constexpr (is_flat<Member>()) {
       out.update(json::write(value));
+    } else if constexpr (requires { T::kWritesDefaults; }) {
+      Json written = json::write(value);
+      if (!written.is_null() || is_always_written<T>(one.name))
+        out[std::string(one.name)] = std::move(written);
     } else {
       const bool is_zero = value == Member{} && defaults.*(one.member) == Member{};
       if (is_zero && !is_always_written<T>(one.name)) return;

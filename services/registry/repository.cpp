@@ -150,8 +150,7 @@ Result<ports::RegistryEntry> Repository::resolve() {
     return error;
   }
   auto text = layers::read_all(**download, images::kMaxDocumentBytes);
-  if (!text.ok())
-    return Error{text.error().code, "cannot read the manifest: " + text.error().message};
+  if (!text.ok()) return prefixed("cannot read the manifest: ", text.error());
   resolved_manifest_ = std::move(*text);
   const std::string digest = layers::digest_of(resolved_manifest_);
   if (!name_.digest.empty() && digest != name_.digest)
@@ -188,8 +187,7 @@ Status try_login(const RegistryLogin& login, const Settings& settings,
   Repository registry(name, login, settings, cancellation);
   const auto response = registry.get_from_any_server("");
   if (response.ok()) return {};
-  return Error{response.error().code,
-               "cannot log in to " + login.registry + ": " + response.error().message};
+  return prefixed("cannot log in to " + login.registry + ": ", response.error());
 }
 
 }  // namespace es::registry

@@ -41,11 +41,13 @@ SERVICES = {
     "registry": {"json", "http", "images"},
     "distribution": {"images", "registry"},
     "config": {"registry"},
-    "api": {"json", "http", "logs", "images"},
-    "container_api": {"json", "http", "logs", "images", "api"},
+    "schema": {"json"},
+    "status": {"schema"},
+    "api": {"json", "schema", "http", "logs", "images"},
+    "container_api": {"json", "schema", "http", "logs", "images", "api"},
     "cdi": {"json"},
     "bundle": {"json", "images", "version"},
-    "cli": {"json", "http", "version", "images", "registry", "config", "bundle"},
+    "cli": {"json", "schema", "status", "http", "version", "images", "registry", "config", "bundle"},
 }
 SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
 MAIN = "services/daemon/main.cpp"  # joins the daemon and the command line into one program

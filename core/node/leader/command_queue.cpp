@@ -71,6 +71,7 @@ Completion CommandQueue::execute(Step& step, state::Draft& draft, size_t& state_
   if (error) {
     reply.error_code = static_cast<uint8_t>(error->code) + 1;
     reply.error_message = std::move(error->message);
+    reply.error_reason = error->reason;
   } else {
     objects = objects_of(command.request.command, reply.result.id, draft);
   }

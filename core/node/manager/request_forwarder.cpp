@@ -71,7 +71,8 @@ void RequestForwarder::command_reply(Step& step, NodeId from, const CommandReply
     return;
   }
   if (reply.error_code != 0) {
-    fail(step, found->second, {static_cast<Errc>(reply.error_code - 1), reply.error_message});
+    fail(step, found->second,
+         {static_cast<Errc>(reply.error_code - 1), reply.error_message, reply.error_reason});
     remove(found);
     return;
   }
@@ -153,7 +154,7 @@ void RequestForwarder::advance(Step& step, Replica& replica,
               deposed         ? kLeaderLost
               : service_error ? *service_error
               : was_sent      ? kLeaderTimedOut
-                              : unavailable(kNoLeader),
+                              : Error{Errc::kUnavailable, kNoLeader, Reason::kNoLeader},
               advice.c_str());
       entry = remove(entry);
       continue;

@@ -8,7 +8,7 @@ std::vector<WriteQueue::Completion> DiskMonitor::write_done(Step& step, uint64_t
   auto completions = writes_.done(step.now, id, status);
   if (writes_.is_suspended() && !has_failed()) {
     backoff_.reset();
-    state_ = Failed{status.error().message, step.now + backoff_.next()};
+    state_ = Failed{status.error(), step.now + backoff_.next()};
     step.log("disk").error("cannot write to disk; changes on this node are not recorded",
                            {{"error", status.error()}});
   }
@@ -31,10 +31,10 @@ void DiskMonitor::reopened(Step& step, const Status& status) {
     writes_.resume();
     return step.log("disk").info("the disk works again");
   }
-  // Log the same cause only once, with or without its details.
-  if (!std::get<Failed>(state_).error.starts_with(status.error().message))
+  // The same kind of failure is logged only once.
+  if (std::get<Failed>(state_).error.code != status.error().code)
     step.log("disk").error("the disk still does not work", {{"error", status.error()}});
-  state_ = Failed{status.error().message, step.now + backoff_.next()};
+  state_ = Failed{status.error(), step.now + backoff_.next()};
 }
 
 void DiskMonitor::detect_hang(Step& step) {
@@ -57,7 +57,7 @@ Instant DiskMonitor::next_deadline() const {
 }
 
 std::optional<std::string> DiskMonitor::error() const {
-  if (const auto* failed = std::get_if<Failed>(&state_)) return failed->error;
+  if (const auto* failed = std::get_if<Failed>(&state_)) return failed->error.message;
   if (hangs()) return "the data disk is not responding";
   return std::nullopt;
 }

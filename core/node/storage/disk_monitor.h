@@ -41,7 +41,7 @@ class DiskMonitor {
   struct Working {};
   struct Hanging {};  // the disk neither finishes nor refuses a write
   struct Failed {
-    std::string error;  // the last one
+    Error error;        // the last one
     Instant reopen_at;  // kNever while a check is in progress
   };
 

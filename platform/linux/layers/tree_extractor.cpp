@@ -100,7 +100,7 @@ Status extract_tree(ByteSource& archive, int root, const std::string& directory,
     if (adapt) adapt(entry);
     if (const Status done = extract_entry({root, links}, "./" + directory + "/", entry, tar);
         !done.ok())
-      return Error{done.error().code, shortened(entry.path) + ": " + done.error().message};
+      return prefixed(shortened(entry.path) + ": ", done.error());
   }
 }
 

@@ -121,7 +121,7 @@ timespec to_timespec(WallTime time) {
 }
 
 Error about_file(const std::string& path, const Error& error) {
-  return {error.code, "\"" + (path.empty() ? "." : shortened(path)) + "\": " + error.message};
+  return prefixed("\"" + (path.empty() ? "." : shortened(path)) + "\": ", error);
 }
 
 Result<Entries> scan_tree(const layers::RootedDir& root, const Entries& known,

@@ -84,8 +84,7 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
     std::vector<Mount> attached;
     for (const Mount& mount : mounts) {
       Result<Mount> one = mount.is_volume() ? store_.attach(mount, rootfs, contents) : mount;
-      if (!one.ok())
-        return Error{one.error().code, "volume " + mount.source + ": " + one.error().message};
+      if (!one.ok()) return prefixed("volume " + mount.source + ": ", one.error());
       attached.push_back(std::move(one).value());
     }
     return attached;

@@ -31,46 +31,49 @@ bool supersedes(const Task& task, const Task* other) {
                                  std::pair(is_wanted(*other), other->meta.created_index);
 }
 
+using schema::ServiceOverview;
+
 // Returns the member that counts the slot, and the reason; null if there is nothing to say.
-std::pair<const char*, std::string> classify_slot(const SlotSummary& slot,
-                                                  const ClusterBackend& cluster) {
+std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> classify_slot(
+    const SlotSummary& slot, const ClusterBackend& cluster) {
   const Task& task = *slot.newest;
   const TaskStatus& status = task.status;
   const std::string& reason = status.err.empty() ? status.message : status.err;
   if (status.state == TaskState::kComplete) {
     const auto service = cluster.tables() ? cluster.tables()->service(task.service_id) : nullptr;
     if (service && !service->job_status && task.spec->restart.condition == RestartCondition::kAny)
-      return {"Failed", "it has exited with status 0, and was not restarted"};
-    return {"Exited", ""};
+      return {&ServiceOverview::failed, "it has exited with status 0, and was not restarted"};
+    return {&ServiceOverview::exited, ""};
   }
-  if (has_task_failed(task)) return {"Failed", reason};
+  if (has_task_failed(task)) return {&ServiceOverview::failed, reason};
   if (!is_wanted(task)) return {nullptr, ""};
-  if (status.state == TaskState::kPending && !status.err.empty()) return {"Pending", reason};
+  if (status.state == TaskState::kPending && !status.err.empty())
+    return {&ServiceOverview::pending, reason};
   if (!task.node_id.empty() && cluster.liveness(task.node_id) == NodeState::kDown) {
     const auto node = cluster.tables() ? cluster.tables()->node(task.node_id) : nullptr;
-    return {"Stranded", node ? node->description.hostname : task.node_id.to_string()};
+    return {&ServiceOverview::stranded,
+            node ? node->description.hostname : task.node_id.to_string()};
   }
   const bool was_restarted_locally = !status.restarts.last_error.empty() || !slot.last_failed;
   const std::string& last_error =
       was_restarted_locally ? status.restarts.last_error : slot.last_failed->status.err;
-  if (status.restarts.failure_streak >= kMinCrashLoopFailures) return {"CrashLooping", last_error};
+  if (status.restarts.failure_streak >= kMinCrashLoopFailures)
+    return {&ServiceOverview::crash_looping, last_error};
   if (status.state == TaskState::kRunning) return {nullptr, ""};
-  return {"Starting", status.restarts.failure_streak > 0 ? "restarts after " + last_error : reason};
+  return {&ServiceOverview::starting,
+          status.restarts.failure_streak > 0 ? "restarts after " + last_error : reason};
 }
 
-const char* mode_text(const ServiceMode& mode) {
-  if (mode.replicated_job) return "replicated job";
-  if (mode.global_job) return "global job";
-  return mode.global ? "global" : "replicated";
+schema::Mode mode_of(const ServiceMode& mode) {
+  if (mode.replicated_job) return schema::Mode::kReplicatedJob;
+  if (mode.global_job) return schema::Mode::kGlobalJob;
+  return mode.global ? schema::Mode::kGlobal : schema::Mode::kReplicated;
 }
 
-// IdleSeconds: how long no task has changed, beyond the waits that the update's settings ask for.
-json::Json update_summary(const Backends& backends, const Service& service,
-                          const std::vector<Task>& tasks) {
+schema::UpdateOverview update_overview(const Backends& backends, const Service& service,
+                                       const std::vector<Task>& tasks) {
   const UpdateStatus& status = *service.update_status;
-  json::Json out;
-  out["State"] = std::string(to_string(status.state));
-  out["Message"] = shortened(status.message, kMaxReasonBytes);
+  schema::UpdateOverview out{status.state, shortened(status.message, kMaxReasonBytes), {}, 0};
   if (!is_update_in_progress(service) && !is_update_paused(service)) return out;
   WallTime changed_at = status.started_at;
   int64_t updated = 0;
@@ -85,18 +88,18 @@ json::Json update_summary(const Backends& backends, const Service& service,
   const UpdateConfig config =
       (rolls_back ? service.spec.rollback : service.spec.update).value_or(UpdateConfig());
   const auto whole_seconds = [](Duration duration) { return duration.ns / seconds(1).ns; };
-  out["Updated"] = updated;
-  out["IdleSeconds"] = std::max<int64_t>(whole_seconds(backends.system.now() - changed_at) -
-                                             whole_seconds(config.delay) -
-                                             whole_seconds(config.monitor.value_or(Duration())),
-                                         0);
+  out.updated = updated;
+  out.idle_s = std::max<int64_t>(whole_seconds(backends.system.now() - changed_at) -
+                                     whole_seconds(config.delay) -
+                                     whole_seconds(config.monitor.value_or(Duration())),
+                                 0);
   return out;
 }
 
 }  // namespace
 
-void put_slot_counts(json::Json& out, const std::vector<Task>& tasks,
-                     const ClusterBackend& cluster) {
+void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
+                 const ClusterBackend& cluster) {
   std::map<std::pair<uint64_t, NodeId>, SlotSummary> slots;
   for (const Task& task : tasks) {
     if (task.desired_state == TaskState::kRemove) continue;
@@ -105,16 +108,15 @@ void put_slot_counts(json::Json& out, const std::vector<Task>& tasks,
     if (has_task_failed(task) && supersedes(task, slot.last_failed)) slot.last_failed = &task;
   }
   for (const auto& [key, slot] : slots) {
-    const auto [name, reason] = classify_slot(slot, cluster);
-    if (name == nullptr) continue;
-    json::Json& counted = out[name];
-    const int64_t count = json::number_at(counted, "/Count");
-    counted["Count"] = count + 1;
-    if (count == 0) counted["Reason"] = shortened(reason, kMaxReasonBytes);
+    const auto [member, reason] = classify_slot(slot, cluster);
+    if (member == nullptr) continue;
+    std::optional<schema::SlotCount>& counted = out.*member;
+    if (!counted) counted = {0, shortened(reason, kMaxReasonBytes), slot.newest->status.advice};
+    ++counted->count;
   }
 }
 
-json::Json service_summary(const Backends& backends, const Service& service) {
+ServiceOverview service_overview(const Backends& backends, const Service& service) {
   const NodeId self = backends.membership.status().node;
   std::vector<Task> tasks;
   for (const auto& task : backends.cluster.tables()->tasks_of_service(service.id)) {
@@ -125,16 +127,16 @@ json::Json service_summary(const Backends& backends, const Service& service) {
   }
   const std::string& image = service.spec.task->container.image;
   const json::Json counts = service_status(backends, service);
-  json::Json out;
-  out["ID"] = service.id.to_string();
-  out["Name"] = service.spec.name;
-  out["Mode"] = mode_text(service.spec.mode);
-  out["Image"] = image.substr(0, image.find('@'));
-  out["Running"] = json::number_at(counts, "/RunningTasks");
-  out["Desired"] = json::number_at(counts, "/DesiredTasks");
-  out["Completed"] = json::number_at(counts, "/CompletedTasks");
-  put_slot_counts(out, tasks, backends.cluster);
-  if (service.update_status) out["Update"] = update_summary(backends, service, tasks);
+  ServiceOverview out;
+  out.id = service.id;
+  out.name = service.spec.name;
+  out.mode = mode_of(service.spec.mode);
+  out.image = image.substr(0, image.find('@'));
+  out.running = json::number_at(counts, "/RunningTasks");
+  out.desired = json::number_at(counts, "/DesiredTasks");
+  out.completed = json::number_at(counts, "/CompletedTasks");
+  count_slots(out, tasks, backends.cluster);
+  if (service.update_status) out.update = update_overview(backends, service, tasks);
   return out;
 }
 

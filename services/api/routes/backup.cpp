@@ -9,6 +9,8 @@
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
+#include "services/json/write.h"
+#include "services/schema/restore.h"
 
 namespace es::api {
 
@@ -96,16 +98,17 @@ void refuse_empty_restore(const CallPtr& call) { StateUpload(call).on_end(); }
 void show_restore(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
   const NodeId self = call->membership.status().node;
-  Json out;
-  out["Cluster"] = tables.cluster()->id.to_string();
-  out["InProgress"] = tables.cluster()->is_restoring;
+  schema::RestoreProgress out;
+  out.cluster = tables.cluster()->id;
+  out.is_in_progress = tables.cluster()->is_restoring;
   for (const auto& [id, node] : tables.rows<Node>()) {
     if (id == self)
-      out["SelfConfirmed"] = !node->is_unconfirmed;
+      out.is_self_confirmed = !node->is_unconfirmed;
     else
-      out[node->is_unconfirmed ? "Unconfirmed" : "Confirmed"].push_back(node->description.hostname);
+      (node->is_unconfirmed ? out.unconfirmed : out.confirmed)
+          .push_back(node->description.hostname);
   }
-  call->reply(out);
+  call->reply(json::write(out));
 }
 
 NodeId node_parameter(const Call& call, std::string_view name) {
@@ -120,9 +123,9 @@ void plan_restored_volume(const CallPtr& call) {
                                    node_parameter(*call, "from"), call->membership.status().node));
   const auto node = tables.node(target);
   const auto copy = state::copy_on(state::Draft(tables), call->argument(0), target);
-  call->reply({{"Node", node ? target.to_string() : ""},
-               {"Imported", copy && copy->state == CopyState::kUnbound && copy->exists},
-               {"Hostname", node ? node->description.hostname : ""}});
+  call->reply(json::write(schema::RestorePlan{
+      node ? target.to_string() : "", copy && copy->state == CopyState::kUnbound && copy->exists,
+      node ? node->description.hostname : ""}));
 }
 
 void submit_restore_step(const CallPtr& call, orchestrator::Command command) {

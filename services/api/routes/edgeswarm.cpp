@@ -7,33 +7,16 @@
 #include "services/api/lookup.h"
 #include "services/api/metrics.h"
 #include "services/api/routes/routes.h"
+#include "services/schema/checks.h"
+#include "services/schema/join.h"
 
 namespace es::api {
 
 namespace {
 
-struct JoinRequest {
-  std::string token;
-  std::vector<std::string> addresses;
-  std::string advertise_address;
-  std::string listen_address;
-  std::string data_path;
-  NodeAvailability availability = NodeAvailability::kActive;
-  static constexpr auto fields() {
-    using J = JoinRequest;
-    return field_list(field(1, "token", &J::token), field(2, "addresses", &J::addresses),
-                      field(3, "advertise_address", &J::advertise_address),
-                      field(4, "listen_address", &J::listen_address),
-                      field(5, "availability", &J::availability),
-                      field(6, "data_path_address", &J::data_path));
-  }
-  bool operator==(const JoinRequest&) const = default;
-};
-
-// Like /swarm/join, but needs only the token.
 void join(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
-  JoinRequest request;
+  schema::JoinRequest request;
   const Status read = json::read(body, request);
   if (!read.ok()) return call->fail(read.error());
   if (request.token.empty()) return call->fail(invalid("token: missing join token"));
@@ -46,7 +29,7 @@ void join(const CallPtr& call) {
        request.availability, request.data_path},
       Call::then<void>(call, [call] {
         const LocalStatus status = call->membership.status();
-        call->reply({{"node", status.node.to_string()}, {"manager", status.is_manager}});
+        call->reply(json::write(schema::JoinResponse{status.node, status.is_manager}));
       }));
 }
 
@@ -81,7 +64,7 @@ void list_volume_copies(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
   Json list = Json::array();
   for (const auto& copy : tables.copies_named(call->argument(0)))
-    list.push_back(volume_copy_document(tables, *copy));
+    list.push_back(json::write(volume_overview(tables, *copy)));
   call->reply(list);
 }
 
@@ -133,26 +116,24 @@ void begin_path_check(const CallPtr& call) {
 
 void show_path_check(const CallPtr& call) {
   const std::optional<PathCheck> check = call->cluster.path_check();
-  if (!check) return call->reply({{"Pending", true}});
+  schema::DataPaths out;
+  out.is_pending = !check;
+  if (!check) return call->reply(json::write(out));
   const state::Tables* const tables = call->cluster.tables();
-  Json errors = Json::array();
   for (const NodePath& path : check->paths.nodes) {
     if (!has_failed(path.state)) continue;
     const auto node = tables == nullptr ? nullptr : tables->node(path.node);
     const std::string name = node ? node->description.hostname : path.node.to_string();
-    errors.push_back(path_failure_text(
+    out.errors.push_back(path_failure_text(
         path.state, "node " + name + " at " + check->addresses.at(path.node), check->data_port));
   }
-  if (has_failed(check->paths.lan)) errors.push_back(kLanFailureText);
-  const auto count = [&](PathState state) {
-    return std::ranges::count(check->paths.nodes, state, &NodePath::state);
-  };
-  call->reply({{"Errors", std::move(errors)},
-               {"DataPathPort", check->data_port},
-               {"ReachedNodes", count(PathState::kWorks)},
-               {"SkippedNodes", count(PathState::kUnknown)},
-               {"LAN", std::string(to_string(check->paths.lan))},
-               {"Gateway", std::string(to_string(check->paths.gateway))}});
+  if (has_failed(check->paths.lan)) out.errors.push_back(kLanFailureText);
+  out.data_port = check->data_port;
+  out.reached_nodes = std::ranges::count(check->paths.nodes, PathState::kWorks, &NodePath::state);
+  out.skipped_nodes = std::ranges::count(check->paths.nodes, PathState::kUnknown, &NodePath::state);
+  out.lan = check->paths.lan;
+  out.gateway = check->paths.gateway;
+  call->reply(json::write(out));
 }
 
 void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*call)); }

@@ -6,6 +6,8 @@
 #include "core/state/image_catalog.h"
 #include "services/api/routes/routes.h"
 #include "services/images/image_digests.h"
+#include "services/json/write.h"
+#include "services/schema/checks.h"
 
 namespace es::api {
 
@@ -72,7 +74,7 @@ void show_image_copies(const CallPtr& call) {
   const size_t wanted = std::min(state::kImageCopies, tables.rows<Node>().size());
   const ImageCatalog catalog(tables);
   const std::vector<ImageCatalog::Use> uses = catalog.uses();
-  Json errors = Json::array();
+  schema::ImageCopies out{uses.size(), wanted, {}};
   for (const ImageCatalog::Use& use : uses) {
     size_t count = 0;
     std::string holder;
@@ -83,9 +85,9 @@ void show_image_copies(const CallPtr& call) {
       ++count;
       holder = one.node->description.hostname;
     }
-    if (count < wanted) errors.push_back(shortage_text(use, holder));
+    if (count < wanted) out.errors.push_back(shortage_text(use, holder));
   }
-  call->reply({{"Images", uses.size()}, {"Copies", wanted}, {"Errors", std::move(errors)}});
+  call->reply(json::write(out));
 }
 
 // For a bundle with one archive for each platform. ?digests= is a list with commas.

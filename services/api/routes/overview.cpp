@@ -1,5 +1,5 @@
 // /edgeswarm/v1/overview and /readings: the facts behind `status`, `node stats` and the dashboard.
-// The client decides what is a problem (docs/decisions/0052).
+// services/status decides what is a problem (docs/decisions/0052).
 
 #include <charconv>
 #include <map>
@@ -20,133 +20,127 @@ namespace {
 // A board that does not answer must delay no command by more than 2 s.
 constexpr int64_t kMaxReadingsTimeoutMs = 1'400;
 
-Json node_summary(NodeId id, const NodeDescription& description) {
-  Json out;
-  out["ID"] = id.to_string();
-  out["Name"] = description.hostname;
-  out["Version"] = description.engine_version;
-  out["Board"] = json::write(description.board);
-  out["RefusedPorts"] = json::write(description.refused_ports);
-  out["MemoryController"] = description.memory_controller;
-  out["TaskNetworks"] = description.task_networks;
-  out["OverlayNetworks"] = description.overlay_networks;
+schema::NodeOverview node_overview(NodeId id, const NodeDescription& description) {
+  schema::NodeOverview out;
+  out.id = id;
+  out.name = description.hostname;
+  out.version = description.engine_version;
+  out.board = description.board;
+  out.refused_ports = description.refused_ports;
+  out.has_memory_controller = description.memory_controller;
+  out.has_task_networks = description.task_networks;
+  out.has_overlay_networks = description.overlay_networks;
   return out;
 }
 
-Json task_summary(const Task& task, const TaskStatus& status) {
-  Json out;
-  out["ID"] = task.id.to_string();
-  out["Service"] = task.service_name;
-  out["Slot"] = task.slot;
-  out["State"] = std::string(to_string(status.state));
-  return out;
+schema::Reservations reservations_of(const Resources& resources) {
+  return {resources.cpu_nano, resources.memory_bytes, resources.generic};
 }
 
-Json member_summary(const Call& call, const Node& node, NodeId self) {
+schema::NodeOverview member_overview(const Call& call, const Node& node, NodeId self) {
   const state::Tables& tables = *call.cluster.tables();
   const NodeView view = node_view(call, node);
-  Json out = node_summary(node.id, node.description);
-  out["Addr"] = node.address.ip;
-  out["Labels"] = json::write(node.spec.labels);
-  out["Role"] = view.is_leader ? "leader" : node.manager ? "manager" : "worker";
-  out["State"] = std::string(to_string(view.state));
-  out["Availability"] = std::string(to_string(node.spec.availability));
-  out["Reachable"] = view.is_reachable;
-  out["Message"] = view.message;
-  out["DataPath"] = view.data_path_message;
-  out["Allocatable"] = json::write(state::allocatable(node));
-  out["Reserved"] = json::write(tables.usage_of(node.id).reserved);
-  int64_t running = 0;
+  schema::NodeOverview out = node_overview(node.id, node.description);
+  out.address = node.address.ip;
+  out.labels = node.spec.labels;
+  out.role = view.is_leader ? schema::Role::kLeader
+             : node.manager ? schema::Role::kManager
+                            : schema::Role::kWorker;
+  from_string(to_string(view.state), out.state);
+  out.availability = node.spec.availability;
+  out.is_reachable = view.is_reachable;
+  out.message = view.message;
+  out.data_path = view.data_path_message;
+  out.allocatable = reservations_of(state::allocatable(node));
+  out.reserved = reservations_of(tables.usage_of(node.id).reserved);
   for (const auto& task : tables.tasks_of_node(node.id)) {
-    const TaskStatus status = current_status(call, self, *task);
-    if (status.state == TaskState::kRunning && view.state != NodeState::kDown) ++running;
-    if (call.flag("tasks") && !is_terminal(status.state) &&
-        task->desired_state <= TaskState::kComplete)
-      out["Tasks"].push_back(task_summary(*task, status));
+    const TaskState state = current_status(call, self, *task).state;
+    if (state == TaskState::kRunning && view.state != NodeState::kDown) ++out.running;
+    if (call.flag("tasks") && !is_terminal(state) && task->desired_state <= TaskState::kComplete)
+      out.tasks.push_back({task->id, task->service_name, task->slot, state});
   }
-  out["Running"] = running;
+  return out;
+}
+
+schema::SelfOverview self_overview(const Call& call, const LocalStatus& status) {
+  schema::SelfOverview out;
+  out.id = status.node;
+  out.name = call.host.description().hostname;
+  out.state = status.state;
+  out.is_manager = status.is_manager;
+  out.has_leader = status.leader && call.cluster.liveness(*status.leader) != NodeState::kDown;
+  out.error = status.error;
+  out.reason = status.reason;
+  out.time = call.system.now();
+  out.floating_address_error = status.floating.error;
+  for (const ManagerAddress& manager : status.managers) out.managers.push_back(manager.address.ip);
   return out;
 }
 
 // ?tasks=1 lists the tasks of each node.
 void show_overview(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
-  const NodeId self = call->membership.status().node;
-  Json out;
-  out["FaultTolerance"] = fault_tolerance_warning(*call);
-  if (const auto cluster = tables.cluster())
-    out["ManagersKept"] = manager_policy_of(cluster->spec.labels).count;
-  if (tables.cluster() && tables.cluster()->is_restoring) out["Restoring"] = true;
-  out["Upgrade"] = upgrade_summary(*call);
-  out["Nodes"] = Json::array();
-  out["Services"] = Json::array();
+  schema::Overview out;
+  out.scope = schema::Scope::kCluster;
+  out.self = self_overview(*call, call->membership.status());
+  const FaultToleranceWarning warning = fault_tolerance_warning(*call);
+  out.fault_tolerance = warning.text;
+  out.fault_tolerance_advice = warning.advice;
+  if (const auto cluster = tables.cluster()) {
+    out.managers_kept = static_cast<int64_t>(manager_policy_of(cluster->spec.labels).count);
+    out.is_restoring = cluster->is_restoring;
+  }
+  out.upgrade = upgrade_overview(*call);
   for (const auto& [id, node] : tables.rows<Node>())
-    out["Nodes"].push_back(member_summary(*call, *node, self));
+    out.nodes.push_back(member_overview(*call, *node, out.self.id));
   for (const auto& [id, service] : tables.rows<Service>())
-    out["Services"].push_back(service_summary(*call, *service));
+    out.services.push_back(service_overview(*call, *service));
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kReleased &&
         (copy->is_mirrored() || copy->move || !copy->move_error.empty() ||
          copy->is_former_mirror()))
-      out["Volumes"].push_back(volume_copy_document(tables, *copy));
+      out.volumes.push_back(volume_overview(tables, *copy));
   }
-  call->reply(out);
+  call->reply(json::write(out));
 }
 
-// Adds this node's tasks to `node`, and returns their services, as far as they run here.
-Json put_local_tasks(const Call& call, Json& node) {
+// Adds this node's tasks to its overview, and their services, as far as they run here.
+void add_local_tasks(const Call& call, schema::NodeOverview& node,
+                     std::vector<schema::ServiceOverview>& services) {
   std::map<std::string, std::vector<Task>> by_service;
   for (Task& task : call.tasks.local_tasks()) {
     if (task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete)
       by_service[task.service_name].push_back(std::move(task));
   }
-  Json services = Json::array();
-  int64_t all_running = 0;
   for (const auto& [name, tasks] : by_service) {
-    int64_t running = 0;
+    schema::ServiceOverview& service = services.emplace_back();
+    service.id = tasks.front().service_id;
+    service.name = name;
     for (const Task& task : tasks) {
-      if (task.status.state == TaskState::kRunning && !is_interrupted(task.status)) ++running;
-      if (call.flag("tasks")) node["Tasks"].push_back(task_summary(task, task.status));
+      ++service.desired;
+      if (task.status.state == TaskState::kRunning && !is_interrupted(task.status))
+        ++service.running;
+      if (call.flag("tasks")) node.tasks.push_back({task.id, name, task.slot, task.status.state});
     }
-    Json service;
-    service["ID"] = tasks.front().service_id.to_string();
-    service["Name"] = name;
-    service["Running"] = running;
-    service["Desired"] = tasks.size();
-    put_slot_counts(service, tasks, call.cluster);
-    services.push_back(std::move(service));
-    all_running += running;
+    count_slots(service, tasks, call.cluster);
+    node.running += service.running;
   }
-  node["Running"] = all_running;
-  return services;
 }
 
-// Has the form of the overview, but only what this node knows by itself.
+// Returns an overview with only what this node knows by itself.
 void show_local_overview(const CallPtr& call) {
   const LocalStatus status = call->membership.status();
-  const NodeDescription description = call->host.description();
-  Json self;
-  self["ID"] = status.node.to_string();
-  self["Name"] = description.hostname;
-  self["State"] = std::string(to_string(status.state));
-  self["Manager"] = status.is_manager;
-  self["HasLeader"] = status.leader && call->cluster.liveness(*status.leader) != NodeState::kDown;
-  self["Error"] = status.error;
-  self["Time"] = json::write(call->system.now());
-  self["FloatingAddrError"] = status.floating.error;
-  self["Managers"] = Json::array();
-  for (const ManagerAddress& manager : status.managers)
-    self["Managers"].push_back(manager.address.ip);
-  Json node = node_summary(status.node, description);
-  const bool is_member = status.state == SwarmState::kActive;
-  node["Addr"] = status.address.ip;
-  node["Role"] = !is_member ? "" : status.is_manager ? "manager" : "worker";
-  node["State"] = std::string(is_member ? "ready" : to_string(status.state));
-  Json out;
-  out["Self"] = std::move(self);
-  out["Services"] = put_local_tasks(*call, node);
-  out["Nodes"].push_back(std::move(node));
-  call->reply(out);
+  schema::Overview out;
+  out.self = self_overview(*call, status);
+  auto& node = out.nodes.emplace_back(node_overview(status.node, call->host.description()));
+  node.address = status.address.ip;
+  from_string(to_string(status.state), node.state);
+  if (status.state == SwarmState::kActive) {
+    node.role = status.is_manager ? schema::Role::kManager : schema::Role::kWorker;
+    node.state = schema::NodeCondition::kReady;
+  }
+  add_local_tasks(*call, node, out.services);
+  call->reply(json::write(out));
 }
 
 // Returns an object with a member for the ID of each node that has answered. Only a manager asks

@@ -195,7 +195,7 @@ void show_info(const CallPtr& call) {
   put_host(out, backends, board);
   out["Swarm"] = swarm_document(backends);
   out["Warnings"] = info.warnings;
-  if (const std::string warning = fault_tolerance_warning(backends); !warning.empty())
+  if (const std::string warning = fault_tolerance_warning(backends).text; !warning.empty())
     out["Warnings"].push_back(warning);
   call->reply(out);
 }

@@ -13,6 +13,8 @@
 #include "services/api/routes/containers.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
+#include "services/json/write.h"
+#include "services/schema/running_task.h"
 
 namespace es::api {
 
@@ -61,9 +63,11 @@ Result<TaskRefs> running_tasks_named(const Call& call, const std::string& text) 
                          [&](const auto& task) { return task->id.to_string().starts_with(text); });
     if (found.size() > 1) return invalid("multiple IDs found with provided prefix: " + text);
     if (found.empty())
-      return not_found(
+      return Error{
+          Errc::kNotFound,
           "No such container, task or service: " + shortened(text) +
-          (tables == nullptr ? "; only a manager reaches the tasks of other nodes" : ""));
+              (tables == nullptr ? "; only a manager reaches the tasks of other nodes" : ""),
+          Reason::kNoSuchTask};
   }
   const std::string service =
       found.empty() ? std::string(cut_at(text, '.').first) : found.front()->service_name;
@@ -82,16 +86,13 @@ void list_running_tasks(const CallPtr& call) {
   };
   std::ranges::sort(tasks, {}, rank);
   const NodeId self = call->membership.status().node;
-  Json list = Json::array();
+  std::vector<schema::RunningTask> list;
   for (const state::Ref<Task>& task : tasks) {
     const std::string node = host_name_of(*call, task->node_id);
-    Json& one = list.emplace_back();
-    one["ID"] = task->id.to_string();
-    one["Name"] = task->slot != 0 ? task_name(*task) : task->service_name + "." + node;
-    one["Node"] = node;
-    one["Local"] = task->node_id == self;
+    list.push_back({task->id, task->slot != 0 ? task_name(*task) : task->service_name + "." + node,
+                    node, task->node_id == self});
   }
-  call->reply(list);
+  call->reply(json::write(list));
 }
 
 Result<wire::StreamTarget> read_stream_target(const Call& call, TaskId task) {

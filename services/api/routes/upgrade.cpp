@@ -5,63 +5,58 @@
 #include "core/orchestrator/upgrade.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
-#include "services/json/lenient.h"
+#include "services/json/read.h"
+#include "services/json/write.h"
 
 namespace es::api {
 
 namespace {
 
-// Returns a fixed word for clients.
-const char* upgrade_step(const Call& call, const Upgrade& upgrade, const Node& node) {
+using schema::UpgradeStep;
+
+UpgradeStep upgrade_step(const Call& call, const Upgrade& upgrade, const Node& node) {
   const UpgradeReport& report = node.description.upgrade;
   const bool is_down = call.cluster.liveness(node.id) == NodeState::kDown;
-  if (orchestrator::is_upgraded(node, upgrade.order)) return "done";
-  if (report.order == upgrade.order.id && report.state == UpgradeState::kFailed) return "failed";
-  if (report.state == UpgradeState::kRunning) return is_down ? "lost" : "trial";
-  if (is_down) return "down";
-  if (node.id != upgrade.node) return "queued";
-  return upgrade.source.empty() ? "waiting" : "transfer";
+  using enum UpgradeStep;
+  if (orchestrator::is_upgraded(node, upgrade.order)) return kDone;
+  if (report.order == upgrade.order.id && report.state == UpgradeState::kFailed) return kFailed;
+  if (report.state == UpgradeState::kRunning) return is_down ? kLost : kTrial;
+  if (is_down) return kDown;
+  if (node.id != upgrade.node) return kQueued;
+  return upgrade.source.empty() ? kWaiting : kTransfer;
 }
 
 std::string upgrade_activity(const Call& call, const Upgrade& upgrade) {
   const auto node = call.cluster.tables()->node(upgrade.node);
   if (upgrade.state != UpgradeState::kRunning || !node) return {};
   const std::string& name = node->description.hostname;
-  const std::string_view step = upgrade_step(call, upgrade, *node);
-  if (step == "lost") return name + " went down during its trial, and the others wait for it";
-  if (step == "waiting") return name + " waits until it and the managers are ready";
+  const UpgradeStep step = upgrade_step(call, upgrade, *node);
+  if (step == UpgradeStep::kLost)
+    return name + " went down during its trial, and the others wait for it";
+  if (step == UpgradeStep::kWaiting) return name + " waits until it and the managers are ready";
   return "it is the turn of " + name;
 }
 
 void show_upgrade(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
-  Json out = upgrade_summary(*call);
-  out["FeatureLevel"] = tables.cluster()->feature_level;
+  schema::UpgradeOverview out = upgrade_overview(*call);
   for (const auto& [id, node] : tables.rows<Node>()) {
-    const NodeDescription& description = node->description;
-    Json one;
-    one["Name"] = description.hostname;
-    one["Version"] = description.engine_version;
-    one["Architecture"] = description.platform.architecture;
-    one["Variant"] = description.platform.variant;
-    one["Manager"] = node->manager.has_value();
-    one["Bundle"] = description.upgrade.bundle;
-    one["Step"] = std::string(upgrade_step(*call, tables.cluster()->upgrade, *node));
-    out["Nodes"].push_back(std::move(one));
+    const NodeDescription& one = node->description;
+    out.nodes.push_back({one.hostname, one.engine_version, one.platform.architecture,
+                         one.platform.variant, node->manager.has_value(), one.upgrade.bundle,
+                         upgrade_step(*call, tables.cluster()->upgrade, *node)});
   }
-  call->reply(out);
+  call->reply(json::write(out));
 }
 
 void start_upgrade(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
+  schema::UpgradeRequest request;
+  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
   call->cluster.submit(
-      orchestrator::StartUpgrade{json::text_at(body, "/Bundle"), json::text_at(body, "/Name"),
-                                 json::flag_at(body, "/Rollback")},
-      Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-        Json out;
-        out["ID"] = result.id;
-        call->reply(out);
-      }));
+      orchestrator::StartUpgrade{request.bundle, request.name, request.is_rollback},
+      Call::then<orchestrator::CommandResult>(
+          call, [call](const auto& result) { call->reply({{"ID", result.id}}); }));
 }
 
 void upload_bundle(const CallPtr& call) {
@@ -85,17 +80,17 @@ constexpr std::array kUpgradeRoutes{
 
 }  // namespace
 
-Json upgrade_summary(const Call& call) {
+schema::UpgradeOverview upgrade_overview(const Call& call) {
   const auto cluster = call.cluster.tables()->cluster();
   const Upgrade upgrade = cluster ? cluster->upgrade : Upgrade();
-  Json out;
-  out["ID"] = std::to_string(upgrade.order.id);
-  out["Name"] = upgrade.name;
-  out["Rollback"] = upgrade.order.is_rollback;
-  out["State"] = std::string(to_string(upgrade.state));
-  out["Error"] = upgrade.error;
-  out["Activity"] = upgrade_activity(call, upgrade);
-  return out;
+  return {std::to_string(upgrade.order.id),
+          upgrade.name,
+          upgrade.order.is_rollback,
+          upgrade.state,
+          upgrade.error,
+          upgrade_activity(call, upgrade),
+          cluster ? cluster->feature_level : 0,
+          {}};
 }
 
 std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }

@@ -2,10 +2,11 @@
 // The state of the cluster's last upgrade, which the overview shows, too.
 
 #include "services/api/call.h"
+#include "services/schema/upgrade.h"
 
 namespace es::api {
 
-// Has the members ID, Name, Rollback, State, Error and Activity. Pre: this node is a manager.
-Json upgrade_summary(const Call& call);
+// Returns the upgrade without its nodes. Pre: this node is a manager.
+schema::UpgradeOverview upgrade_overview(const Call& call);
 
 }  // namespace es::api

@@ -120,7 +120,7 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
   if (const state::Tables* tables = backends.cluster.tables()) {
     for (const auto& copy : tables->copies_named(volume.name)) {
       if (copy->state != CopyState::kReleased && (copy->is_mirrored() || copy->move))
-        out["Status"]["Copies"].push_back(volume_copy_document(*tables, *copy));
+        out["Status"]["Copies"].push_back(json::write(volume_overview(*tables, *copy)));
     }
   }
   return out;

@@ -8,7 +8,7 @@ void reply_with_stream(const CallPtr& call, NodeId node, const wire::StreamTarge
                        const std::string& subject) {
   call->cluster.open_stream(node, target, [call, subject](const Status& answer) {
     if (!answer.ok()) {
-      call->fail({answer.error().code, subject + answer.error().message});
+      call->fail(prefixed(subject, answer.error()));
       return os::FileHandle();
     }
     http::Hijacked client = call->responder.hijack();

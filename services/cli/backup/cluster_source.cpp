@@ -94,8 +94,7 @@ Status ClusterCopy::copy_state() {
 }
 
 bool ClusterCopy::should_retry(const Part& part, const Error& error) {
-  if (!error.message.ends_with("it does not answer") ||
-      ++failed_attempts_[part.node] >= kMaxBackupAttempts)
+  if (error.reason != Reason::kNodeTimeout || ++failed_attempts_[part.node] >= kMaxBackupAttempts)
     return false;
   console_.err(one_line(part.hostname) + " does not answer; trying again\n");
   sleep_for(kBackupRetryInterval);

@@ -73,8 +73,8 @@ Part DirectoryCopy::part_of(PartKind kind, std::string name) const {
 Status DirectoryCopy::copy_state() {
   const auto loaded = read_store();
   if (!loaded.ok()) {
-    return Error{loaded.error().code, "cannot read the cluster's state in " + settings_.data_dir +
-                                          ": " + loaded.error().message};
+    return prefixed("cannot read the cluster's state in " + settings_.data_dir + ": ",
+                    loaded.error());
   }
   ES_TRY(tables_, node::Replica::tables_on(*loaded));
   if (!tables_.cluster()) {

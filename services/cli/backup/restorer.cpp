@@ -13,6 +13,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/image_loading.h"
+#include "services/schema/restore.h"
 
 namespace es::cli::backup {
 
@@ -98,12 +99,10 @@ Status Restorer::await_survivors() {
   if (std::exchange(has_waited_, true)) return {};
   say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
   for (Duration waited;; waited = waited + pause_polling()) {
-    ES_TRY(const Json status, engine().get(kRestoreTarget));
-    std::vector<std::string> found;
-    std::vector<std::string> lost;
-    for (const Json& name : value_at(status, "/Confirmed")) found.push_back(text_of(name));
-    for (const Json& name : value_at(status, "/Unconfirmed")) lost.push_back(text_of(name));
-    const bool is_ready = flag_at(status, "/SelfConfirmed");
+    ES_TRY(const auto status, read_as<schema::RestoreProgress>(engine().get(kRestoreTarget)));
+    const std::vector<std::string>& found = status.confirmed;
+    const std::vector<std::string>& lost = status.unconfirmed;
+    const bool is_ready = status.is_self_confirmed;
     if (!is_ready && waited > options_.survivor_timeout + kReportTimeout)
       return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
     if (!is_ready || (!lost.empty() && waited < options_.survivor_timeout)) continue;
@@ -129,19 +128,19 @@ Status Restorer::restore_volume(const ListedPart& listed) {
   const Part& part = listed.part;
   const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
                              query({{"from", part.node.to_string()}});
-  const auto plan = engine().get(target);
+  const auto plan = read_as<schema::RestorePlan>(engine().get(target));
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
   if (!plan.ok()) {
     say("Skipped " + listed.title() + ": " + plan.error().message + ".");
     return {};
   }
-  const std::string node = text_at(*plan, "/Node");
+  const std::string& node = plan->node;
   // An import that was never bound does not say from which replica it is.
-  const bool is_ambiguous = flag_at(*plan, "/Imported") &&
-                            std::ranges::any_of(contents_.parts, [&](const ListedPart& other) {
-                              return other.part.kind == part.kind && other.part.name == part.name &&
-                                     other.part.node != part.node;
-                            });
+  const bool is_ambiguous =
+      plan->is_imported && std::ranges::any_of(contents_.parts, [&](const ListedPart& other) {
+        return other.part.kind == part.kind && other.part.name == part.name &&
+               other.part.node != part.node;
+      });
   if (node.empty() || is_ambiguous) {
     const std::string name = part.name.substr(0, 200) + ".from-" + short_id(part.node.to_string());
     const Status imported = import_volume(part, name, "");
@@ -150,7 +149,7 @@ Status Restorer::restore_volume(const ListedPart& listed) {
          "its data is on this node as volume " + name);
     return {};
   }
-  if (!flag_at(*plan, "/Imported")) ES_CHECK(import_volume(part, part.name, node));
+  if (!plan->is_imported) ES_CHECK(import_volume(part, part.name, node));
   for (Duration waited;; waited = waited + pause_polling()) {
     const auto bound = engine().post(target + "&to=" + node);
     if (bound.ok()) break;
@@ -161,7 +160,7 @@ Status Restorer::restore_volume(const ListedPart& listed) {
     }
     if (bound.error().code != Errc::kNotFound || waited > kReportTimeout) return bound.error();
   }
-  say("Restored " + listed.title() + " to " + text_at(*plan, "/Hostname") + ".");
+  say("Restored " + listed.title() + " to " + plan->hostname + ".");
   return {};
 }
 
@@ -210,9 +209,9 @@ Result<std::string> check_board(const std::string& endpoint) {
   EngineClient engine(endpoint);
   ES_TRY(const Json info, engine.get("/info"));
   if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return std::string();
-  const Json status = engine.get(kRestoreTarget).value_or({});
-  if (!flag_at(status, "/InProgress")) return board_is_member();
-  return text_at(status, "/Cluster");
+  const auto status = read_as<schema::RestoreProgress>(engine.get(kRestoreTarget));
+  if (!status.ok() || !status->is_in_progress) return board_is_member();
+  return status->cluster.to_string();
 }
 
 Status restore_cluster(const Console& console, const std::string& endpoint,

@@ -90,7 +90,7 @@ Result<std::vector<os::FileHandle>> make_deltas(const BundleFile& base,
     if (!has_base) continue;
     ES_TRY(files.emplace_back(), open_temporary_file());
     if (const Status written = write_delta(known, files.back().get(), content); !written.ok())
-      return Error{written.error().code, content.part.name + ": " + written.error().message};
+      return prefixed(content.part.name + ": ", written.error());
   }
   if (!files.empty()) return files;
   return invalid(base.path() +

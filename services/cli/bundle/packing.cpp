@@ -77,7 +77,7 @@ Result<Content> pack_images(const std::string& path) {
           platforms.push_back(platform);
       });
   if (scanned.ok()) scanned = layers::skip_all(hashed);
-  if (!scanned.ok()) return Error{scanned.error().code, path + ": " + scanned.error().message};
+  if (!scanned.ok()) return prefixed(path + ": ", scanned.error());
   if (platforms.empty())
     return invalid(path + " contains no image for Linux; make it with `docker save` or skopeo");
   return Content{

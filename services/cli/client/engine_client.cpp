@@ -89,10 +89,10 @@ Error error_with_flag_names(const http::Response& response,
   const std::string message =
       has_message ? (*document)["message"].get<std::string>()
                   : "the daemon returned HTTP status " + std::to_string(response.status);
-  if (message.find("update out of sequence") != std::string::npos)
-    return {Errc::kOutOfSequence, message};
-  return {errc_of_status(response.status),
-          translate_docker_terms(replace_field_path(one_line(message), flag_of))};
+  Reason reason = Reason::kNone;
+  if (has_message) from_string(text_at(*document, "/reason"), reason);
+  return {reason == Reason::kOutOfSequence ? Errc::kOutOfSequence : errc_of_status(response.status),
+          translate_docker_terms(replace_field_path(one_line(message), flag_of)), reason};
 }
 
 struct InvalidText {

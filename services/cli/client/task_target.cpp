@@ -3,6 +3,7 @@
 #include "core/base/printable.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/upgrade.h"
+#include "services/schema/running_task.h"
 
 namespace es::cli {
 
@@ -26,16 +27,17 @@ Result<os::FileHandle> TaskTarget::connect_to_port(uint16_t port) const {
 }
 
 Result<std::vector<TaskTarget>> find_tasks(const std::string& endpoint, const std::string& name) {
-  const auto listed =
-      EngineClient(endpoint).get("/edgeswarm/v1/running-tasks/" + path_escape(name));
-  // An older daemon, or Docker's, knows only its own containers.
-  if (!listed.ok() && listed.error().message == "page not found")
+  const auto listed = read_as<std::vector<schema::RunningTask>>(
+      EngineClient(endpoint).get("/edgeswarm/v1/running-tasks/" + path_escape(name)));
+  // Docker's daemon does not know this request, and has only its own containers.
+  if (!listed.ok() && listed.error().code == Errc::kNotFound &&
+      listed.error().reason != Reason::kNoSuchTask)
     return std::vector{TaskTarget{endpoint, name, name}};
   if (!listed.ok()) return listed.error();
   std::vector<TaskTarget> tasks;
-  for (const Json& one : *listed)
-    tasks.push_back({endpoint, text_at(one, "/ID"), one_line(text_at(one, "/Name")),
-                     one_line(text_at(one, "/Node")), flag_at(one, "/Local")});
+  for (const schema::RunningTask& one : *listed)
+    tasks.push_back(
+        {endpoint, one.id.to_string(), one_line(one.name), one_line(one.node), one.is_local});
   if (tasks.empty()) return corrupt("the daemon has listed no task for " + name);
   return tasks;
 }

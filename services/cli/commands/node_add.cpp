@@ -13,6 +13,8 @@
 #include "services/cli/remote/board_selection.h"
 #include "services/cli/remote/contexts.h"
 #include "services/cli/remote/installation.h"
+#include "services/json/write.h"
+#include "services/schema/join.h"
 
 namespace es::cli {
 
@@ -132,11 +134,13 @@ Status NodeAddition::enter_cluster(Membership membership, const std::string& nod
     say("is the first manager of a new cluster");
   } else {
     ES_TRY(const Json cluster, EngineClient(manager_).get("/swarm"));
-    body["token"] =
+    schema::JoinRequest request;
+    request.token =
         text_at(cluster, options_.is_manager ? "/JoinTokens/Manager" : "/JoinTokens/Worker");
-    body["advertise_address"] = options_.advertise_address;
-    ES_TRY(const Json joined, EngineClient(board_).post("/edgeswarm/v1/join", body));
-    if (options_.is_manager && !flag_at(joined, "/manager"))
+    request.advertise_address = options_.advertise_address;
+    ES_TRY(const auto joined, read_as<schema::JoinResponse>(EngineClient(board_).post(
+                                  "/edgeswarm/v1/join", json::write(request))));
+    if (options_.is_manager && !joined.is_manager)
       say("joined as a candidate: the cluster promotes it when it needs a manager");
     else
       say("joined the cluster as a " + role);

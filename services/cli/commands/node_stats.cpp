@@ -7,6 +7,7 @@
 #include "services/cli/format/listing.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/status/overview.h"
+#include "services/status/resource_use.h"
 
 namespace es::cli {
 
@@ -15,11 +16,12 @@ namespace {
 // Between the two readings that give the use of the processors. The kernel counts in ticks of 10 ms.
 constexpr Duration kSampleInterval = seconds(1);
 
-std::string reserved_percent(const Json& node, const char* resource) {
-  const int64_t offered = number_at(value_at(node, "/Allocatable"), resource);
-  if (offered <= 0) return "-";
-  return percent_text(static_cast<double>(number_at(value_at(node, "/Reserved"), resource)) /
-                      static_cast<double>(offered));
+using schema::NodeOverview;
+
+std::string reserved_percent(const NodeOverview& node, int64_t schema::Reservations::* resource) {
+  if (!node.allocatable || !node.reserved || *node.allocatable.*resource <= 0) return "-";
+  return percent_text(static_cast<double>(*node.reserved.*resource) /
+                      static_cast<double>(*node.allocatable.*resource));
 }
 
 // "312MiB", "1.8GiB": two of human_memory() do not fit into a column.
@@ -30,30 +32,28 @@ std::string brief_memory(int64_t bytes) {
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + "GiB";
 }
 
-std::vector<std::string> node_stats_row(const Json& before, const Json& node) {
-  constexpr const char* kWritten = "/Readings/Board/CardWrittenBytes";
-  const std::optional<double> cpu = cpu_use(before, node);
-  const std::optional<Use> memory = memory_use(node);
-  const std::optional<int64_t> temperature = temperature_millicelsius(node);
-  return {text_at(node, "/ID"),
-          text_at(node, "/Name"),
+std::vector<std::string> node_stats_row(const NodeOverview& before, const NodeOverview& node) {
+  const std::optional<double> cpu = status::cpu_use(before, node);
+  const std::optional<status::Use> memory = status::memory_use(node);
+  const std::optional<status::Use> disk = status::disk_use(node);
+  const std::optional<int64_t> temperature = status::temperature_millicelsius(node);
+  const int64_t written_bytes = node.readings ? node.readings->board.card_written_bytes : 0;
+  return {node.id.to_string(),
+          node.name,
           cpu ? percent_text(*cpu) : "-",
-          reserved_percent(node, "/NanoCPUs"),
+          reserved_percent(node, &schema::Reservations::cpu_nano),
           memory ? brief_memory(memory->used_bytes) + "/" + brief_memory(memory->total_bytes) : "-",
-          reserved_percent(node, "/MemoryBytes"),
+          reserved_percent(node, &schema::Reservations::memory_bytes),
           temperature ? celsius_text(*temperature) : "-",
-          disk_use(node) ? size_at(node, "/Readings/DiskAvailableBytes") : "-",
-          number_at(node, kWritten) > 0 ? size_at(node, kWritten) : "-"};
+          disk ? human_size(static_cast<uint64_t>(disk->available_bytes())) : "-",
+          written_bytes > 0 ? human_size(static_cast<uint64_t>(written_bytes)) : "-"};
 }
 
-bool is_node_named(const Json& overview, const Json& node, const std::string& name) {
-  const std::string id = text_at(node, "/ID");
-  if (name == "self") return id == text_at(overview, "/Self/ID");
-  if (name == text_at(node, "/Name")) return true;
-  const auto has_this_name = [&](const Json& other) { return text_at(other, "/Name") == name; };
-  const Json& nodes = value_at(overview, "/Nodes");
-  return !name.empty() && id.starts_with(name) &&
-         std::none_of(nodes.begin(), nodes.end(), has_this_name);
+bool is_node_named(const schema::Overview& overview, const NodeOverview& node,
+                   const std::string& name) {
+  if (name == "self") return node.id == overview.self.id;
+  return name == node.name || (!name.empty() && node.id.to_string().starts_with(name) &&
+                               std::ranges::count(overview.nodes, name, &NodeOverview::name) == 0);
 }
 
 }  // namespace
@@ -69,18 +69,18 @@ Result<int> node_stats(Call& call) {
 
   EngineClient engine(call.endpoint);
   const Instant began = os::steady_now();
-  ES_TRY(const Json before, fetch_overview(engine, false));
-  const Json& nodes = value_at(before, "/Nodes");
-  const bool is_local = text_at(before, "/Scope") != "cluster";
+  ES_TRY(const auto before, fetch_overview(engine, false));
+  const std::vector<NodeOverview>& nodes = before.nodes;
+  const bool is_local = before.scope != schema::Scope::kCluster;
   const std::string note = is_local ? "; only a manager knows other nodes" : "";
   for (const std::string& name : names) {
-    const auto is_it = [&](const Json& node) { return is_node_named(before, node, name); };
+    const auto is_it = [&](const NodeOverview& node) { return is_node_named(before, node, name); };
     if (std::none_of(nodes.begin(), nodes.end(), is_it))
       return not_found("node " + name + " not found" + note);
   }
   // The wait for a silent node counts as part of the interval.
   sleep_for(std::max(began + kSampleInterval - os::steady_now(), kSampleInterval / 10));
-  Json now = before;
+  schema::Overview now = before;
   const bool was_slow = os::steady_now() - began > kSampleInterval * 3 / 2;
   ES_CHECK(fetch_readings(engine, now, false, was_slow ? 1'000 : 0));
 
@@ -90,17 +90,18 @@ Result<int> node_stats(Call& call) {
       {"CPUReserved", "RESERVED"}, {"MemUsage", "MEMORY"},        {"MemReserved", "RESERVED"},
       {"Temperature", "TEMP"},     {"DiskFree", "DISK FREE"},     {"CardWritten", "WRITTEN"}};
   std::string warnings = is_local ? "This is only this node" + note + ".\n" : "";
-  if (!value_at(before, "/StaleSeconds").is_null())
-    warnings += "WARNING: no quorum; the reservations are " +
-                std::to_string(number_at(before, "/StaleSeconds")) + " s old\n";
+  if (before.stale_s)
+    warnings +=
+        "WARNING: no quorum; the reservations are " + std::to_string(*before.stale_s) + " s old\n";
   for (size_t i = 0; i < nodes.size(); ++i) {
-    const Json& node = now["Nodes"][i];
+    const NodeOverview& node = now.nodes[i];
     const auto is_it = [&](const std::string& name) { return is_node_named(before, node, name); };
     if (!names.empty() && std::ranges::none_of(names, is_it)) continue;
     listing.rows.push_back(node_stats_row(nodes[i], node));
-    if (value_at(node, "/Readings").is_null())
-      warnings += "WARNING: " + one_line(text_at(node, "/Name")) +
-                  (text_at(node, "/State") == "down" ? " is down\n" : " does not answer\n");
+    if (!node.readings)
+      warnings +=
+          "WARNING: " + one_line(node.name) +
+          (node.state == schema::NodeCondition::kDown ? " is down\n" : " does not answer\n");
   }
   ES_CHECK(listing.print(call.console, format));
   if (!warnings.empty()) call.console.err(warnings);

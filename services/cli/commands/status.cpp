@@ -5,6 +5,7 @@
 #include "services/cli/progress/wait.h"
 #include "services/cli/status/overview.h"
 #include "services/cli/status/status_text.h"
+#include "services/json/write.h"
 
 namespace es::cli {
 
@@ -19,19 +20,18 @@ struct StatusOptions {
 };
 
 // Returns the exit code. Errors: those of print_document().
-Result<int> print_status(const Console& console, const StatusOptions& options, Json overview) {
-  const std::vector<Problem> problems = find_problems(overview);
+Result<int> print_status(const Console& console, const StatusOptions& options,
+                         const schema::Overview& overview) {
   if (options.format.empty()) {
     const int columns = console.is_terminal ? console.columns : kDefaultColumns;
     // One line stays free for the prompt.
     const int rows = std::max(console.is_terminal ? console.rows : kDefaultRows, 9) - 1;
-    console.out(status_text(overview, problems, static_cast<size_t>(columns),
+    console.out(status_text(overview, static_cast<size_t>(columns),
                             options.shows_all ? SIZE_MAX : static_cast<size_t>(rows)));
   } else {
-    ES_CHECK(
-        print_document(console, status_document(std::move(overview), problems), options.format));
+    ES_CHECK(print_document(console, json::write(overview), options.format));
   }
-  return problems.empty() ? kExitSuccess : kExitFailure;
+  return overview.problems->empty() ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace
@@ -46,12 +46,13 @@ Result<int> cluster_status(Call& call) {
 
   const Console& console = call.console;
   EngineClient engine(call.endpoint);
-  ES_TRY(Json first, fetch_overview(engine, false));
-  if (!options.watches) return print_status(console, options, std::move(first));
-  for (Result<Json> overview = std::move(first);; overview = fetch_overview(engine, false)) {
+  ES_TRY(auto first, fetch_overview(engine, false));
+  if (!options.watches) return print_status(console, options, first);
+  for (Result<schema::Overview> overview = std::move(first);;
+       overview = fetch_overview(engine, false)) {
     if (options.format.empty()) console.out(console.is_terminal ? "\033[H\033[J" : "\n");
     if (overview.ok())
-      ES_CHECK(print_status(console, options, std::move(*overview)));
+      ES_CHECK(print_status(console, options, *overview));
     else  // the daemon may come back
       console.err("edgeswarm: " + overview.error().message + "\n");
     sleep_for(kWatchInterval);

@@ -9,6 +9,7 @@
 #include "services/cli/progress/upgrade_progress.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/terminal.h"
+#include "services/json/write.h"
 
 namespace es::cli {
 
@@ -18,17 +19,18 @@ namespace {
 constexpr Duration kBundleReportTimeout = seconds(30);
 
 Error about_file(const es::bundle::BundleFile& file, const Error& error) {
-  return {error.code, file.path() + " " + error.message};
+  return prefixed(file.path() + " ", error);
 }
 
-Status check_bundle_fits(const es::bundle::BundleFile& file, const Json& nodes) {
+Status check_bundle_fits(const es::bundle::BundleFile& file,
+                         const std::vector<schema::UpgradeNode>& nodes) {
   const es::bundle::Manifest& manifest = file.header().manifest;
   if (const Status fits = check_only_programs(manifest); !fits.ok())
     return about_file(file, fits.error());
-  for (const Json& node : nodes) {
-    const Platform platform{text_at(node, "/Architecture"), "linux", text_at(node, "/Variant")};
+  for (const schema::UpgradeNode& node : nodes) {
+    const Platform platform{node.architecture, "linux", node.variant};
     if (const auto found = programs_for(manifest, platform); !found.ok())
-      return invalid(about_file(file, found.error()).message + "; node " + text_at(node, "/Name") +
+      return invalid(about_file(file, found.error()).message + "; node " + node.name +
                      " needs one");
   }
   return file.verify();
@@ -51,9 +53,9 @@ Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
   ES_CHECK(es::bundle::Transfer(socket, never).send(file));
   const Instant deadline = os::steady_now() + kBundleReportTimeout;
   for (; os::steady_now() < deadline; sleep_for(milliseconds(100))) {
-    ES_TRY(const Json state, engine.get(kUpgradePath));
-    for (const Json& node : value_at(state, "/Nodes")) {
-      if (flag_at(node, "/Manager") && text_at(node, "/Bundle") == file.header().digest) return {};
+    ES_TRY(const auto state, fetch_upgrade(engine));
+    for (const schema::UpgradeNode& node : state.nodes) {
+      if (node.is_manager && node.bundle == file.header().digest) return {};
     }
   }
   return {};  // the start of the upgrade then says what is missing
@@ -75,22 +77,21 @@ Result<int> upgrade_cluster(Call& call) {
     return syntax.usage_error("give either a bundle from `edgeswarm bundle create`, or --rollback");
 
   EngineClient engine(call.endpoint);
-  ES_TRY(const Json before, engine.get(kUpgradePath));
-  Json request;
-  request["Rollback"] = is_rollback;
+  ES_TRY(const auto before, fetch_upgrade(engine));
+  schema::UpgradeRequest request;
+  request.is_rollback = is_rollback;
   if (is_rollback) {
     ES_CHECK(confirm_unlock_key(call.console, engine));
   } else {
     ES_TRY(const auto file, es::bundle::BundleFile::open(paths[0]));
-    ES_CHECK(check_bundle_fits(file, value_at(before, "/Nodes")));
+    ES_CHECK(check_bundle_fits(file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_CHECK(upload_bundle(engine, file));
-    request["Bundle"] = file.header().digest;
-    request["Name"] = file.header().manifest.title();
+    request.bundle = file.header().digest;
+    request.name = file.header().manifest.title();
   }
-  ES_TRY(const Json started, engine.post(kUpgradePath, request));
-  size_t managers = 0;
-  for (const Json& node : value_at(before, "/Nodes")) managers += flag_at(node, "/Manager");
+  ES_TRY(const Json started, engine.post(kUpgradePath, json::write(request)));
+  const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
   call.console.out("One node at a time; tasks keep running. It goes on if you end this command.\n");
   if (managers < 3)
     call.console.out("With fewer than three managers, commands pause briefly when one restarts.\n");

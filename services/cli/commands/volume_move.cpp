@@ -5,6 +5,7 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/progress/wait.h"
 #include "services/json/json.h"
+#include "services/schema/volume_copy.h"
 
 namespace es::cli {
 
@@ -15,23 +16,21 @@ constexpr Duration kMovePollInterval = milliseconds(150);
 constexpr int kMaxFailedMovePolls = 10;
 
 // Returns what the move is doing; empty: it is complete. Errors: kPrecondition if it has failed.
-Result<std::string> move_progress(const Json& copies, const std::string& target_id,
-                                  const std::string& target) {
+Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& copies,
+                                  const std::string& target_id, const std::string& target) {
   std::string error = "the move was cancelled, or the volume was removed";
-  for (const Json& copy : copies) {
-    if (text_at(copy, "/State") == "released") continue;
-    if (text_at(copy, "/NodeID") == target_id)
-      return std::string(flag_at(copy, "/Exists") ? ""
-                                                  : "waiting until " + target + " has taken over");
-    if (copy.contains("MoveError"))
-      error = text_at(copy, "/MoveError") + "; the volume stays on " + text_at(copy, "/Node");
+  for (const schema::VolumeOverview& copy : copies) {
+    if (copy.state == CopyState::kReleased) continue;
+    if (copy.node_id.to_string() == target_id)
+      return std::string(copy.exists ? "" : "waiting until " + target + " has taken over");
+    if (copy.move_error) error = *copy.move_error + "; the volume stays on " + copy.node;
   }
-  for (const Json& copy : copies) {
-    const std::string phase = text_at(copy, "/MovePhase");
-    if (phase == "copying") return "copying to " + target + " while its tasks run";
-    if (phase == "caught up")
+  for (const schema::VolumeOverview& copy : copies) {
+    if (copy.move_phase == MovePhase::kCopying)
+      return "copying to " + target + " while its tasks run";
+    if (copy.move_phase == MovePhase::kCaughtUp)
       return "waiting for other volumes, for jobs, or for images on " + target;
-    if (!phase.empty()) return std::string("stopping its tasks, and copying the rest");
+    if (copy.move_phase) return std::string("stopping its tasks, and copying the rest");
   }
   return Error{Errc::kPrecondition, error};
 }
@@ -55,7 +54,7 @@ Result<int> volume_move(Call& call) {
   print_warnings(call.console, parse_update_result(response, names[0]));
   std::string shown;
   for (int failures = 0; !is_detached; sleep_for(kMovePollInterval)) {
-    const Result<Json> copies = engine.get(path + "/copies");
+    const auto copies = read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies"));
     if (!copies.ok() && ++failures < kMaxFailedMovePolls) continue;
     if (!copies.ok())
       return Error{copies.error().code, copies.error().message + "; the move may still go on"};

@@ -6,7 +6,8 @@
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/client/document.h"
 #include "services/cli/status/overview.h"
-#include "services/cli/status/problems.h"
+#include "services/json/write.h"
+#include "services/status/resource_use.h"
 
 namespace es::cli {
 
@@ -21,12 +22,17 @@ constexpr Duration kHistoryInterval = seconds(5);
 constexpr size_t kMaxHistorySamples = hours(1).ns / kHistoryInterval.ns;
 constexpr size_t kMaxShownEvents = 50;
 
-// Adds the member Events, with those from `since` to the time of the overview.
-Result<Json> overview_with_events(EngineClient& engine, WallTime since) {
-  ES_TRY(Json overview, fetch_overview(engine, true));
+// Rounds to one decimal.
+Json rounded_number(double value) { return static_cast<double>(static_cast<int>(value * 10)) / 10; }
+
+}  // namespace
+
+// Returns the status, and the events from `since` to its time.
+Result<StatusPoller::Poll> StatusPoller::fetch(EngineClient& engine, WallTime since) {
+  Poll polled;
+  ES_TRY(polled.status, fetch_overview(engine, true));
   const std::string target = "/events" + query({{"since", json::rfc3339(since)},
-                                                {"until", text_at(overview, "/Self/Time")}});
-  Json events = Json::array();
+                                                {"until", json::rfc3339(polled.status.self.time)}});
   http::ClientRequest request;
   request.target = target;
   request.timeout_ms = static_cast<int>(kPollTimeout.ms());
@@ -34,16 +40,10 @@ Result<Json> overview_with_events(EngineClient& engine, WallTime since) {
   for (const std::string_view line : split_nonempty(response.body, '\n')) {
     ES_TRY(Json event, json::parse(line));
     // Only the node that is asked reports its containers, which would mislead.
-    if (text_at(event, "/scope") == "swarm") events.push_back(std::move(event));
+    if (text_at(event, "/scope") == "swarm") polled.events.push_back(json::print(event));
   }
-  overview["Events"] = std::move(events);
-  return overview;
+  return polled;
 }
-
-// With one decimal.
-Json rounded_number(double value) { return static_cast<double>(static_cast<int>(value * 10)) / 10; }
-
-}  // namespace
 
 StatusPoller::StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine)
     : loop_(loop),
@@ -67,47 +67,42 @@ void StatusPoller::respond(http::Responder responder, int64_t after_ms) {
 
 void StatusPoller::poll() {
   if (jobs_.count() > 0) return;
-  const WallTime since = time_at(status_, "/Self/Time") + Duration{1};
-  jobs_.start<Json>(
-      [&engine = engine_, since](const loop::Job&) { return overview_with_events(engine, since); },
-      [this](Result<Json> overview) { on_polled(std::move(overview)); });
+  const WallTime since = status_.self.time + Duration{1};
+  jobs_.start<Poll>([&engine = engine_, since](const loop::Job&) { return fetch(engine, since); },
+                    [this](Result<Poll> polled) { on_polled(std::move(polled)); });
 }
 
-void StatusPoller::on_polled(Result<Json> overview) {
-  error_ = overview.ok() ? "" : overview.error().message;
-  if (overview.ok()) {
-    for (const Json& event : value_at(*overview, "/Events")) events_.push_back(json::print(event));
+void StatusPoller::on_polled(Result<Poll> polled) {
+  error_ = polled.ok() ? "" : polled.error().message;
+  if (polled.ok()) {
+    events_.insert(events_.end(), polled->events.begin(), polled->events.end());
     while (events_.size() > kMaxShownEvents) events_.pop_front();
-    overview->erase("Events");
     // Both lists are sorted, so a node changes its place only when the cluster's members change.
-    const Json& before = value_at(status_, "/Nodes");
-    Json& nodes = (*overview)["Nodes"];
+    const std::vector<schema::NodeOverview>& before = status_.nodes;
+    std::vector<schema::NodeOverview>& nodes = polled->status.nodes;
     for (size_t i = 0; i < std::min(nodes.size(), before.size()); ++i) {
-      const std::optional<double> cpu = cpu_use(before[i], nodes[i]);
-      if (cpu && text_at(before[i], "/ID") == text_at(nodes[i], "/ID")) nodes[i]["CPUUsed"] = *cpu;
+      if (before[i].id == nodes[i].id) nodes[i].cpu_used = status::cpu_use(before[i], nodes[i]);
     }
-    const std::vector<Problem> problems = find_problems(*overview);
-    status_ = status_document(std::move(*overview), problems);
+    status_ = std::move(polled->status);
   }
-  add_sample(error_.empty() ? value_at(status_, "/Nodes") : Json());
+  add_sample(std::span(status_.nodes).first(polled.ok() ? status_.nodes.size() : 0));
   fresh_until_ = loop_.now() + kStatusTtl;
   poll_timer_.after(kIdlePollInterval);
   answer_waiters();
 }
 
-void StatusPoller::add_sample(const Json& nodes) {
+void StatusPoller::add_sample(std::span<const schema::NodeOverview> nodes) {
   if (loop_.now() < next_sample_at_) return;
   next_sample_at_ = loop_.now() + kHistoryInterval;
   const int64_t now_ms = os::wall_now().ns / milliseconds(1).ns;
   Json sample;
   sample["Time"] = now_ms;
   sample["Nodes"] = Json::object();
-  for (const Json& node : nodes) {
-    const Json& cpu = value_at(node, "/CPUUsed");
-    const std::optional<Use> memory = memory_use(node);
-    const std::optional<int64_t> temperature = temperature_millicelsius(node);
-    Json& values = sample["Nodes"][text_at(node, "/ID")];
-    values.push_back(cpu.is_null() ? Json() : rounded_number(100 * cpu.get<double>()));
+  for (const schema::NodeOverview& node : nodes) {
+    const std::optional<status::Use> memory = status::memory_use(node);
+    const std::optional<int64_t> temperature = status::temperature_millicelsius(node);
+    Json& values = sample["Nodes"][node.id.to_string()];
+    values.push_back(node.cpu_used ? rounded_number(100 * *node.cpu_used) : Json());
     values.push_back(memory ? rounded_number(100 * memory->ratio()) : Json());
     values.push_back(temperature ? rounded_number(static_cast<double>(*temperature) / 1e3)
                                  : Json());
@@ -137,8 +132,8 @@ void StatusPoller::answer_waiters() {
     for (const std::string& event : events_) events += (events.empty() ? "" : ",") + event;
     waiter.responder.send({200,
                            {{"Content-Type", "application/json"}},
-                           "{\"Status\":" + json::print(status_) + ",\"Events\":[" + events +
-                               "],\"History\":[" + history + "]}"});
+                           "{\"Status\":" + json::print(json::write(status_)) + ",\"Events\":[" +
+                               events + "],\"History\":[" + history + "]}"});
   }
 }
 

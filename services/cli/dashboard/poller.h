@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,7 @@
 #include "platform/linux/loop/timer.h"
 #include "services/cli/client/engine_client.h"
 #include "services/http/responder.h"
-#include "services/json/json.h"
+#include "services/schema/overview.h"
 
 namespace es::cli {
 
@@ -36,15 +37,21 @@ class StatusPoller {
     std::string text;  // JSON, which takes a tenth of the memory of a document
   };
 
+  struct Poll {
+    schema::Overview status;
+    std::vector<std::string> events;  // JSON
+  };
+
+  static Result<Poll> fetch(EngineClient& engine, WallTime since);
   void poll();
-  void on_polled(Result<Json> overview);
-  void add_sample(const Json& nodes);
+  void on_polled(Result<Poll> polled);
+  void add_sample(std::span<const schema::NodeOverview> nodes);
   void answer_waiters();
 
   loop::Loop& loop_;
   EngineClient& engine_;
-  Json status_;        // of the last poll that has succeeded
-  std::string error_;  // of the last poll; empty: it has succeeded
+  schema::Overview status_;  // of the last poll that has succeeded
+  std::string error_;        // of the last poll; empty: it has succeeded
   Instant fresh_until_;
   Instant next_sample_at_;
   std::deque<std::string> events_;  // JSON; the oldest first, as in `history_`

@@ -9,6 +9,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/floating_text.h"
+#include "services/schema/checks.h"
 
 namespace es::cli {
 
@@ -21,12 +22,12 @@ constexpr int kMaxPathPolls = 400;
 // After a repair on this node, the others need a moment to probe it again.
 constexpr int kMaxPeerPolls = 50;
 
-Result<Json> run_path_check(EngineClient& engine) {
+Result<schema::DataPaths> run_path_check(EngineClient& engine) {
   ES_CHECK(engine.post(kPathCheckTarget));
   for (int i = 0; i < kMaxPathPolls; ++i) {
     poll(nullptr, 0, kPathPollIntervalMs);
-    ES_TRY(Json result, engine.get(kPathCheckTarget));
-    if (!flag_at(result, "/Pending")) return result;
+    ES_TRY(auto result, read_as<schema::DataPaths>(engine.get(kPathCheckTarget)));
+    if (!result.is_pending) return result;
   }
   return Error{Errc::kTimeout, "the daemon has not finished in time"};
 }
@@ -61,35 +62,33 @@ void check_data_paths(Report& report) {
   const auto result = run_path_check(report.engine);
   if (!result.ok())
     return report.add_note(kDataPathTopic, "not checked: " + result.error().message);
-  const std::string gateway = text_at(*result, "/Gateway");
-  if (gateway == to_string(GatewayState::kUnknown))
+  if (result->gateway == GatewayState::kUnknown)
     return report.add_note(kDataPathTopic, "not checked: the daemon has no network for tasks now");
 
-  std::vector<std::string> errors;
-  for (const Json& error : value_at(*result, "/Errors")) errors.push_back(text_of(error));
+  std::vector<std::string> errors = result->errors;
   std::vector<std::string> of_peers = failures_of_peers(report);
   for (int i = 0; i < kMaxPeerPolls && errors.empty() && !of_peers.empty(); ++i) {
     poll(nullptr, 0, kPathPollIntervalMs);
     of_peers = failures_of_peers(report);
   }
   errors.insert(errors.end(), of_peers.begin(), of_peers.end());
-  const bool reaches_lan = text_at(*result, "/LAN") == to_string(PathState::kWorks);
-  const int64_t reached = number_at(*result, "/ReachedNodes");
+  const bool reaches_lan = result->lan == PathState::kWorks;
+  const int64_t reached = result->reached_nodes;
   if (reaches_lan || reached > 0 || !errors.empty()) {
     report.add_results(kDataPathTopic, errors,
                        std::string("tasks reach ") + (reaches_lan ? "the LAN and " : "") +
                            std::to_string(reached) +
                            (reached == 1 ? " other node" : " other nodes"));
   }
-  if (const int64_t skipped = number_at(*result, "/SkippedNodes"); skipped > 0)
+  if (const int64_t skipped = result->skipped_nodes; skipped > 0)
     report.add_note(kDataPathTopic, "nodes that were not probed: " + std::to_string(skipped) +
-                                        "; both ends need VXLAN, a current version and a leader");
+                                        "; both ends need VXLAN and a leader");
   if (if_nametoindex(dataplane::kEncryptedDevice) != 0)
     report.add_note(kDataPathTopic, "encrypted networks are not probed; they also need " +
                                         std::to_string(kEncryptedPort) + "/udp between the nodes");
-  if (gateway == to_string(GatewayState::kMissing))
+  if (result->gateway == GatewayState::kMissing)
     report.add_note(kDataPathTopic, "this board has no default gateway");
-  if (gateway == to_string(GatewayState::kSilent))
+  if (result->gateway == GatewayState::kSilent)
     report.add_note(kDataPathTopic, "the default gateway does not answer the pings of tasks");
 }
 

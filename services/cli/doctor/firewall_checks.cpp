@@ -16,6 +16,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/firewall_remedy.h"
 #include "services/cli/doctor/report.h"
+#include "services/schema/checks.h"
 
 namespace es::cli {
 
@@ -68,7 +69,8 @@ dataplane::ForeignTable legacy_table(const std::string& family, const std::strin
 std::vector<NeededPort> ports_of_node(Report& report) {
   int64_t data_port = number_at(report.info, "/Swarm/Cluster/DataPathPort");
   if (data_port == 0 && !report.info.is_null())  // a worker's /info lacks it
-    data_port = number_at(report.engine.get(kPathCheckTarget).value_or({}), "/DataPathPort");
+    data_port =
+        read_as<schema::DataPaths>(report.engine.get(kPathCheckTarget)).value_or({}).data_port;
   return {{IPPROTO_TCP, report.settings.listen.port},
           {IPPROTO_TCP, report.settings.gossip_port},
           {IPPROTO_UDP, report.settings.gossip_port},

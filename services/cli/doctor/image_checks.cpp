@@ -4,6 +4,7 @@
 
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
+#include "services/schema/checks.h"
 
 namespace es::cli {
 
@@ -18,17 +19,15 @@ constexpr int kMaxCopyPolls = 20;
 void check_image_copies(Report& report) {
   constexpr const char* kTopic = "images";
   if (!flag_at(report.info, "/Swarm/ControlAvailable")) return;
-  Json copies;
-  for (int i = 0; i < kMaxCopyPolls && (i == 0 || !value_at(copies, "/Errors").empty()); ++i) {
+  schema::ImageCopies copies;
+  for (int i = 0; i < kMaxCopyPolls && (i == 0 || !copies.errors.empty()); ++i) {
     if (i > 0) poll(nullptr, 0, kCopyPollIntervalMs);
-    auto result = report.engine.get("/edgeswarm/v1/image-copies");
+    auto result = read_as<schema::ImageCopies>(report.engine.get("/edgeswarm/v1/image-copies"));
     if (!result.ok()) return report.add_note(kTopic, "not checked: " + result.error().message);
     copies = std::move(result).value();
   }
-  if (number_at(copies, "/Images") == 0 || number_at(copies, "/Copies") < 2) return;
-  std::vector<std::string> errors;
-  for (const Json& error : value_at(copies, "/Errors")) errors.push_back(text_of(error));
-  report.add_results(kTopic, errors, "each loaded image of a service is on two nodes");
+  if (copies.images == 0 || copies.copies < 2) return;
+  report.add_results(kTopic, copies.errors, "each loaded image of a service is on two nodes");
 }
 
 }  // namespace es::cli

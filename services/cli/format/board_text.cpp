@@ -35,12 +35,6 @@ std::string condition_text(const Json& board, const char* now, const char* since
 
 }  // namespace
 
-std::string celsius_text(int64_t millicelsius) {
-  const int64_t tenths = std::llabs(millicelsius / 100);
-  return (millicelsius < 0 ? "-" : "") + std::to_string(tenths / 10) + "." +
-         std::to_string(tenths % 10) + " °C";
-}
-
 std::string board_lines(const Json& board) {
   if (board.empty()) return {};
   std::string out = "Board:\n";

@@ -11,7 +11,4 @@ namespace es::cli {
 // Formats the member "Board" of the daemon's document. Omits values that the board does not report.
 std::string board_lines(const json::Json& board);
 
-// "48.3 °C"
-std::string celsius_text(int64_t millicelsius);
-
 }  // namespace es::cli

@@ -12,27 +12,8 @@ namespace {
 
 constexpr int64_t kNsPerSecond = 1'000'000'000;
 
-template <class... Values>
-std::string formatted(const char* format, Values... values) {
-  std::array<char, 64> buffer{};
-  std::snprintf(buffer.data(), buffer.size(), format, values...);
-  return buffer.data();
-}
-
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_continuation(char c) { return (static_cast<unsigned char>(c) & 0xc0) == 0x80; }
-
-std::string scaled(uint64_t size_bytes, double base, const char* format,
-                   const std::array<const char*, 6>& units) {
-  double value = static_cast<double>(size_bytes);
-  size_t unit = 0;
-  // If a value would be rounded up to the base, use the next unit.
-  while (value >= base - 0.5 && unit + 1 < units.size()) {
-    value /= base;
-    ++unit;
-  }
-  return formatted(format, value, units[unit]);
-}
 
 // Returns `value` / `whole` without trailing zeros: "1.5".
 std::string decimal(int64_t value, int64_t whole) {
@@ -66,14 +47,6 @@ std::string go_duration(Duration duration) {
   if (minutes == 0) return seconds;
   if (minutes < 60) return std::to_string(minutes) + "m" + seconds;
   return std::to_string(minutes / 60) + "h" + std::to_string(minutes % 60) + "m" + seconds;
-}
-
-std::string human_size(uint64_t size_bytes) {
-  return scaled(size_bytes, 1000, "%.3g%s", {"B", "kB", "MB", "GB", "TB", "PB"});
-}
-
-std::string human_memory(uint64_t size_bytes) {
-  return scaled(size_bytes, 1024, "%.4g%s", {"B", "KiB", "MiB", "GiB", "TiB", "PiB"});
 }
 
 std::string cpu_text(int64_t cpu_nano) { return decimal(cpu_nano, kNsPerSecond); }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/amount.h"
 #include "core/base/time.h"
 #include "services/json/time_text.h"
 
@@ -17,10 +18,6 @@ using json::human_duration;
 std::string human_age(WallTime at, WallTime now);
 // "1m30s", as Go prints a duration.
 std::string go_duration(Duration duration);
-// Powers of 1000 with 3 digits: "4.27MB". For images.
-std::string human_size(uint64_t size_bytes);
-// Powers of 1024: "512MiB". For memory.
-std::string human_memory(uint64_t size_bytes);
 // "0.25", without rounding.
 std::string cpu_text(int64_t cpu_nano);
 

@@ -5,6 +5,7 @@
 
 #include "core/base/printable.h"
 #include "core/model/dependency.h"
+#include "core/model/task.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
@@ -66,11 +67,10 @@ std::string error_cell(const std::string& error, bool no_trunc) {
   return "\"" + (no_trunc ? line : ellipsis(line, kErrorWidth)) + "\"";
 }
 
-// The reason why a task waits is not cut if it names a command, or the volumes and their nodes.
+// The reason why a task waits is not cut if it names the volumes and their nodes, and
+// often a command.
 bool has_remedy(const Json& task) {
-  const std::string reason = text_at(task, "/Status/Err");
-  return text_at(task, "/Status/State") == "pending" &&
-         (reason.find('`') != reason.npos || reason.find("volume ") != reason.npos);
+  return text_at(task, "/Status/Reason") == to_string(TaskReason::kVolume);
 }
 
 // Why a task that is being prepared waits; it has no error. Empty if it does not wait.

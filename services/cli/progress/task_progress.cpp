@@ -37,6 +37,7 @@ struct TaskView {
   std::string message;  // why it waits, or where its image comes from
   uint64_t restart_count = 0;
   bool was_rejected = false;
+  bool has_advice = false;  // the error recommends a command
   bool is_unschedulable = false;
   int desired = 0;   // see step_of()
   int observed = 0;  // see step_of()
@@ -65,6 +66,7 @@ TaskView view_of(const Json& task, const Json& nodes, bool by_node) {
   view.cause = cause_of(task, nodes);
   view.restart_count = static_cast<uint64_t>(number_at(task, "/Status/Restarts/Count"));
   view.was_rejected = view.state == "rejected";
+  view.has_advice = !text_at(task, "/Status/Advice").empty();
   view.is_unschedulable = view.state == "pending" && !view.error.empty();
   // In these states, the usual message is one word.
   const std::string message = text_at(task, "/Status/Message");
@@ -122,8 +124,7 @@ std::vector<TaskView> current_tasks(const Json& tasks, const Json& nodes, bool b
 
 ProgressLine task_line(const std::string& label, const TaskView& task) {
   // A command that the reason recommends is at its end. Only a terminal cuts this line.
-  if (task.state == "pending" && task.error.find('`') != std::string::npos)
-    return {label, one_line(task.error), 0, false};
+  if (task.has_advice) return {label, one_line(task.error), 0, false};
   if (!task.message.empty()) return {label, one_line(task.message), 0, false};
   if (!task.error.empty())
     return {label, ellipsis(one_line(task.error), kMaxErrorCharacters), 0, false};

@@ -14,60 +14,58 @@ namespace {
 // Longer than a failed trial of the only manager.
 constexpr Duration kUpgradeSilenceTimeout = minutes(3);
 
-// Empty for a step that needs no line.
-std::string upgrade_step_text(const Json& node, bool is_rollback) {
-  const std::string step = text_at(node, "/Step");
-  if (step == "transfer" && !is_rollback) return "receiving the bundle";
-  if (step == "waiting") return "waiting until it and the managers are ready";
-  if (step == "trial")
+using schema::UpgradeStep;
+
+// Returns an empty text for a step that needs no line.
+std::string upgrade_step_text(const schema::UpgradeNode& node, bool is_rollback) {
+  if (node.step == UpgradeStep::kTransfer && !is_rollback) return "receiving the bundle";
+  if (node.step == UpgradeStep::kWaiting) return "waiting until it and the managers are ready";
+  if (node.step == UpgradeStep::kTrial)
     return is_rollback ? "trying the previous program" : "trying the new program";
-  if (step == "done") return "done, version " + text_at(node, "/Version");
-  return step == "down" ? "down; it catches up when it returns" : "";
+  if (node.step == UpgradeStep::kDone) return "done, version " + node.version;
+  return node.step == UpgradeStep::kDown ? "down; it catches up when it returns" : "";
 }
 
-Result<Json> await_upgrade_state(EngineClient& engine) {
+Result<schema::UpgradeOverview> await_upgrade_state(EngineClient& engine) {
   const Instant deadline = os::steady_now() + kUpgradeSilenceTimeout;
   for (;;) {
     sleep_for(milliseconds(300));
-    auto upgrade = engine.get(kUpgradePath);
+    auto upgrade = fetch_upgrade(engine);
     if (upgrade.ok() || os::steady_now() > deadline) return upgrade;
   }
 }
 
 }  // namespace
 
+Result<schema::UpgradeOverview> fetch_upgrade(EngineClient& engine) {
+  return read_as<schema::UpgradeOverview>(engine.get(kUpgradePath));
+}
+
 Status follow_upgrade(const Console& console, EngineClient& engine, const std::string& id) {
   for (std::map<std::string, std::string> shown;;) {
-    ES_TRY(const Json upgrade, await_upgrade_state(engine));
-    if (text_at(upgrade, "/ID") != id)
+    ES_TRY(const auto upgrade, await_upgrade_state(engine));
+    if (upgrade.id != id)
       return Error{Errc::kPrecondition, "another `edgeswarm upgrade` has replaced this one"};
-    const bool is_rollback = flag_at(upgrade, "/Rollback");
-    const std::string what = is_rollback ? "rollback" : "upgrade";
-    const Json& nodes = value_at(upgrade, "/Nodes");
+    const std::string what = upgrade.is_rollback ? "rollback" : "upgrade";
     size_t done = 0;
-    // Those that are done first: they have had their turn before.
+    // The nodes that are done come first, because they have had their turn before.
     for (const bool is_done : {true, false}) {
-      for (const Json& node : nodes) {
-        const std::string step = text_at(node, "/Step");
-        if ((step == "done") != is_done) continue;
+      for (const schema::UpgradeNode& node : upgrade.nodes) {
+        if ((node.step == UpgradeStep::kDone) != is_done) continue;
         done += is_done;
-        if (step == "lost" && text_at(upgrade, "/State") == "running")
-          return Error{Errc::kPrecondition, "the " + what +
-                                                " has paused: " + text_at(upgrade, "/Activity") +
+        if (node.step == UpgradeStep::kLost && upgrade.state == UpgradeState::kRunning)
+          return Error{Errc::kPrecondition, "the " + what + " has paused: " + upgrade.activity +
                                                 "; see `edgeswarm status`"};
-        const std::string name = text_at(node, "/Name");
-        const std::string text = upgrade_step_text(node, is_rollback);
-        if (!text.empty() && std::exchange(shown[name], text) != text)
-          console.out(one_line(name + ": " + text) + "\n");
+        const std::string text = upgrade_step_text(node, upgrade.is_rollback);
+        if (!text.empty() && std::exchange(shown[node.name], text) != text)
+          console.out(one_line(node.name + ": " + text) + "\n");
       }
     }
-    const std::string state = text_at(upgrade, "/State");
-    if (state == "failed")
-      return Error{Errc::kPrecondition,
-                   "the " + what + " has stopped: " + text_at(upgrade, "/Error")};
-    if (state != "completed") continue;
+    if (upgrade.state == UpgradeState::kFailed)
+      return Error{Errc::kPrecondition, "the " + what + " has stopped: " + upgrade.error};
+    if (upgrade.state != UpgradeState::kCompleted) continue;
     console.out("The " + what + " is complete on " + std::to_string(done) + " of " +
-                std::to_string(nodes.size()) + " nodes.\n");
+                std::to_string(upgrade.nodes.size()) + " nodes.\n");
     return {};
   }
 }

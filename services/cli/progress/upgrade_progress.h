@@ -5,10 +5,14 @@
 
 #include "services/cli/client/engine_client.h"
 #include "services/cli/console.h"
+#include "services/schema/upgrade.h"
 
 namespace es::cli {
 
 constexpr const char* kUpgradePath = "/edgeswarm/v1/upgrade";
+
+// Errors: those of EngineClient::get().
+Result<schema::UpgradeOverview> fetch_upgrade(EngineClient& engine);
 
 // Returns when the roll-out `id` has reached all nodes that are not down. Outlasts the restart of
 // the manager behind `engine`. Errors: kPrecondition, with the reason, if the roll-out has stopped,

@@ -56,8 +56,7 @@ std::vector<std::string> volume_changes(EngineClient& engine, const std::string&
 Result<std::string> network_refusal(EngineClient& engine, const std::string& stack,
                                     const compose::StackObject& network) {
   const auto compared = engine.post(std::string(kDryRunPath) + "/networks/create", network.spec);
-  if (!compared.ok())
-    return Error{compared.error().code, network.location + compared.error().message};
+  if (!compared.ok()) return prefixed(network.location, compared.error());
   std::vector<std::string> keys;
   for (const Json& key : value_at(*compared, "/Changes")) keys.push_back(text_of(key));
   if (keys.empty()) return std::string();

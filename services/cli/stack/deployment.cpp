@@ -31,9 +31,7 @@ constexpr ReferenceList kReferenceLists[] = {{"network", "Networks", "/Target"},
                                              {"secret", "Secrets", "/SecretName"},
                                              {"config", "Configs", "/ConfigName"}};
 
-Error located(const StackObject& one, const Error& error) {
-  return {error.code, one.location + error.message};
-}
+Error located(const StackObject& one, const Error& error) { return prefixed(one.location, error); }
 
 // Returns the only member of Mode: "Replicated", "GlobalJob".
 std::string mode_member(const Json& spec) {
@@ -229,8 +227,7 @@ struct Deployment {
       if (one.spec.is_null()) continue;
       auto changed = create_or_update(one);
       // A deploy that fails removes nothing, unless a new service needs the port of an old one.
-      if (!changed.ok() && !to_prune.empty() &&
-          changed.error().message.find("already in use") != std::string::npos) {
+      if (!changed.ok() && !to_prune.empty() && changed.error().reason == Reason::kPortInUse) {
         ES_CHECK(remove_objects(console, engine, "service", std::exchange(to_prune, {})));
         changed = create_or_update(one);
       }

@@ -2,14 +2,16 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "services/cli/client/document.h"
-#include "services/cli/format/board_text.h"
+#include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
 #include "services/cli/status/overview.h"
+#include "services/status/resource_use.h"
 
 namespace es::cli {
 
 namespace {
+
+using schema::Problem;
 
 constexpr size_t kProblemIndent = 9;  // "WARNING" and a gap
 constexpr size_t kMaxNamesOfProblem = 3;
@@ -25,30 +27,30 @@ std::string count_text(size_t count, const std::string& noun) {
 }
 
 // Without a leader, nobody updates the state of a node that has failed.
-std::string shown_state(const Json& node) {
-  const std::string state = text_at(node, "/State");
-  return state == "ready" && value_at(node, "/Readings").is_null() ? "silent" : state;
+std::string shown_state(const schema::NodeOverview& node) {
+  const bool is_silent = node.state == schema::NodeCondition::kReady && !node.readings;
+  return std::string(is_silent ? "silent" : to_string(node.state));
 }
 
-std::string headline(const Json& overview, size_t problems, size_t columns) {
+std::string headline(const schema::Overview& overview, size_t columns) {
+  const size_t problems = overview.problems->size();
   std::string text = problems == 0 ? "No problems" : count_text(problems, "problem");
-  if (text_at(overview, "/Scope") == "cluster") {
+  if (overview.scope == schema::Scope::kCluster) {
     size_t ready = 0;
     int64_t running = 0;
-    for (const Json& node : value_at(overview, "/Nodes")) {
-      ready += shown_state(node) == "ready" ? 1 : 0;
-      running += number_at(node, "/Running");
+    for (const schema::NodeOverview& node : overview.nodes) {
+      ready += node.state == schema::NodeCondition::kReady && node.readings ? 1 : 0;
+      running += node.running;
     }
-    text += ". " + std::to_string(ready) + " of " +
-            count_text(value_at(overview, "/Nodes").size(), "node") + " ready, " +
-            count_text(value_at(overview, "/Services").size(), "service") + ", " +
+    text += ". " + std::to_string(ready) + " of " + count_text(overview.nodes.size(), "node") +
+            " ready, " + count_text(overview.services.size(), "service") + ", " +
             count_text(static_cast<size_t>(running), "task") + " running.";
   } else {
-    text += " on " + text_at(overview, "/Self/Name") + ".";
-    const std::string manager = text_at(overview, "/Self/Managers/0");
-    if (!flag_at(overview, "/Self/Manager") && !manager.empty())
-      text +=
-          " A worker sees only itself; for the cluster, ask a manager, such as " + manager + ".";
+    const schema::SelfOverview& self = overview.self;
+    text += " on " + self.name + ".";
+    if (!self.is_manager && !self.managers.empty())
+      text += " A worker sees only itself; for the cluster, ask a manager, such as " +
+              self.managers.front() + ".";
   }
   return joined_with(wrap(one_line(text), columns), "\n") + "\n";
 }
@@ -71,7 +73,7 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
   for (std::string& line : lines) line = is_brief ? ellipsis(line, width) : line;
   if (problem.cause.find(problem.command) == std::string::npos)
     lines.push_back("> " + one_line(problem.command));
-  return (problem.is_error ? "ERROR    " : "WARNING  ") +
+  return (problem.severity == schema::Severity::kError ? "ERROR    " : "WARNING  ") +
          joined_with(lines, "\n" + std::string(kProblemIndent, ' ')) + "\n";
 }
 
@@ -98,58 +100,57 @@ std::string problems_text(const std::vector<Problem>& problems, size_t columns, 
   return out;
 }
 
-std::vector<std::string> node_row(const Json& node) {
-  const auto percent = [](std::optional<Use> use) {
+std::vector<std::string> status_row(const schema::NodeOverview& node) {
+  const auto percent = [](std::optional<status::Use> use) {
     return use ? percent_text(use->ratio()) : "-";
   };
-  const std::string availability = text_at(node, "/Availability");
-  const bool is_active = availability.empty() || availability == "active";
-  const std::optional<int64_t> temperature = temperature_millicelsius(node);
-  return {text_at(node, "/Name"),
-          capitalized(shown_state(node)) + (is_active ? "" : ", " + availability),
-          text_at(node, "/Role"),
-          std::to_string(number_at(node, "/Running")),
-          percent(memory_use(node)),
-          percent(disk_use(node)),
+  const NodeAvailability availability = node.availability.value_or(NodeAvailability::kActive);
+  const bool is_active = availability == NodeAvailability::kActive;
+  const std::optional<int64_t> temperature = status::temperature_millicelsius(node);
+  return {node.name,
+          capitalized(shown_state(node)) +
+              (is_active ? "" : ", " + std::string(to_string(availability))),
+          std::string(to_string(node.role)),
+          std::to_string(node.running),
+          percent(status::memory_use(node)),
+          percent(status::disk_use(node)),
           temperature ? celsius_text(*temperature) : "-"};
 }
 
-std::vector<std::string> service_row(const Json& service) {
-  const auto number = [&service](const char* pointer) {
-    return std::to_string(number_at(service, pointer));
-  };
-  std::string update = text_at(service, "/Update/State");
-  std::ranges::replace(update, '_', ' ');
-  if (update == "completed") update.clear();
-  if (!value_at(service, "/Update/Updated").is_null())
-    update += ", " + number("/Update/Updated") + "/" + number("/Desired");
-  const bool is_job = text_at(service, "/Mode").ends_with("job");
-  return {text_at(service, "/Name"),
-          number("/Running") +
-              (is_job ? " (" + number("/Completed") + " completed)" : "/" + number("/Desired")),
-          text_at(service, "/Image"), update};
+std::vector<std::string> status_row(const schema::ServiceOverview& service) {
+  const std::string of_desired = "/" + std::to_string(service.desired);
+  std::string update;
+  if (service.update && service.update->state != UpdateState::kCompleted) {
+    update = to_string(service.update->state);
+    std::ranges::replace(update, '_', ' ');
+    if (const auto updated = service.update->updated)
+      update += ", " + std::to_string(*updated) + of_desired;
+  }
+  return {service.name,
+          std::to_string(service.running) +
+              (service.is_job() ? " (" + std::to_string(service.completed) + " completed)"
+                                : of_desired),
+          service.image, update};
 }
 
-std::vector<std::string> volume_row(const Json& copy) {
-  return {text_at(copy, "/Name"), text_at(copy, "/Node"), text_at(copy, "/Mirror"),
-          text_at(copy, "/MovingTo")};
+std::vector<std::string> status_row(const schema::VolumeOverview& volume) {
+  return {volume.name, volume.node, volume.mirror.value_or(""), volume.moving_to.value_or("")};
 }
 
 // Returns at most `rows` lines, or none if no row fits.
-std::string brief_table(Table table, const Json& list,
-                        std::vector<std::string> (*row_of)(const Json&), const std::string& object,
+template <class Object>
+std::string brief_table(Table table, const std::vector<Object>& list, const std::string& object,
                         const std::vector<Problem>& problems, size_t columns, size_t rows) {
   const bool is_cut = list.size() + kTableFrameLines > rows;
   if (list.empty() || (is_cut && rows < kTableFrameLines + 2)) return {};
   const size_t shown = is_cut ? rows - kTableFrameLines - 1 : list.size();
   for (const bool wants_problems : {true, false}) {
-    for (const Json& one : list) {
+    for (const Object& one : list) {
       if (table.rows.size() == shown) break;
-      const std::string name = text_at(one, "/Name");
       const bool has_problem = is_cut && std::ranges::any_of(problems, [&](const Problem& problem) {
-                                 return problem.name == name && problem.object == object;
+                                 return problem.name == one.name && problem.object == object;
                                });
-      if (has_problem == wants_problems) table.rows.push_back(row_of(one));
+      if (has_problem == wants_problems) table.rows.push_back(status_row(one));
     }
   }
   if (std::ranges::all_of(table.rows, [](const auto& row) { return row.back().empty(); })) {
@@ -162,29 +163,28 @@ std::string brief_table(Table table, const Json& list,
 
 }  // namespace
 
-std::string status_text(const Json& overview, const std::vector<Problem>& problems, size_t columns,
-                        size_t rows) {
+std::string status_text(const schema::Overview& overview, size_t columns, size_t rows) {
+  const std::vector<Problem>& problems = *overview.problems;
   columns = std::max<size_t>(columns, 40);
-  std::string out = headline(overview, problems.size(), columns);
+  std::string out = headline(overview, columns);
   const auto rows_left = [&] { return rows - std::min(rows, line_count(out)); };
   if (!problems.empty()) {
     out += "\n";
     out += problems_text(problems, columns, rows_left(), rows != SIZE_MAX);
   }
-  const Json& services = value_at(overview, "/Services");
+  const std::vector<schema::ServiceOverview>& services = overview.services;
   const size_t service_rows =
       services.empty() ? 0 : std::min(services.size() + kTableFrameLines, rows_left() / 2);
   const Table node_table{
       {{"NODE", 10}, {"STATUS"}, {"ROLE"}, {"TASKS"}, {"MEMORY"}, {"DISK"}, {"TEMP"}}, {}, {}};
-  out += brief_table(node_table, value_at(overview, "/Nodes"), node_row, "node", problems, columns,
+  out += brief_table(node_table, overview.nodes, "node", problems, columns,
                      rows_left() - service_rows);
   const Table service_table{
       {{"SERVICE", 12}, {"RUNNING"}, {"IMAGE", 12, false, true}, {"UPDATE"}}, {}, {}};
-  out +=
-      brief_table(service_table, services, service_row, "service", problems, columns, rows_left());
+  out += brief_table(service_table, services, "service", problems, columns, rows_left());
   const Table volume_table{{{"VOLUME", 12}, {"NODE"}, {"MIRROR"}, {"MOVING TO"}}, {}, {}};
-  return out + brief_table(volume_table, value_at(overview, "/Volumes"), volume_row, "volume",
-                           problems, columns, rows_left());
+  return out +
+         brief_table(volume_table, overview.volumes, "volume", problems, columns, rows_left());
 }
 
 }  // namespace es::cli

@@ -129,7 +129,9 @@ TEST_CASE("the reason of a failure is shown until the next task of the slot runs
   const char* const remedy =
       "volume db is on pi-2, which is down; to start without its data, run `edgeswarm volume "
       "release db`";
-  CHECK(shown({made("44", task(1, "running", "pending", "", remedy)), second}) == remedy);
+  Json advised = made("44", task(1, "running", "pending", "", remedy));
+  advised["Status"]["Advice"] = "edgeswarm volume release db";
+  CHECK(shown({advised, second}) == remedy);
   // A later success hides the error of an earlier task.
   CHECK(shown({first, ended, made("44", task(1, "ready", "preparing"))}) == "preparing");
   CHECK(shown({second, made("44", task(2, "ready", "preparing"))}) == "no such image");

@@ -6,6 +6,7 @@
 #include "doctest/doctest.h"
 #include "services/cli/client/document.h"
 #include "services/cli/status/status_text.h"
+#include "services/status/problems.h"
 
 namespace es::cli {
 namespace {
@@ -13,9 +14,9 @@ namespace {
 Json healthy_overview() {
   return Json::parse(R"({
     "Scope": "cluster",
-    "Self": {"ID": "m", "Name": "pi-0", "State": "active", "Manager": true, "HasLeader": true},
+    "Self": {"ID": "0000000000000000000000001", "Name": "pi-0", "State": "active", "Manager": true, "HasLeader": true},
     "Nodes": [{
-      "ID": "a", "Name": "pi-1", "Role": "worker", "State": "ready", "Availability": "active",
+      "ID": "0000000000000000000000002", "Name": "pi-1", "Role": "worker", "State": "ready", "Availability": "active",
       "Reachable": true, "MemoryController": true, "TaskNetworks": true, "Running": 3,
       "Readings": {"Board": {"TemperatureMillicelsius": 48200},
                    "MemoryTotalBytes": 1000000000, "MemoryAvailableBytes": 600000000,
@@ -32,6 +33,23 @@ Json changed_overview(const char* changes) {
   return overview;
 }
 
+// The document is read strictly, so that a misspelt member fails the test.
+schema::Overview judged(const Json& document) {
+  schema::Overview overview;
+  const Status read = json::read(document, overview);
+  REQUIRE_MESSAGE(read.ok(), (read.ok() ? "" : read.error().message));
+  status::find_problems(overview);
+  return overview;
+}
+
+TEST_CASE("an overview of a newer daemon is read without what this version does not know") {
+  const auto overview = read_as<schema::Overview>(
+      changed_overview(R"({"/Nodes/0/Pressure": {"Memory": 3}, "/Self/Reason": "brand-new"})"));
+  REQUIRE(overview.ok());
+  CHECK(overview->nodes.at(0).running == 3);
+  CHECK(overview->self.reason == Reason::kNone);
+}
+
 TEST_CASE("status finds each kind of problem") {
   struct Case {
     const char* changes;
@@ -45,11 +63,15 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Self/State": "inactive"})", "!no-cluster", "not in a cluster", "edgeswarm init"},
       {R"({"/Self/State": "pending", "/Self/Error": "no manager answers"})", "!no-cluster",
        "no manager answers"},
-      {R"({"/Self/State": "error", "/Self/Manager": false, "/Self/Error": "run `edgeswarm leave`"})",
-       "!node-error", "", "edgeswarm leave"},
-      {R"({"/StaleSeconds": 42, "/Self/Error": "The swarm does not have a leader."})", "!no-quorum",
-       "42 s old", "--force-new-cluster"},
-      {R"({"/ClusterError": "The cluster does not have a leader."})", "!no-quorum"},
+      {R"({"/Self/Error": "any words", "/Self/Reason": "fenced"})", "!node-error", "any words",
+       "edgeswarm leave --force"},
+      {R"({"/Self/Error": "any words", "/Self/Reason": "shutting-down"})", "!node-error", "",
+       "edgeswarm shutdown --cancel"},
+      {R"({"/Self/State": "error", "/Self/Error": "a worker says: run `edgeswarm leave`"})",
+       "!node-error", "", "journalctl"},
+      {R"({"/StaleSeconds": 42, "/Self/Error": "any words", "/Self/Reason": "no-leader"})",
+       "!no-quorum", "42 s old", "--force-new-cluster"},
+      {R"({"/ClusterError": "any words", "/ClusterReason": "no-leader"})", "!no-quorum"},
       {R"({"/ClusterError": "the disk has failed"})", "!unavailable", "the disk has failed"},
       {R"({"/Self/Manager": false, "/Self/HasLeader": false, "/Self/Managers": ["10.0.0.1"]})",
        "!no-leader", "10.0.0.1"},
@@ -57,8 +79,8 @@ TEST_CASE("status finds each kind of problem") {
        "has stopped: node pi-1: it crashed", "upgrade --rollback"},
       {R"({"/Upgrade": {"State": "running"}})", "upgrade-running"},
       {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
-      {R"({"/FaultTolerance": "add two with `edgeswarm node promote NODE`"})", "no-fault-tolerance",
-       "", "edgeswarm node promote NODE"},
+      {R"({"/FaultTolerance": "add two", "/FaultToleranceAdvice": "edgeswarm node promote NODE"})",
+       "no-fault-tolerance", "", "edgeswarm node promote NODE"},
       {R"({"/ManagersKept": 3})", ""},  // with fewer than three boards
 
       {R"({"/Volumes/0": {"Name": "db", "MaxAgeSeconds": 60}})", "mirror-missing", "no other node"},
@@ -112,6 +134,8 @@ TEST_CASE("status finds each kind of problem") {
        "2 tasks are in a crash loop: exit 1", "service logs --tail 20 web"},
       {R"({"/Services/0/Running": 2, "/Services/0/Pending": {"Count": 1, "Reason": "no node"}})",
        "!task-pending", "1 task is pending: no node", "service ps"},
+      {R"({"/Services/0/Pending": {"Count": 1, "Advice": "edgeswarm volume move db NODE"}})",
+       "!task-pending", "", "edgeswarm volume move db NODE"},
       {R"({"/Services/0/Mode": "global job", "/Services/0/Failed": {"Count": 1}})", "!task-failed"},
       {R"({"/Services/0/Mode": "replicated job", "/Services/0/Running": 0})", ""},
       {R"({"/Services/0/Stranded": {"Count": 1, "Reason": "pi-2"}})", "!task-stranded", "pi-2"},
@@ -135,10 +159,10 @@ TEST_CASE("status finds each kind of problem") {
   };
   for (const Case& one : cases) {
     CAPTURE(std::string(one.changes));
-    const std::vector<Problem> problems = find_problems(changed_overview(one.changes));
+    const std::vector<schema::Problem> problems = *judged(changed_overview(one.changes)).problems;
     std::vector<std::string> kinds;
-    for (const Problem& problem : problems) {
-      kinds.push_back((problem.is_error ? "!" : "") + problem.kind);
+    for (const schema::Problem& problem : problems) {
+      kinds.push_back((problem.severity == schema::Severity::kError ? "!" : "") + problem.kind);
       CHECK(!problem.command.empty());
     }
     CHECK(joined_with(kinds, " ") == one.kinds);
@@ -151,7 +175,7 @@ TEST_CASE("status finds each kind of problem") {
 TEST_CASE("status shows problems first, and no control characters") {
   const Json overview =
       changed_overview(R"({"/Services/0/CrashLooping": {"Count": 1, "Reason": "a\u001bb"}})");
-  CHECK(status_text(overview, find_problems(overview), 80, 23) ==
+  CHECK(status_text(judged(overview), 80, 23) ==
         "1 problem. 1 of 1 node ready, 1 service, 3 tasks running.\n"
         "\n"
         "ERROR    service web: 1 task is in a crash loop: a b\n"
@@ -181,15 +205,14 @@ TEST_CASE("status fits one screen with 100 nodes and 100 services") {
       overview["Services"][i]["Failed"] = {{"Count", 1},
                                            {"Reason", number + std::string(500, 'x')}};
     }
-    const std::vector<Problem> problems = find_problems(overview);
-    const std::string text = status_text(overview, problems, 80, 23);
+    const std::string text = status_text(judged(overview), 80, 23);
     CAPTURE(text);
     CHECK(std::ranges::count(text, '\n') <= 23);
     for (const std::string_view line : split_nonempty(text, '\n')) CHECK(text_width(line) <= 80);
     if (broken == 1) CHECK(text.find("\na-board-with-a-long-name-99 ") != std::string::npos);
     if (broken == 60) CHECK(text.find("and 57 more: down") != std::string::npos);
     if (broken == 60) CHECK(text.find("more: edgeswarm status --all") != std::string::npos);
-    CHECK(std::ranges::count(status_text(overview, problems, 80), '\n') > 200 + 4 * broken);
+    CHECK(std::ranges::count(status_text(judged(overview), 80), '\n') > 200 + 4 * broken);
   }
 }
 

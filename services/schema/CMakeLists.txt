@@ -1,0 +1,1 @@
+es_module(schema DEPS json wire)

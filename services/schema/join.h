@@ -1,0 +1,43 @@
+#pragma once
+// POST /join is like Docker's /swarm/join, but needs only the token.
+
+#include <string>
+#include <vector>
+
+#include "core/model/node.h"
+
+namespace es::schema {
+
+// The body of POST /join.
+struct JoinRequest {
+  std::string token;
+  std::vector<std::string> addresses;  // of managers; empty: those in the token
+  std::string advertise_address;
+  std::string listen_address;
+  NodeAvailability availability = NodeAvailability::kActive;
+  std::string data_path;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using J = JoinRequest;
+    return field_list(field(1, "token", &J::token), field(2, "addresses", &J::addresses),
+                      field(3, "advertise_address", &J::advertise_address),
+                      field(4, "listen_address", &J::listen_address),
+                      field(5, "availability", &J::availability),
+                      field(6, "data_path_address", &J::data_path));
+  }
+};
+
+// The response to POST /join.
+struct JoinResponse {
+  NodeId node;
+  bool is_manager = false;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using J = JoinResponse;
+    return field_list(field(1, "node", &J::node), field(2, "manager", &J::is_manager));
+  }
+};
+
+}  // namespace es::schema

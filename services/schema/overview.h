@@ -1,0 +1,280 @@
+#pragma once
+// The overview has the facts behind `status`, `node stats` and the dashboard (docs/decisions/0052).
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/model/node.h"
+#include "core/model/service.h"
+#include "core/model/task.h"
+#include "core/wire/readings.h"
+#include "services/json/shape.h"
+#include "services/schema/swarm_state.h"
+#include "services/schema/upgrade.h"
+#include "services/schema/volume_copy.h"
+
+namespace es::schema {
+
+// What the node that was asked knows about itself.
+struct SelfOverview {
+  NodeId id;
+  std::string name;
+  SwarmState state = SwarmState::kInactive;
+  bool is_manager = false;
+  bool has_leader = false;
+  std::string error;              // why the node is out of service; empty if it is not
+  Reason reason = Reason::kNone;  // of the error
+  WallTime time;                  // by the node's clock
+  std::string floating_address_error;
+  std::vector<std::string> managers;  // their IP addresses
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using S = SelfOverview;
+    return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
+                      field(3, "State", &S::state), field(4, "Manager", &S::is_manager),
+                      field(5, "HasLeader", &S::has_leader), field(6, "Error", &S::error),
+                      field(7, "Reason", &S::reason), field(8, "Time", &S::time),
+                      field(9, "FloatingAddrError", &S::floating_address_error),
+                      field(10, "Managers", &S::managers));
+  }
+};
+
+struct TaskOverview {
+  TaskId id;
+  std::string service;
+  uint64_t slot = 0;  // 0 for a task of a global service
+  TaskState state = TaskState::kNew;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using T = TaskOverview;
+    return field_list(field(1, "ID", &T::id), field(2, "Service", &T::service),
+                      field(3, "Slot", &T::slot), field(4, "State", &T::state));
+  }
+};
+
+struct Reservations {
+  int64_t cpu_nano = 0;
+  int64_t memory_bytes = 0;
+  std::map<std::string, int64_t> generic;  // by kind
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using R = Reservations;
+    return field_list(field(1, "NanoCPUs", &R::cpu_nano), field(2, "MemoryBytes", &R::memory_bytes),
+                      field(3, "Generic", &R::generic));
+  }
+};
+
+enum class Role : uint8_t { kNone, kWorker, kManager, kLeader };
+constexpr auto enum_names(Role) {
+  using enum Role;
+  return std::array{EnumName{kNone, ""}, EnumName{kWorker, "worker"}, EnumName{kManager, "manager"},
+                    EnumName{kLeader, "leader"}};
+}
+
+// The names of NodeState, and of SwarmState for a node outside a cluster.
+enum class NodeCondition : uint8_t {
+  kUnknown,
+  kDown,
+  kReady,
+  kDisconnected,
+  kInactive,
+  kPending,
+  kError,
+  kLocked
+};
+constexpr auto enum_names(NodeCondition) {
+  using enum NodeCondition;
+  return std::array{EnumName{kUnknown, "unknown"},   EnumName{kDown, "down"},
+                    EnumName{kReady, "ready"},       EnumName{kDisconnected, "disconnected"},
+                    EnumName{kInactive, "inactive"}, EnumName{kPending, "pending"},
+                    EnumName{kError, "error"},       EnumName{kLocked, "locked"}};
+}
+
+struct NodeOverview {
+  NodeId id;
+  std::string name;
+  std::string version;  // of edgeswarm
+  BoardDescription board;
+  std::vector<std::string> refused_ports;  // published, but used by another program
+  bool has_memory_controller = true;
+  bool has_task_networks = true;     // the kernel can give tasks their own network
+  bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
+  std::string address;
+  Labels labels;
+  Role role = Role::kNone;
+  NodeCondition state = NodeCondition::kUnknown;
+  std::optional<NodeAvailability> availability;  // only managers know it
+  bool is_reachable = true;                      // false for a manager that is not in the quorum
+  std::string message;                      // a problem with the node's connection to the leader
+  std::string data_path;                    // a problem with the traffic of its tasks
+  std::optional<Reservations> allocatable;  // only managers know it
+  std::optional<Reservations> reserved;     // only managers know it
+  std::vector<TaskOverview> tasks;          // empty without ?tasks=1
+  int64_t running = 0;                      // the number of its running tasks
+  // In the output of `status`; null if the node has not answered. GET /readings returns these by the
+  // IDs of the nodes.
+  std::optional<wire::NodeReadings> readings;
+  std::optional<double> cpu_used;  // only in the dashboard: from 0 to 1
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using N = NodeOverview;
+    return field_list(
+        field(1, "ID", &N::id), field(2, "Name", &N::name), field(3, "Version", &N::version),
+        field(4, "Board", &N::board), field(5, "RefusedPorts", &N::refused_ports),
+        field(6, "MemoryController", &N::has_memory_controller),
+        field(7, "TaskNetworks", &N::has_task_networks),
+        field(8, "OverlayNetworks", &N::has_overlay_networks), field(9, "Addr", &N::address),
+        field(10, "Labels", &N::labels), field(11, "Role", &N::role), field(12, "State", &N::state),
+        field(13, "Availability", &N::availability), field(14, "Reachable", &N::is_reachable),
+        field(15, "Message", &N::message), field(16, "DataPath", &N::data_path),
+        field(17, "Allocatable", &N::allocatable), field(18, "Reserved", &N::reserved),
+        field(19, "Tasks", &N::tasks), field(20, "Running", &N::running),
+        field(21, "Readings", &N::readings), field(22, "CPUUsed", &N::cpu_used));
+  }
+};
+
+// Some slots of a service, each counted by its newest task.
+struct SlotCount {
+  int64_t count = 0;
+  std::string reason;  // of the first of these slots
+  std::string advice;  // the command that the scheduler recommends; empty if none
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using S = SlotCount;
+    return field_list(field(1, "Count", &S::count), field(2, "Reason", &S::reason),
+                      field(3, "Advice", &S::advice));
+  }
+};
+
+struct UpdateOverview {
+  UpdateState state = UpdateState::kUpdating;
+  std::string message;
+  std::optional<int64_t> updated;  // the number of new tasks that run, until the update ends
+  // For how long no task has changed, beyond the waits that the update's settings ask for.
+  int64_t idle_s = 0;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using U = UpdateOverview;
+    return field_list(field(1, "State", &U::state), field(2, "Message", &U::message),
+                      field(3, "Updated", &U::updated), field(4, "IdleSeconds", &U::idle_s));
+  }
+};
+
+enum class Mode : uint8_t { kUnknown, kReplicated, kGlobal, kReplicatedJob, kGlobalJob };
+constexpr auto enum_names(Mode) {
+  using enum Mode;
+  return std::array{EnumName{kUnknown, ""}, EnumName{kReplicated, "replicated"},
+                    EnumName{kGlobal, "global"}, EnumName{kReplicatedJob, "replicated job"},
+                    EnumName{kGlobalJob, "global job"}};
+}
+
+struct ServiceOverview {
+  ServiceId id;
+  std::string name;
+  Mode mode = Mode::kUnknown;  // only managers know it
+  std::string image;
+  int64_t running = 0;
+  int64_t desired = 0;
+  int64_t completed = 0;             // of a job
+  std::optional<SlotCount> pending;  // no node can run the task
+  std::optional<SlotCount> crash_looping;
+  std::optional<SlotCount> failed;    // no restart follows
+  std::optional<SlotCount> stranded;  // the task's node is down
+  std::optional<SlotCount> starting;
+  std::optional<SlotCount> exited;       // with status 0
+  std::optional<UpdateOverview> update;  // the last update, if there was one
+
+  bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using S = ServiceOverview;
+    return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
+                      field(3, "Mode", &S::mode), field(4, "Image", &S::image),
+                      field(5, "Running", &S::running), field(6, "Desired", &S::desired),
+                      field(7, "Completed", &S::completed), field(8, "Pending", &S::pending),
+                      field(9, "CrashLooping", &S::crash_looping), field(10, "Failed", &S::failed),
+                      field(11, "Stranded", &S::stranded), field(12, "Starting", &S::starting),
+                      field(13, "Exited", &S::exited), field(14, "Update", &S::update));
+  }
+};
+
+enum class Severity : uint8_t { kError, kWarning };
+constexpr auto enum_names(Severity) {
+  using enum Severity;
+  return std::array{EnumName{kError, "error"}, EnumName{kWarning, "warning"}};
+}
+
+struct Problem {
+  // An error means that something does not work; a warning, that it is at risk or on its way.
+  Severity severity = Severity::kError;
+  std::string kind;     // a fixed word for scripts: "node-down"
+  std::string object;   // "cluster", "node", "service" or "volume"
+  std::string name;     // of the object
+  std::string cause;    // a sentence without a full stop
+  std::string command;  // the advice: a command that shows more, or repairs the problem
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using P = Problem;
+    return field_list(field(1, "Severity", &P::severity), field(2, "Kind", &P::kind),
+                      field(3, "Object", &P::object), field(4, "Name", &P::name),
+                      field(5, "Cause", &P::cause), field(6, "Command", &P::command));
+  }
+};
+
+enum class Scope : uint8_t { kNode, kCluster };
+constexpr auto enum_names(Scope) {
+  using enum Scope;
+  return std::array{EnumName{kNode, "node"}, EnumName{kCluster, "cluster"}};
+}
+
+// GET /overview on a manager, GET /overview/local on any node, and the output of `status --format
+// json`, which combines both with the readings.
+struct Overview {
+  Scope scope = Scope::kNode;  // `node`: it has only the node that was asked, and its tasks
+  SelfOverview self;
+  std::string fault_tolerance;         // why the loss of one manager would cost the quorum
+  std::string fault_tolerance_advice;  // a command; empty if none helps
+  int64_t managers_kept = 0;           // the number of managers that the cluster maintains
+  bool is_restoring = false;
+  std::optional<UpgradeOverview> upgrade;    // only managers know it
+  std::optional<int64_t> stale_s;            // in `status` without a quorum: the age of the data
+  std::optional<std::string> cluster_error;  // in `status`: why a manager has no data
+  std::optional<Reason> cluster_reason;      // of that error
+  std::vector<NodeOverview> nodes;
+  std::vector<ServiceOverview> services;
+  std::vector<VolumeOverview> volumes;           // those that move or are mirrored
+  std::optional<bool> is_healthy;                // in `status`: there is no problem
+  std::optional<std::vector<Problem>> problems;  // in `status`: errors first
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using O = Overview;
+    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
+                      field(3, "FaultTolerance", &O::fault_tolerance),
+                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
+                      field(5, "ManagersKept", &O::managers_kept),
+                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
+                      field(8, "StaleSeconds", &O::stale_s),
+                      field(9, "ClusterError", &O::cluster_error),
+                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
+                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
+                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems));
+  }
+};
+
+}  // namespace es::schema
+
+template <>
+struct es::json::Shape<es::schema::NodeOverview> {
+  static constexpr std::array<std::string_view, 1> kAlways{"Readings"};
+};

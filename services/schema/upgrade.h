@@ -1,0 +1,83 @@
+#pragma once
+// The roll-out of a new binary (docs/formats/upgrade.md).
+
+#include <string>
+#include <vector>
+
+#include "core/model/upgrade.h"
+
+namespace es::schema {
+
+enum class UpgradeStep : uint8_t {
+  kQueued,
+  kWaiting,
+  kTransfer,
+  kTrial,
+  kDone,
+  kFailed,
+  kDown,
+  kLost
+};
+constexpr auto enum_names(UpgradeStep) {
+  using enum UpgradeStep;
+  return std::array{EnumName{kQueued, "queued"},     EnumName{kWaiting, "waiting"},
+                    EnumName{kTransfer, "transfer"}, EnumName{kTrial, "trial"},
+                    EnumName{kDone, "done"},         EnumName{kFailed, "failed"},
+                    EnumName{kDown, "down"},         EnumName{kLost, "lost"}};
+}
+
+struct UpgradeNode {
+  std::string name;
+  std::string version;
+  std::string architecture;
+  std::string variant;
+  bool is_manager = false;
+  std::string bundle;  // the digest of the last bundle that the node has received
+  UpgradeStep step = UpgradeStep::kQueued;  // `lost`: the node went down during its trial
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using U = UpgradeNode;
+    return field_list(field(1, "Name", &U::name), field(2, "Version", &U::version),
+                      field(3, "Architecture", &U::architecture), field(4, "Variant", &U::variant),
+                      field(5, "Manager", &U::is_manager), field(6, "Bundle", &U::bundle),
+                      field(7, "Step", &U::step));
+  }
+};
+
+// GET /upgrade. POST /upgrade returns only its ID.
+struct UpgradeOverview {
+  std::string id;    // "0" if there has been no upgrade
+  std::string name;  // of the bundle
+  bool is_rollback = false;
+  UpgradeState state = UpgradeState::kCompleted;
+  std::string error;               // why the roll-out has stopped
+  std::string activity;            // what a running roll-out does or waits for
+  uint32_t feature_level = 0;      // of the cluster
+  std::vector<UpgradeNode> nodes;  // empty in the overview
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using U = UpgradeOverview;
+    return field_list(field(1, "ID", &U::id), field(2, "Name", &U::name),
+                      field(3, "Rollback", &U::is_rollback), field(4, "State", &U::state),
+                      field(5, "Error", &U::error), field(6, "Activity", &U::activity),
+                      field(7, "FeatureLevel", &U::feature_level), field(8, "Nodes", &U::nodes));
+  }
+};
+
+// The body of POST /upgrade.
+struct UpgradeRequest {
+  std::string bundle;  // the digest of a bundle that a manager has; empty for a rollback
+  std::string name;    // of the bundle
+  bool is_rollback = false;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using U = UpgradeRequest;
+    return field_list(field(1, "Bundle", &U::bundle), field(2, "Name", &U::name),
+                      field(3, "Rollback", &U::is_rollback));
+  }
+};
+
+}  // namespace es::schema

@@ -1,0 +1,62 @@
+#pragma once
+// The copy of a volume on one node, for `volume ls`, `volume move` and `status`.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/model/volume_copy.h"
+
+namespace es::schema {
+
+struct MirrorOverview {
+  VolumeMirrorId id;
+  NodeId node_id;
+  std::string node;  // the host name
+  bool is_complete = false;
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using M = MirrorOverview;
+    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
+                      field(3, "Node", &M::node), field(4, "Complete", &M::is_complete));
+  }
+};
+
+// GET /volumes/{name}/copies returns a list of these.
+struct VolumeOverview {
+  std::string name;
+  NodeId node_id;
+  std::string node;  // the host name
+  CopyState state = CopyState::kUnbound;
+  bool exists = false;                     // the node has reported the volume's directory
+  bool is_former_mirror = false;           // a mirror that its node has set aside
+  std::optional<int64_t> max_age_s;        // only if the volume is to be mirrored
+  std::optional<double> freeze_timeout_s;  // only if it is to be mirrored
+  std::vector<MirrorOverview> mirrors;
+  std::optional<std::string> moving_to;  // the host name of the target of a move
+  std::optional<MovePhase> move_phase;
+  std::optional<std::string> move_error;  // why the last move has failed
+  // In the output of `status`: the node and the age of the newest mirror, as "pi-2, 42s old".
+  std::optional<std::string> mirror;
+  std::optional<bool> is_mirror_complete;   // in the output of `status`
+  std::optional<std::string> mirror_error;  // in `status`: why the last sync has failed
+  std::optional<int64_t> mirror_age_s;      // in `status`, if the age is known
+
+  static constexpr bool kWritesDefaults = true;
+  static constexpr auto fields() {
+    using V = VolumeOverview;
+    return field_list(
+        field(1, "Name", &V::name), field(2, "NodeID", &V::node_id), field(3, "Node", &V::node),
+        field(4, "State", &V::state), field(5, "Exists", &V::exists),
+        field(6, "FormerMirror", &V::is_former_mirror), field(7, "MaxAgeSeconds", &V::max_age_s),
+        field(8, "FreezeTimeoutSeconds", &V::freeze_timeout_s), field(9, "Mirrors", &V::mirrors),
+        field(10, "MovingTo", &V::moving_to), field(11, "MovePhase", &V::move_phase),
+        field(12, "MoveError", &V::move_error), field(13, "Mirror", &V::mirror),
+        field(14, "MirrorComplete", &V::is_mirror_complete),
+        field(15, "MirrorError", &V::mirror_error),
+        field(16, "MirrorAgeSeconds", &V::mirror_age_s));
+  }
+};
+
+}  // namespace es::schema

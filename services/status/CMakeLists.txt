@@ -1,0 +1,1 @@
+es_module(status DEPS schema linux)
