@@ -6,10 +6,10 @@ namespace es::driver {
 
 namespace {
 
-constexpr uint8_t kFirstLogKind = static_cast<uint8_t>(identity::MessageKind::kLogSubscribe) - 1;
-
-identity::MessageKind log_kind(size_t position) {
-  return static_cast<identity::MessageKind>(kFirstLogKind + position);
+// `position` is that of an alternative of Envelope::content, from 1.
+identity::MessageKind out_of_band_kind(size_t position) {
+  return static_cast<identity::MessageKind>(static_cast<size_t>(identity::kFirstOutOfBandKind) +
+                                            position - 1);
 }
 
 }  // namespace
@@ -26,7 +26,7 @@ std::optional<identity::MessageKind> kind_of(std::string_view envelope) {
   const auto tag = content->tag();
   if (!tag.ok() || tag->type != wire::WireType::kBytes) return std::nullopt;
   if (tag->number > std::variant_size_v<decltype(Envelope::content)>) return std::nullopt;
-  if (tag->number > 1) return log_kind(tag->number - 1);
+  if (tag->number > 1) return out_of_band_kind(tag->number - 1);
   auto message = content->sub();
   return message.ok() ? node::kind_of(message->rest()) : std::nullopt;
 }
@@ -42,8 +42,8 @@ Result<Envelope> decode_as(identity::MessageKind kind, std::string_view bytes) {
   wire::Budget budget(identity::memory_budget(kind, bytes.size()));
   ES_TRY(Envelope envelope, wire::decode<Envelope>(bytes, budget));
   const auto* message = std::get_if<node::Message>(&envelope.content);
-  const auto found =
-      message != nullptr ? node::kind_of(message->body) : log_kind(envelope.content.index());
+  const auto found = message != nullptr ? node::kind_of(message->body)
+                                        : out_of_band_kind(envelope.content.index());
   if (found != kind) return corrupt("message of two kinds");
   return envelope;
 }

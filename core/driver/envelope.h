@@ -1,5 +1,5 @@
 #pragma once
-// Envelope: the content of a link between two nodes: messages of the core, and logs, images,
+// Envelope: the content of a link between two nodes: messages of the core, and images,
 // streams, readings and relayed envelopes, which the core does not process.
 
 #include <optional>
@@ -12,7 +12,6 @@
 #include "core/identity/authorization.h"
 #include "core/node/message.h"
 #include "core/wire/image_exchange.h"
-#include "core/wire/log_stream.h"
 #include "core/wire/readings.h"
 #include "core/wire/relay.h"
 #include "core/wire/task_stream.h"
@@ -21,10 +20,10 @@ namespace es::driver {
 
 // Add alternatives only at the end, because their numbers are their positions.
 struct Envelope {
-  std::variant<node::Message, wire::LogSubscribe, wire::LogCredit, wire::LogStop, wire::LogChunk,
-               wire::ImageSearch, wire::ImagePoll, wire::ImageOffers, wire::BlobRequest,
-               wire::BlobChunk, wire::RelayRequest, wire::Relayed, wire::StreamInput,
-               wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply, wire::PassStream>
+  std::variant<node::Message, wire::ImageSearch, wire::ImagePoll, wire::ImageOffers,
+               wire::BlobRequest, wire::BlobChunk, wire::RelayRequest, wire::Relayed,
+               wire::StreamInput, wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply,
+               wire::PassStream>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

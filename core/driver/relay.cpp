@@ -48,7 +48,7 @@ void Driver::relay(const PeerIdentity& from, wire::RelayRequest request) {
     return ports_.transport.send_on_all_connections(to, address_of(to), std::move(bytes));
   // A worker's messages keep their order, and must not delay this follower's replies to heartbeats.
   const bool is_large =
-      is_to_leader || kind == MessageKind::kAssignments || *kind >= MessageKind::kLogSubscribe;
+      is_to_leader || kind == MessageKind::kAssignments || *kind >= identity::kFirstOutOfBandKind;
   const auto channel = is_large ? ports::Channel::kBulk : ports::Channel::kControl;
   static_cast<void>(ports_.transport.send(to, address_of(to), channel, std::move(bytes)).ok());
 }

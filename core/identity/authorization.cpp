@@ -74,10 +74,6 @@ constexpr Rule kRules[] = {
     // (core/node/restore/restore_protocol.cpp).
     {K::kClusterRestored, "ClusterRestored", kFromAnyManager, kToAll, 16 * kKiB, kSmall, 4},
     {K::kSurvivorReport, "SurvivorReport", kFromMembers, kToLeader, 2'048 * kKiB, kLarge, 8},
-    {K::kLogSubscribe, "LogSubscribe", kFromManagers, kToAll, kShort, kSmall, 4},
-    {K::kLogCredit, "LogCredit", kFromManagers, kToAll, kShort, kSmall, 4},
-    {K::kLogStop, "LogStop", kFromManagers, kToAll, kShort, kSmall, 4},
-    {K::kLogChunk, "LogChunk", kFromMembers, kToManagers, kFrame, kLarge, 8},
     {K::kImageSearch, "ImageSearch", kFromMembers, kToManagers, kShort, kSmall, 4},
     {K::kImagePoll, "ImagePoll", kFromManagers, kToAll, kShort, kSmall, 4},
     // These two replies count only from the node that was asked.
@@ -87,7 +83,7 @@ constexpr Rule kRules[] = {
     // Only a manager may speak for another node. The payload is checked again by its own rule.
     {K::kRelayRequest, "RelayRequest", kFromMembers, bit(Receiver::kManager), kFrame, kSmall, 4},
     {K::kRelayed, "Relayed", kFromManagers, kToLeader | bit(Receiver::kWorker), kFrame, kSmall, 4},
-    // Only a manager may enter a task. The replies count only from the node that was asked.
+    // Only a manager may enter a task or read its log. Replies count only from the node that was asked.
     {K::kStreamInput, "StreamInput", kFromManagers, kToAll, 33 * kKiB, kSmall, 4},
     {K::kStreamOutput, "StreamOutput", kFromMembers, kToManagers, 33 * kKiB, kSmall, 4},
     {K::kReadingsRequest, "ReadingsRequest", kFromManagers, kToAll, kShort, kSmall, 4},

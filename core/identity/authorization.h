@@ -45,25 +45,24 @@ enum class MessageKind : uint8_t {
   kAssignmentsAck = 24,
   kClusterRestored = 25,
   kSurvivorReport = 26,
-  // Messages for logs, images, relays, streams and readings, which the core does not process
+  // Messages for images, relays, streams and readings, which the core does not process
   // (core/driver/envelope.h): the position there, plus 64.
-  kLogSubscribe = 66,
-  kLogCredit = 67,
-  kLogStop = 68,
-  kLogChunk = 69,
-  kImageSearch = 70,
-  kImagePoll = 71,
-  kImageOffers = 72,
-  kBlobRequest = 73,
-  kBlobChunk = 74,
-  kRelayRequest = 75,
-  kRelayed = 76,
-  kStreamInput = 77,
-  kStreamOutput = 78,
-  kReadingsRequest = 79,
-  kReadingsReply = 80,
-  kPassStream = 81,
+  kImageSearch = 66,
+  kImagePoll = 67,
+  kImageOffers = 68,
+  kBlobRequest = 69,
+  kBlobChunk = 70,
+  kRelayRequest = 71,
+  kRelayed = 72,
+  kStreamInput = 73,
+  kStreamOutput = 74,
+  kReadingsRequest = 75,
+  kReadingsReply = 76,
+  kPassStream = 77,
 };
+
+// This kind and all later ones bypass the node's step function.
+constexpr MessageKind kFirstOutOfBandKind = MessageKind::kImageSearch;
 
 // How the receiver classifies a sender.
 enum class Sender : uint8_t {

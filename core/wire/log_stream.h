@@ -1,6 +1,6 @@
 #pragma once
-// Messages for reading the output of a task from another node. They use the same links as the
-// core's messages (core/driver/envelope.h), but the node's step function never sees them.
+// The request for the output of a task, and the batches of the reply. A stream between two nodes
+// carries them (core/wire/task_stream.h).
 
 #include <cstdint>
 #include <string>
@@ -54,7 +54,7 @@ struct LogBatch {
   std::vector<LogRecord> records;
   bool end = false;   // this is the last batch
   std::string error;  // with `end`: why output is missing; else empty
-  // With `follow`, once: all earlier lines were sent. This batch is empty, and needs no credit.
+  // With `follow`, once: all earlier lines were sent. This batch is empty.
   bool is_caught_up = false;
 
   static constexpr auto fields() {
@@ -63,43 +63,6 @@ struct LogBatch {
                       field(3, "Error", &L::error), field(4, "CaughtUp", &L::is_caught_up));
   }
   bool operator==(const LogBatch&) const = default;
-};
-
-// A manager asks for a task's output. `stream` is the manager's number for this output.
-struct LogSubscribe {
-  uint64_t stream = 0;
-  LogRequest request;
-
-  static constexpr auto fields() {
-    return field_list(field(1, "Stream", &LogSubscribe::stream),
-                      field(2, "Request", &LogSubscribe::request));
-  }
-  bool operator==(const LogSubscribe&) const = default;
-};
-
-// The node sends one batch for each LogSubscribe or LogCredit, so it waits for a slow reader.
-struct LogCredit {
-  uint64_t stream = 0;
-
-  static constexpr auto fields() { return field_list(field(1, "Stream", &LogCredit::stream)); }
-  bool operator==(const LogCredit&) const = default;
-};
-
-struct LogStop {
-  uint64_t stream = 0;
-
-  static constexpr auto fields() { return field_list(field(1, "Stream", &LogStop::stream)); }
-  bool operator==(const LogStop&) const = default;
-};
-
-struct LogChunk {
-  uint64_t stream = 0;
-  LogBatch batch;
-
-  static constexpr auto fields() {
-    return field_list(field(1, "Stream", &LogChunk::stream), field(2, "Batch", &LogChunk::batch));
-  }
-  bool operator==(const LogChunk&) const = default;
 };
 
 }  // namespace es::wire

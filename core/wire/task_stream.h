@@ -1,6 +1,6 @@
 #pragma once
-// Messages for a byte stream between a manager and a task of another node, as `exec` and
-// `port-forward` need. They use the same links as the core's messages (core/driver/envelope.h), but
+// Messages for a byte stream between two nodes: for logs, `exec`, `port-forward`, volumes and
+// upgrades. They use the same links as the core's messages (core/driver/envelope.h), but
 // the node's step function never sees them.
 
 #include <array>
@@ -13,6 +13,7 @@
 #include "core/base/id.h"
 #include "core/model/upgrade.h"
 #include "core/model/volume_mirror.h"
+#include "core/wire/log_stream.h"
 
 namespace es::wire {
 
@@ -21,32 +22,45 @@ namespace es::wire {
 constexpr size_t kStreamWindowBytes = 256 * 1024;
 constexpr size_t kMaxStreamSegmentBytes = 32 * 1024;
 
-// What a stream may be used for. All but kPortForward carry requests of the API.
-enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward, kVolume, kBackup };
+// What a stream to a task may be used for. All but kPortForward carry requests of the API.
+enum class StreamPurpose : uint8_t { kInspect, kExec, kCopy, kPortForward };
 constexpr auto enum_names(StreamPurpose) {
   using enum StreamPurpose;
-  return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"},
-                    EnumName{kCopy, "cp"},         EnumName{kPortForward, "port-forward"},
-                    EnumName{kVolume, "volume"},   EnumName{kBackup, "backup"}};
+  return std::array{EnumName{kInspect, "inspect"}, EnumName{kExec, "exec"}, EnumName{kCopy, "cp"},
+                    EnumName{kPortForward, "port-forward"}};
 }
 
-struct StreamTarget {
+struct TaskAccess {
   TaskId task;
   StreamPurpose purpose = StreamPurpose::kInspect;
-  uint16_t port = 0;           // for kPortForward: a TCP port of the task
-  std::string volume = {};     // for kVolume, which exports or imports it, and has no task
-  VolumeMirrorId mirror = {};  // the only field that a PassStream uses
-  // If set, the stream reaches no task, but carries a bundle (docs/formats/upgrade.md).
-  std::optional<UpgradeOrder> upgrade = {};
+  uint16_t port = 0;  // for kPortForward: a TCP port of the task
 
   static constexpr auto fields() {
-    using S = StreamTarget;
-    return field_list(field(1, "Task", &S::task), field(2, "Purpose", &S::purpose),
-                      field(3, "Port", &S::port), field(4, "Volume", &S::volume),
-                      field(5, "Mirror", &S::mirror), field(6, "Upgrade", &S::upgrade));
+    using T = TaskAccess;
+    return field_list(field(1, "Task", &T::task), field(2, "Purpose", &T::purpose),
+                      field(3, "Port", &T::port));
   }
-  bool operator==(const StreamTarget&) const = default;
+  bool operator==(const TaskAccess&) const = default;
 };
+
+// The stream carries the requests of the API that export or import this volume.
+struct VolumeAccess {
+  std::string volume;
+
+  static constexpr auto fields() { return field_list(field(1, "Volume", &VolumeAccess::volume)); }
+  bool operator==(const VolumeAccess&) const = default;
+};
+
+// The stream carries the requests of the API that read the node's images and the labels of its volumes.
+struct BackupAccess {
+  static constexpr auto fields() { return field_list(); }
+  bool operator==(const BackupAccess&) const = default;
+};
+
+// What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
+// ID of a mirror, which only a PassStream may name, a pass to that mirror.
+using StreamTarget =
+    std::variant<TaskAccess, VolumeAccess, BackupAccess, UpgradeOrder, LogRequest, VolumeMirrorId>;
 
 // A segment with nothing set is a keepalive; the node's first one accepts the stream.
 struct StreamSegment {
@@ -57,12 +71,14 @@ struct StreamSegment {
   std::string error = {};           // with `is_reset`: why; may be empty
   // Counts the segments of one direction from 0. A gap resets the stream: links may lose messages.
   uint64_t sequence = 0;
+  bool has_more = false;  // in a stream of logs: the batch continues in the next segment
 
   static constexpr auto fields() {
     using S = StreamSegment;
     return field_list(field(1, "Data", &S::data), field(2, "Acknowledged", &S::acknowledged_bytes),
                       field(3, "End", &S::is_end), field(4, "Reset", &S::is_reset),
-                      field(5, "Error", &S::error), field(6, "Sequence", &S::sequence));
+                      field(5, "Error", &S::error), field(6, "Sequence", &S::sequence),
+                      field(7, "More", &S::has_more));
   }
   bool operator==(const StreamSegment&) const = default;
 };

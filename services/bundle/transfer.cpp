@@ -1,8 +1,6 @@
 #include "services/bundle/transfer.h"
 
 #include <fcntl.h>
-#include <poll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -28,12 +26,13 @@ Error interrupted() { return unavailable("the transfer of the bundle was interru
 
 }  // namespace
 
+Transfer::Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation)
+    : socket_(socket.get(), kTransferTimeout, &cancellation) {}
+
 Result<std::string> Transfer::read_some(size_t max_bytes) const {
   std::string bytes(std::min(max_bytes, kTransferChunkBytes), '\0');
-  if (!cancellation_.wait(socket_, POLLIN, kTransferTimeout).value_or(false)) return interrupted();
-  const ssize_t size = recv(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT);
-  if (size <= 0) return interrupted();
-  bytes.resize(static_cast<size_t>(size));
+  bytes.resize(socket_.read_some(bytes).value_or(0));
+  if (bytes.empty()) return interrupted();
   return bytes;
 }
 
@@ -49,14 +48,7 @@ Result<std::string> Transfer::read_lines(size_t count, size_t max_bytes) const {
 }
 
 Status Transfer::write(std::string_view bytes) const {
-  while (!bytes.empty()) {
-    if (!cancellation_.wait(socket_, POLLOUT, kTransferTimeout).value_or(false))
-      return interrupted();
-    const ssize_t size = ::send(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (size < 0 && errno != EAGAIN) return interrupted();
-    bytes.remove_prefix(static_cast<size_t>(std::max<ssize_t>(size, 0)));
-  }
-  return {};
+  return socket_.write(bytes).ok() ? Status() : interrupted();
 }
 
 Result<bool> Transfer::read_reply() const {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/blocking_socket.h"
 #include "services/bundle/bundle_file.h"
 
 namespace es::bundle {
@@ -14,8 +14,7 @@ namespace es::bundle {
 class Transfer {
  public:
   // Both outlive this object.
-  Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation)
-      : socket_(socket.get()), cancellation_(cancellation) {}
+  Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation);
 
   // The sender calls one of these. Errors: kPrecondition with the receiver's reason; kIo.
   Status send(const BundleFile& bundle) const;
@@ -37,8 +36,7 @@ class Transfer {
   Result<bool> read_reply() const;
   Status write_copy(const Header& header, const std::string& text, const std::string& path) const;
 
-  const int socket_;
-  const os::Cancellation& cancellation_;
+  const os::BlockingSocket socket_;
 };
 
 }  // namespace es::bundle

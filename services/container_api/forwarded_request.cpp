@@ -1,19 +1,14 @@
 #include "services/container_api/forwarded_request.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
-#include <cstdio>
-
 #include "core/base/printable.h"
-#include "platform/linux/os/os_error.h"
+#include "services/api/streams/socket_stream.h"
 #include "services/json/lenient.h"
 
 namespace es::container_api {
 
 namespace {
 
-// The stream ends much earlier if the node is gone. One that lives is silent while it copies a volume.
+// The stream ends much earlier if the node is gone. A live node is silent while it copies a volume.
 constexpr Duration kForwardedTimeout = hours(2);
 
 // Another node's text goes to the user's terminal.
@@ -32,68 +27,35 @@ Error error_in(const http::Response& response) {
 
 }  // namespace
 
-ForwardedRequest::ForwardedRequest(const loop::Job& job, std::string subject)
-    : job_(job), subject_(std::move(subject)), parser_(false, [this](std::string_view bytes) {
-        chunk_ += bytes;
-        return true;
-      }) {}
-
 Status ForwardedRequest::send(const api::Call& call, NodeId node, const wire::StreamTarget& target,
-                              const std::string& head, layers::ByteSource* body) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
-    return os::os_error("cannot create a socket");
-  socket_ = os::FileHandle(ends[0]);
-  const auto far = std::make_shared<os::FileHandle>(ends[1]);
-  const Status opened = job_.call<void>([&call, node, target, far](const Done<void>& done) {
-    call.cluster.open_stream(node, target, [far, done](const Status& answer) {
-      done(answer);
-      return std::move(*far);
-    });
-  });
-  // 409 is for a volume that exists.
-  if (!opened.ok()) return about(unavailable(opened.error().message));
-  ES_TRY(bool goes_on, write(head + " HTTP/1.1\r\nHost: docker\r\nConnection: close\r\n" +
-                             (body != nullptr ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n")));
-  while (goes_on && body != nullptr) {
-    ES_TRY(const std::string_view chunk, body->next());
-    char size[24];
-    std::snprintf(size, sizeof size, "%zx\r\n", chunk.size());
-    ES_TRY(goes_on, write(std::string(size).append(chunk).append("\r\n")));
-    if (chunk.empty()) break;
-  }
+                              std::string method, std::string path, layers::ByteSource* body) {
+  auto socket = api::dial(job_, call.cluster, node, target);
+  // The status 409 is reserved for a volume that exists.
+  if (!socket.ok())
+    return Error{Errc::kUnavailable, subject_ + socket.error().message, socket.error().reason};
+  socket_ = std::move(*socket);
+  request_.method = std::move(method);
+  request_.target = std::move(path);
+  request_.headers = {{"Connection", "close"}};
+  if (body != nullptr) request_.upload = [body] { return body->next(); };
+  request_.on_body = [this](std::string_view bytes) {
+    chunk_ += bytes;
+    return true;
+  };
+  exchange_.emplace(os::BlockingSocket(socket_.get(), kForwardedTimeout, &job_.cancellation()),
+                    request_);
   return {};
-}
-
-// Returns false if the node has responded early, or closed the stream.
-Result<bool> ForwardedRequest::write(std::string_view bytes) const {
-  while (!bytes.empty()) {
-    ES_TRY(const bool is_ready,
-           job_.cancellation().wait(socket_.get(), POLLIN | POLLOUT, kForwardedTimeout));
-    if (!is_ready)
-      return about(Error{Errc::kUnavailable, "it does not answer", Reason::kNodeTimeout});
-    pollfd response{socket_.get(), POLLIN, 0};
-    if (poll(&response, 1, 0) > 0) return false;
-    const ssize_t size = ::send(socket_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (size < 0 && errno != EAGAIN && errno != EINTR) return false;
-    if (size > 0) bytes.remove_prefix(static_cast<size_t>(size));
-  }
-  return true;
 }
 
 Result<std::string_view> ForwardedRequest::next() {
   chunk_.clear();
-  std::string buffer(64 << 10, '\0');
-  while (chunk_.empty() && !parser_.is_complete()) {
-    ES_TRY(const bool is_ready, job_.cancellation().wait(socket_.get(), POLLIN, kForwardedTimeout));
-    const ssize_t size = is_ready ? read(socket_.get(), buffer.data(), buffer.size()) : 0;
-    if (size < 0 && (errno == EAGAIN || errno == EINTR)) continue;
-    if (size <= 0 || !parser_.feed({buffer.data(), static_cast<size_t>(size)}).ok())
-      return about(unavailable("the connection was lost"));
+  while (chunk_.empty() && !exchange_->is_done()) {
+    if (const Status stepped = exchange_->step(); !stepped.ok())
+      return prefixed(subject_, stepped.error());
   }
   if (!chunk_.empty()) return std::string_view(chunk_);
-  const http::Response response = parser_.take();
-  if (response.status / 100 != 2) return about(error_in(response));
+  const http::Response response = exchange_->take_response();
+  if (response.status / 100 != 2) return prefixed(subject_, error_in(response));
   return std::string_view();
 }
 

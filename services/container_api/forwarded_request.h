@@ -2,35 +2,35 @@
 // ForwardedRequest: passes a request of the API on to another node, over a stream, for a job. It is
 // the source of the response's body. Its functions block, and end when the job is cancelled.
 
+#include <optional>
 #include <string>
 
 #include "platform/linux/layers/byte_source.h"
 #include "services/container_api/container_api.h"
-#include "services/http/response_parser.h"
+#include "services/http/client.h"
 
 namespace es::container_api {
 
 // The messages of all errors begin with `subject`.
 class ForwardedRequest final : public layers::ByteSource {
  public:
-  ForwardedRequest(const loop::Job& job, std::string subject);
+  ForwardedRequest(const loop::Job& job, std::string subject)
+      : job_(job), subject_(std::move(subject)) {}
 
-  // `head`: the method and the target. `body` may be null. Errors: those of
-  // ClusterBackend::open_stream() and of `body`.
+  // Opens the stream for a request; next() sends it. `body` may be null, and must outlive this
+  // object. Errors: kUnavailable.
   Status send(const api::Call& call, NodeId node, const wire::StreamTarget& target,
-              const std::string& head, layers::ByteSource* body);
-  // Errors: that of the response; kUnavailable if it is incomplete.
+              std::string method, std::string path, layers::ByteSource* body);
+  // Errors: that of the response; those of `body`; kUnavailable if the response is incomplete.
   Result<std::string_view> next() override;
 
  private:
-  Result<bool> write(std::string_view bytes) const;
-  Error about(const Error& error) const { return prefixed(subject_, error); }
-
   const loop::Job& job_;
   const std::string subject_;
   os::FileHandle socket_;
   std::string chunk_;
-  http::ResponseParser parser_;
+  http::ClientRequest request_;
+  std::optional<http::ClientExchange> exchange_;
 };
 
 }  // namespace es::container_api

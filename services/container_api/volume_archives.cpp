@@ -31,10 +31,8 @@ struct Transfer {
   // `more`: further parameters.
   Status forward(ForwardedRequest& request, const api::Call& call, const std::string& more,
                  layers::ByteSource* body) const {
-    wire::StreamTarget target{{}, wire::StreamPurpose::kVolume};
-    target.volume = volume;
-    return request.send(call, node, target,
-                        (body != nullptr ? "PUT" : "GET") + (" /edgeswarm/v1/volumes/" + volume) +
+    return request.send(call, node, wire::VolumeAccess{volume}, body != nullptr ? "PUT" : "GET",
+                        "/edgeswarm/v1/volumes/" + volume +
                             (body != nullptr ? "/import" : "/export") +
                             "?node=" + node.to_string() + more,
                         body);

@@ -15,7 +15,8 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
       metrics_server_(node_, {system_, host_, tasks_, node_.member, membership, storage_}) {
   node_.member.connect_stream = [this](NodeId from, const wire::StreamTarget& target,
                                        Done<os::FileHandle> done) {
-    if (target.upgrade) return done(node_.upgrader.accept(*target.upgrade));
+    if (const auto* order = std::get_if<UpgradeOrder>(&target))
+      return done(node_.upgrader.accept(*order));
     remote_.connect(from, target, std::move(done));
   };
 }

@@ -13,17 +13,12 @@ namespace {
 
 class Logs final : public api::LogStream {
  public:
-  Logs(const CurrentMember& current, uint64_t stream) : current_(current), stream_(stream) {}
-  ~Logs() override {
-    if (Member* member = current_.get()) member->logs().close(stream_);
-  }
-  void pause(bool paused) override {
-    if (Member* member = current_.get()) member->logs().pause(stream_, paused);
-  }
+  explicit Logs(std::shared_ptr<LogReceiver> receiver) : receiver_(std::move(receiver)) {}
+  ~Logs() override { receiver_->close(); }
+  void pause(bool paused) override { receiver_->pause(paused); }
 
  private:
-  const CurrentMember& current_;
-  uint64_t stream_;
+  const std::shared_ptr<LogReceiver> receiver_;
 };
 
 }  // namespace
@@ -121,7 +116,7 @@ std::unique_ptr<api::LogStream> CurrentMember::fetch_logs(
     on_batch({{}, true, membership::not_in_swarm().message});
     return nullptr;
   }
-  return std::make_unique<Logs>(*this, member_->logs().open(node, request, std::move(on_batch)));
+  return std::make_unique<Logs>(member_->fetch_logs(node, request, std::move(on_batch)));
 }
 
 void CurrentMember::open_stream(NodeId node, const wire::StreamTarget& target,

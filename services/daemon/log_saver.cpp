@@ -129,7 +129,7 @@ void LogSaver::fetch(const Task& task) {
     const state::Tables* tables = ports_.node().tables();
     if (tables != nullptr && tables->task(id)) ports_.store.save(service, id, {tail->records()});
   };
-  ports_.relay.open(task.node_id, request, on_batch);
+  LogReceiver::open(ports_.relay, task.node_id, request, on_batch);
 }
 
 // Their removal was missed: this node was off, has received a snapshot, or was demoted.

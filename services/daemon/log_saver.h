@@ -14,7 +14,7 @@
 #include "core/base/backoff.h"
 #include "core/node/local_node.h"
 #include "platform/linux/loop/timer.h"
-#include "services/daemon/log_relay.h"
+#include "services/daemon/log_stream.h"
 #include "services/daemon/saved_log_store.h"
 
 namespace es::daemon {
@@ -25,7 +25,7 @@ class LogSaver {
   struct Ports {
     loop::Loop& loop;
     SavedLogStore& store;
-    LogRelay& relay;
+    StreamRelay& relay;
     std::function<const node::LocalNode&()> node;  // not called before start()
     std::function<std::string(TaskId)> directory;  // of a task's output on this node
   };

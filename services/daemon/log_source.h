@@ -1,7 +1,7 @@
 #pragma once
 // LogSource: the reply to one request for the output of a task on this node. It consists of the
 // saved log, if the task's log no longer has these lines, and then the task's log. It says where
-// output was lost. A copy continues at the same position.
+// output was lost.
 
 #include <cstdint>
 #include <optional>
@@ -20,8 +20,6 @@ class LogSource {
   // `directory`: of the task's log; it need not exist yet. Errors: kIo.
   static Result<LogSource> open(const wire::LogRequest& request, const std::string& directory,
                                 std::optional<SavedLog> saved);
-
-  TaskId task() const { return request_.task; }
 
   // Returns the next records, if there are any now. `has_ended`: the task writes no more.
   wire::LogBatch next_batch(const std::string& directory, bool has_ended);

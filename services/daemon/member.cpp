@@ -31,24 +31,6 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
           ports_.post,
           [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
       saved_logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
-      logs_(
-          {.loop = ports_.loop,
-           .self = signer_.identity().self().node,
-           .directory = ports_.log_directory,
-           .has_ended =
-               [this](TaskId task) {
-                 const auto& tasks = node().agent().tasks();
-                 const auto found = tasks.find(task);
-                 return found == tasks.end() || is_terminal(found->second.status.state);
-               },
-           .send =
-               [this](NodeId to, const driver::Envelope& envelope) {
-                 return driver_->send_out_of_band(to, envelope);
-               },
-           .saved = [this](TaskId task) { return saved_logs_.find(task); },
-           .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; }}),
-      log_saver_({ports_.loop, saved_logs_, logs_,
-                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}),
       streams_(
           {.loop = ports_.loop,
            .self = signer_.identity().self().node,
@@ -57,7 +39,29 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
                  return driver_->send_out_of_band(to, envelope);
                },
            .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; },
-           .connect = ports_.connect_stream}) {}
+           .connect = ports_.connect_stream,
+           .send_log = [this](const wire::LogRequest& request) { return send_log(request); }}),
+      log_saver_({ports_.loop, saved_logs_, streams_,
+                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}) {}
+
+Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) {
+  const std::string directory = ports_.log_directory(request.task);
+  ES_TRY(LogSource source, LogSource::open(request, directory, saved_logs_.find(request.task)));
+  const auto has_ended = [this, task = request.task] {
+    const agent::LocalTask* const local = find_task(task);
+    return local == nullptr || is_terminal(local->status.state);
+  };
+  return {std::make_shared<LogSender>(
+      ports_.loop, std::move(source),
+      [this, task = request.task] { return ports_.log_directory(task); }, has_ended)};
+}
+
+std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequest& request,
+                                                LogReceiver::OnBatch on_batch) {
+  const auto find_saved = [this, task = request.task] { return saved_logs_.find(task); };
+  return LogReceiver::open(streams_, node, request,
+                           with_saved_log(request, find_saved, std::move(on_batch)));
+}
 
 Status Member::open(const ports::Loaded& loaded,
                     const std::vector<ports::AdoptedContainer>& containers) {
@@ -189,9 +193,7 @@ void Member::notify_container(api::ContainerAction action, TaskId task, int64_t 
 void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
   std::visit(
       [&](const auto& content) {
-        if constexpr (requires { logs_.receive(from, content); })
-          logs_.receive(from, content);
-        else if constexpr (requires { streams_.receive(from, content); })
+        if constexpr (requires { streams_.receive(from, content); })
           streams_.receive(from, content);
         else if constexpr (requires { mirrors_.receive(from, content); })
           mirrors_.receive(from, content);

@@ -15,8 +15,8 @@
 #include "services/api/notification.h"
 #include "services/daemon/certificate_signer.h"
 #include "services/daemon/device_monitor.h"
-#include "services/daemon/log_relay.h"
 #include "services/daemon/log_saver.h"
+#include "services/daemon/log_stream.h"
 #include "services/daemon/loop_clock.h"
 #include "services/daemon/member_statistics.h"
 #include "services/daemon/peer_mirrors.h"
@@ -87,7 +87,9 @@ class Member final : private driver::Host {
     return node().address_election().status(ports_.loop.now());
   }
   const MemberStatistics& statistics() const { return statistics_; }
-  LogRelay& logs() { return logs_; }
+  // See LogReceiver::open() and with_saved_log().
+  std::shared_ptr<LogReceiver> fetch_logs(NodeId node, const wire::LogRequest& request,
+                                          LogReceiver::OnBatch on_batch);
   StreamRelay& streams() { return streams_; }
   Duration time_without_leader() const {
     return node().leader() ? Duration()
@@ -108,6 +110,7 @@ class Member final : private driver::Host {
 
   Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
   Status use_identity(const crypto::NodeIdentity& renewed);
+  Result<StreamRelay::Endpoint> send_log(const wire::LogRequest& request);
   void describe(const crypto::NodeIdentity& identity);
   const agent::LocalTask* find_task(TaskId task) const;  // null if the agent does not have it
 
@@ -122,7 +125,6 @@ class Member final : private driver::Host {
   void notify_container(api::ContainerAction action, TaskId task, int64_t exit_code = 0);
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override {
-    logs_.peer_lost(peer);
     streams_.peer_lost(peer);
     mirrors_.peer_lost(peer);
     ports_.image_distribution.exchange().peer_lost(peer);
@@ -137,9 +139,8 @@ class Member final : private driver::Host {
   PeerTransport transport_;
   CertificateSigner signer_;
   SavedLogStore saved_logs_;
-  LogRelay logs_;
-  LogSaver log_saver_;
   StreamRelay streams_;
+  LogSaver log_saver_;
   PeerMirrors mirrors_{
       {ports_.loop, ports_.volumes, ports_.freezer, signer_.identity().self().node,
        [this]() -> const node::LocalNode& { return node(); },

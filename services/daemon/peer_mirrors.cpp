@@ -1,10 +1,8 @@
 #include "services/daemon/peer_mirrors.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 
-#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/socket_pair.h"
 
 namespace es::daemon {
 
@@ -30,9 +28,12 @@ PeerMirrors::PeerMirrors(Ports ports)
            .send = [this](NodeId to, const driver::Envelope& one) { return send(to, one); },
            .is_down =
                [this](NodeId one) { return ports_.node().liveness(one) == NodeState::kDown; },
-           .connect = [this](
-                          NodeId from, const wire::StreamTarget& target,
-                          Done<os::FileHandle> done) { done(local_.accept(from, target.mirror)); },
+           .connect =
+               [this](NodeId from, const wire::StreamTarget& target, Done<os::FileHandle> done) {
+                 const auto* mirror = std::get_if<VolumeMirrorId>(&target);
+                 done(mirror != nullptr ? local_.accept(from, *mirror)
+                                        : invalid("a pass must name its mirror"));
+               },
            // The answer may wait behind other passes on a slow link, and no person waits for it.
            .answer_timeout = seconds(16)}),
       local_({ports_.loop, ports_.volumes, ports_.freezer, ports_.self,
@@ -54,18 +55,11 @@ void PeerMirrors::receive(NodeId from, const wire::PassStream& stream) {
 }
 
 void PeerMirrors::connect(NodeId to, VolumeMirrorId mirror, Done<os::FileHandle> done) {
-  wire::StreamTarget target;
-  target.mirror = mirror;
-  streams_.open(to, target, [done = std::move(done)](const Status& answer) {
-    int ends[2] = {-1, -1};
-    if (!answer.ok())
-      done(prefixed("cannot reach the receiving node: ", answer.error()));
-    else if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
-      done(os::os_error("cannot create a socket"));
-    else
-      done(os::FileHandle(ends[0]));
-    return os::FileHandle(ends[1]);
-  });
+  streams_.open(to, mirror,
+                os::through_socket_pair([done = std::move(done)](Result<os::FileHandle> socket) {
+                  done(socket.ok() ? std::move(socket)
+                                   : prefixed("cannot reach the receiving node: ", socket.error()));
+                }));
 }
 
 }  // namespace es::daemon

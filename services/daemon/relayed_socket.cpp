@@ -18,13 +18,13 @@ constexpr size_t kMinAcknowledgedBytes = wire::kStreamWindowBytes / 4;
 
 }  // namespace
 
-RelayedSocket::RelayedSocket(loop::Loop& loop, os::FileHandle socket,
-                             std::function<void(wire::StreamSegment)> send,
-                             std::function<void()> on_done)
-    : send_(std::move(send)),
-      on_done_(std::move(on_done)),
-      pipe_(loop.native(), this, loop::init_pipe) {
+RelayedSocket::RelayedSocket(loop::Loop& loop, os::FileHandle socket)
+    : pipe_(loop.native(), this, loop::init_pipe) {
   ES_ASSERT(uv_pipe_open(pipe_.get(), socket.release()) == 0);
+}
+
+void RelayedSocket::start(Link link) {
+  link_ = std::move(link);
   update();
 }
 
@@ -46,7 +46,7 @@ void RelayedSocket::finish() {
   update();
 }
 
-void RelayedSocket::check_hang_up() {
+void RelayedSocket::tick() {
   if (!has_sent_end_ || has_received_end_) return;
   pollfd socket{-1, 0, 0};
   uv_fileno(pipe_.handle(), &socket.fd);
@@ -56,8 +56,8 @@ void RelayedSocket::check_hang_up() {
 void RelayedSocket::on_read(ssize_t size, const char* bytes) {
   if (size == UV_EOF) {
     has_sent_end_ = true;
-    send_({.is_end = true});
-    check_hang_up();
+    link_.send({.is_end = true});
+    tick();
   } else if (size < 0) {
     reset();
   }
@@ -66,7 +66,7 @@ void RelayedSocket::on_read(ssize_t size, const char* bytes) {
   while (!data.empty()) {
     const std::string_view part = data.substr(0, wire::kMaxStreamSegmentBytes);
     data.remove_prefix(part.size());
-    send_({.data = std::string(part)});
+    link_.send({.data = std::string(part)});
   }
   update();
 }
@@ -88,13 +88,13 @@ void RelayedSocket::on_written(int status) {
   write_next();
   if (written_bytes_ >= kMinAcknowledgedBytes && !has_received_end_) {
     owed_bytes_ -= written_bytes_;
-    send_({.acknowledged_bytes = std::exchange(written_bytes_, 0)});
+    link_.send({.acknowledged_bytes = std::exchange(written_bytes_, 0)});
   }
   update();
 }
 
 void RelayedSocket::reset() {
-  send_({.is_reset = true});
+  link_.send({.is_reset = true});
   finish();
 }
 
@@ -107,7 +107,7 @@ void RelayedSocket::update() {
     else
       uv_read_stop(pipe_.stream());
   }
-  if (is_done() && on_done_) std::exchange(on_done_, nullptr)();
+  if (is_done()) link_.on_done();
 }
 
 }  // namespace es::daemon

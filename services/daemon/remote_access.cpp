@@ -4,10 +4,9 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 
 #include "platform/linux/dataplane/namespace.h"
-#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/socket_pair.h"
 #include "platform/linux/transport/native_address.h"
 #include "services/api/lookup.h"
 #include "services/api/router.h"
@@ -17,29 +16,6 @@ namespace es::daemon {
 namespace {
 
 using wire::StreamPurpose;
-
-struct StreamRoute {
-  StreamPurpose purpose;
-  std::string_view method;
-  std::string_view pattern;
-};
-
-// The ID of an exec is random, and only a stream for exec can learn one.
-constexpr std::array kStreamRoutes{
-    StreamRoute{StreamPurpose::kInspect, "GET", "/containers/{}/top"},
-    StreamRoute{StreamPurpose::kInspect, "GET", "/containers/{}/stats"},
-    StreamRoute{StreamPurpose::kInspect, "POST", "/exec/{}/start"},
-    StreamRoute{StreamPurpose::kInspect, "POST", "/exec/{}/resize"},
-    StreamRoute{StreamPurpose::kInspect, "GET", "/exec/{}/json"},
-    StreamRoute{StreamPurpose::kExec, "POST", "/containers/{}/exec"},
-    StreamRoute{StreamPurpose::kCopy, "HEAD", "/containers/{}/archive"},
-    StreamRoute{StreamPurpose::kCopy, "GET", "/containers/{}/archive"},
-    StreamRoute{StreamPurpose::kCopy, "PUT", "/containers/{}/archive"},
-    StreamRoute{StreamPurpose::kVolume, "GET", "/edgeswarm/v1/volumes/{}/export"},
-    StreamRoute{StreamPurpose::kVolume, "PUT", "/edgeswarm/v1/volumes/{}/import"},
-    StreamRoute{StreamPurpose::kBackup, "GET", "/images/get"},
-    StreamRoute{StreamPurpose::kBackup, "GET", "/volumes/{}"},
-};
 
 // A connection inside one machine succeeds or fails at once, unless the task's backlog is full.
 constexpr timeval kPortConnectTimeout{0, 500'000};
@@ -67,14 +43,27 @@ Error remote_exec_forbidden() {
 bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view method,
                           std::string_view path) {
   const std::string_view bare = api::without_version(path).value_or({});
-  return std::ranges::any_of(kStreamRoutes, [&](const StreamRoute& route) {
-    if (route.purpose != target.purpose || route.method != method) return false;
-    const auto arguments = api::match(route.pattern, bare);
-    const bool is_volume = target.purpose == StreamPurpose::kVolume;
-    return arguments &&
-           (target.purpose == StreamPurpose::kBackup || bare.starts_with("/exec/") ||
-            arguments->front() == (is_volume ? target.volume : target.task.to_string()));
-  });
+  // Returns true if the request has this route, and names `object`, unless that is empty.
+  const auto is = [&](std::string_view its_method, std::string_view pattern,
+                      const std::string& object = {}) {
+    const auto arguments = api::match(pattern, bare);
+    return method == its_method && arguments && (object.empty() || arguments->front() == object);
+  };
+  if (const auto* access = std::get_if<wire::VolumeAccess>(&target))
+    return is("GET", "/edgeswarm/v1/volumes/{}/export", access->volume) ||
+           is("PUT", "/edgeswarm/v1/volumes/{}/import", access->volume);
+  const auto* access = std::get_if<wire::TaskAccess>(&target);
+  if (access == nullptr) return is("GET", "/images/get") || is("GET", "/volumes/{}");
+  const std::string task = access->task.to_string();
+  if (access->purpose == StreamPurpose::kExec) return is("POST", "/containers/{}/exec", task);
+  if (access->purpose == StreamPurpose::kCopy)
+    return (method == "HEAD" || method == "GET" || method == "PUT") &&
+           is(method, "/containers/{}/archive", task);
+  // The ID of an exec is random, and only a stream for exec can learn one.
+  return access->purpose == StreamPurpose::kInspect &&
+         (is("GET", "/containers/{}/top", task) || is("GET", "/containers/{}/stats", task) ||
+          is("POST", "/exec/{}/start") || is("POST", "/exec/{}/resize") ||
+          is("GET", "/exec/{}/json"));
 }
 
 }  // namespace
@@ -120,12 +109,21 @@ RemoteAccess::~RemoteAccess() = default;
 
 void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
                            Done<os::FileHandle> done) {
-  if (target.purpose == StreamPurpose::kVolume) return done(serve_volume(from, target));
+  if (is_closing_) return done(unavailable("its daemon is stopping"));
+  if (const auto* task = std::get_if<wire::TaskAccess>(&target))
+    return connect_task(from, *task, std::move(done));
+  if (const auto* volume = std::get_if<wire::VolumeAccess>(&target))
+    return done(serve_volume(from, *volume));
   // No setting forbids this: any member can fetch this node's layers, and labels are no secret.
-  if (target.purpose == StreamPurpose::kBackup && !is_closing_) return done(serve_api(target));
+  if (std::holds_alternative<wire::BackupAccess>(target)) return done(serve_api(target));
+  done(invalid("it does not serve this kind of stream"));
+}
+
+void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
+                                Done<os::FileHandle> done) {
   const std::vector<Task> tasks = tasks_.local_tasks();
   const auto task = std::ranges::find(tasks, target.task, &Task::id);
-  if (is_closing_ || task == tasks.end() || !container_runs(task->status))
+  if (task == tasks.end() || !container_runs(task->status))
     return done(Error{Errc::kConflict, "the task does not run there"});
   if (target.purpose != StreamPurpose::kInspect && from != task->node_id) {
     const std::string purpose(to_string(target.purpose));
@@ -146,8 +144,7 @@ void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
   done(serve_api(target));
 }
 
-Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::StreamTarget& target) {
-  if (is_closing_) return unavailable("its daemon is stopping");
+Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::VolumeAccess& target) {
   ES_CHECK(check_volume_name(target.volume));
   if (!node_.settings.allows_remote_exec) {
     log_.warn("remote access refused", {{"volume", target.volume}, {"manager", from}});
@@ -159,12 +156,10 @@ Result<os::FileHandle> RemoteAccess::serve_volume(NodeId from, const wire::Strea
 
 Result<os::FileHandle> RemoteAccess::serve_api(const wire::StreamTarget& target) {
   std::erase_if(sessions_, [](const auto& one) { return one->server().connection_count() == 0; });
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
-    return os::os_error("cannot create a socket");
+  ES_TRY(os::SocketPair pair, os::socket_pair());
   sessions_.push_back(std::make_unique<Session>(node_.loop, api_, target));
-  sessions_.back()->server().adopt(os::FileHandle(ends[0]));
-  return os::FileHandle(ends[1]);
+  sessions_.back()->server().adopt(std::move(pair.near));
+  return std::move(pair.far);
 }
 
 void RemoteAccess::connect_port(const Task& task, uint16_t port, Done<os::FileHandle> done) {

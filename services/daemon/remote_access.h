@@ -28,7 +28,8 @@ class RemoteAccess {
  private:
   class Session;
 
-  Result<os::FileHandle> serve_volume(NodeId from, const wire::StreamTarget& target);
+  void connect_task(NodeId from, const wire::TaskAccess& target, Done<os::FileHandle> done);
+  Result<os::FileHandle> serve_volume(NodeId from, const wire::VolumeAccess& target);
   Result<os::FileHandle> serve_api(const wire::StreamTarget& target);
   void connect_port(const Task& task, uint16_t port, Done<os::FileHandle> done);
 

@@ -1,8 +1,6 @@
 #include "services/daemon/upgrade_sender.h"
 
-#include <sys/socket.h>
-
-#include "platform/linux/os/os_error.h"
+#include "services/api/streams/socket_stream.h"
 #include "services/bundle/program_files.h"
 #include "services/bundle/transfer.h"
 
@@ -33,55 +31,37 @@ state::Ref<Cluster> UpgradeSender::assignment() const {
 // minutes after the transfer has begun.
 void UpgradeSender::on_change() {
   if (assignment()) {
-    if (!is_sending_ && !timer_.armed()) timer_.after({});
+    if (transfer_ == 0 && !timer_.armed()) timer_.after({});
   } else if (transfer_ != 0) {
     jobs_.cancel(transfer_);
     end({});
   }
 }
 
-// After a start, the tables pass through old states. Their orders must not be sent again.
 void UpgradeSender::check() {
-  is_sending_ = assignment() != nullptr;
-  if (!is_sending_) return;
-  node_.member.barrier(
-      [this](const Status& current) { node_.post([this, current] { open(current); }); });
+  if (!assignment()) return;
+  transfer_ = jobs_.start([this](const loop::Job& job) { return send(job); },
+                          [this](const Status& sent) { end(sent); });
 }
 
-void UpgradeSender::open(const Status& current) {
-  const auto cluster = assignment();
-  if (!current.ok() || !cluster) return end(current);
-  wire::StreamTarget target;
-  target.upgrade = cluster->upgrade.order;
-  node_.member.open_stream(cluster->upgrade.node, target, [this, cluster](const Status& answer) {
-    if (answer.ok()) return begin_transfer(cluster->upgrade.order);
-    end(answer);
-    return os::FileHandle();
-  });
-}
-
-os::FileHandle UpgradeSender::begin_transfer(const UpgradeOrder& order) {
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0) {
-    end(os::os_error("cannot create a socket"));
-    return {};
-  }
-  transfer_ = jobs_.start(
-      [socket = std::make_shared<os::FileHandle>(ends[0]), is_rollback = order.is_rollback,
-       &settings = node_.settings](const loop::Job& job) -> Status {
-        const bundle::Transfer transfer(*socket, job.cancellation());
-        if (is_rollback) return transfer.await_outcome();
-        ES_TRY(const auto file,
-               bundle::BundleFile::open(bundle::ProgramFiles(settings.data_dir).bundle_path()));
-        return transfer.send(file);
-      },
-      [this](const Status& sent) { end(sent); });
-  return os::FileHandle(ends[1]);
+Status UpgradeSender::send(const loop::Job& job) {
+  // After a start, the tables pass through old states, whose orders must not be sent again.
+  ES_CHECK(job.call<void>([this](Done<void> done) { node_.member.barrier(std::move(done)); }));
+  using Assignment = state::Ref<Cluster>;
+  ES_TRY(const Assignment cluster,
+         job.call<Assignment>([this](const Done<Assignment>& done) { done(assignment()); }));
+  if (!cluster) return {};
+  const Upgrade& upgrade = cluster->upgrade;
+  ES_TRY(const os::FileHandle socket, api::dial(job, node_.member, upgrade.node, upgrade.order));
+  const bundle::Transfer transfer(socket, job.cancellation());
+  if (upgrade.order.is_rollback) return transfer.await_outcome();
+  ES_TRY(const auto file,
+         bundle::BundleFile::open(bundle::ProgramFiles(node_.settings.data_dir).bundle_path()));
+  return transfer.send(file);
 }
 
 void UpgradeSender::end(const Status& sent) {
   if (!sent.ok()) node_.log.warn("cannot send an upgrade; retrying", {{"error", sent.error()}});
-  is_sending_ = false;
   transfer_ = 0;
   timer_.after(kOrderRetryInterval);
 }

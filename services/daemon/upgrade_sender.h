@@ -18,12 +18,10 @@ class UpgradeSender {
   state::Ref<Cluster> assignment() const;
   void on_change();
   void check();
-  void open(const Status& current);
-  os::FileHandle begin_transfer(const UpgradeOrder& order);
+  Status send(const loop::Job& job);
   void end(const Status& sent);
 
   const Resources& node_;
-  bool is_sending_ = false;
   uint64_t transfer_ = 0;  // the ID of its job; 0: there is none
   loop::Timer timer_{node_.loop, [this] { check(); }};
   loop::Jobs jobs_{node_.post, 1};

@@ -1,9 +1,7 @@
 #include "services/daemon/upgrader.h"
 
-#include <sys/socket.h>
-
 #include "core/identity/node_validation.h"
-#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/socket_pair.h"
 #include "services/bundle/program_files.h"
 #include "services/daemon/successor.h"
 #include "services/daemon/upgrade_receiver.h"
@@ -58,10 +56,8 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
     return unavailable("it has carried out this order");
   // Right after a rotation of the key, the next daemon could not open the disk.
   if (!ports_.vault.has_lock(unlock_key())) return unavailable("its unlock key is changing");
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
-    return os::os_error("cannot create a socket");
-  const auto socket = std::make_shared<os::FileHandle>(ends[0]);
+  ES_TRY(os::SocketPair pair, os::socket_pair());
+  const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
   const auto received = std::make_shared<ReceivedUpgrade>();
   jobs_.start(
       [&settings = ports_.settings, platform = ports_.host.info().platform, order, socket,
@@ -80,7 +76,7 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
         set_report(received->report);
         if (received->is_staged) announce_trial(order.id, true);
       });
-  return os::FileHandle(ends[1]);
+  return std::move(pair.far);
 }
 
 // A manager may still believe in a leader that has lost its quorum, so it asks.

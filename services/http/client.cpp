@@ -1,16 +1,9 @@
 #include "services/http/client.h"
 
-#include <fcntl.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <array>
-#include <cerrno>
 #include <cstdio>
-
-#include "platform/linux/os/os_error.h"
-#include "services/http/response_parser.h"
 
 namespace es::http {
 
@@ -30,77 +23,46 @@ std::string make_head(const ClientRequest& request) {
   return head + "\r\n";
 }
 
-// One request on one connection. Reads while it writes, because the response may come before the
-// end of the upload.
-class Transfer {
- public:
-  Transfer(int descriptor, const ClientRequest& request)
-      : descriptor_(descriptor),
-        request_(request),
-        parser_(request.method == "HEAD", request.on_body) {
-    outgoing_ = make_head(request) + request.body;
-    upload_ended_ = !request.is_upload();
+}  // namespace
+
+ClientExchange::ClientExchange(os::BlockingSocket socket, const ClientRequest& request)
+    : socket_(socket),
+      request_(request),
+      parser_(request.method == "HEAD", request.on_body),
+      outgoing_(make_head(request) + request.body),
+      upload_ended_(!request.is_upload()) {}
+
+Status ClientExchange::step() {
+  if (request_.upload && can_write_ && outgoing_.empty() && !upload_ended_) {
+    ES_TRY(const std::string_view chunk, request_.upload());
+    queue_chunk(chunk);
   }
-
-  Result<Response> run();
-  bool may_keep_connection() const {
-    return parser_.keep_alive() && !parser_.was_stopped() && outgoing_.empty() && upload_ended_;
-  }
-  // True if no response has begun and no upload data was read, so that the request can be repeated.
-  bool is_retryable() const { return !has_response_bytes_ && uploaded_bytes_ == 0; }
-
- private:
-  Status refill();
-  void queue_chunk(std::string_view chunk);
-  Status write_some();
-  Status read_some();
-
-  int descriptor_;
-  const ClientRequest& request_;
-  ResponseParser parser_;
-  std::string outgoing_;
-  bool upload_ended_ = true;
-  bool can_write_ = true;  // false after EPIPE: the response has the reason
-  bool has_response_bytes_ = false;
-  uint64_t uploaded_bytes_ = 0;
-};
-
-Result<Response> Transfer::run() {
-  while (!parser_.is_complete() && !parser_.was_stopped()) {
-    if (request_.upload && can_write_ && outgoing_.empty() && !upload_ended_) {
-      ES_TRY(const std::string_view chunk, request_.upload());
-      queue_chunk(chunk);
-    }
-    const bool wants_write = can_write_ && !outgoing_.empty();
-    const bool wants_data = can_write_ && outgoing_.empty() && !upload_ended_;
-    pollfd poll_fds[] = {{descriptor_, static_cast<short>(POLLIN | (wants_write ? POLLOUT : 0)), 0},
-                         {wants_data ? request_.upload_fd : -1, POLLIN, 0}};
-    const pollfd& poll_fd = poll_fds[0];
-    const int ready = ::poll(poll_fds, 2, wants_data ? -1 : request_.timeout_ms);
-    if (ready < 0 && errno == EINTR) {
-      if (request_.is_cancelled && request_.is_cancelled())
-        return unavailable("the request was interrupted");
-      continue;
-    }
-    if (ready < 0) return os::os_error("poll");
-    if (ready == 0) return Error{Errc::kTimeout, "the daemon did not respond in time"};
-    if (poll_fds[1].revents != 0) ES_CHECK(refill());
-    if ((poll_fd.revents & POLLOUT) != 0) ES_CHECK(write_some());
-    if ((poll_fd.revents & (POLLIN | POLLHUP | POLLERR)) != 0) ES_CHECK(read_some());
-  }
-  return parser_.take();
-}
-
-Status Transfer::refill() {
+  const bool wants_write = can_write_ && !outgoing_.empty();
+  const bool wants_data = can_write_ && outgoing_.empty() && !upload_ended_;
+  ES_TRY(const auto ready, socket_.wait(wants_write ? POLLIN | POLLOUT : POLLIN,
+                                        wants_data ? request_.upload_fd : -1));
+  const bool is_signal = !ready.can_read && !ready.can_write && !ready.has_input;
+  if (is_signal && request_.is_cancelled && request_.is_cancelled())
+    return unavailable("the request was interrupted");
   std::array<char, kBufferBytes> buffer;
-  const ssize_t length = ::read(request_.upload_fd, buffer.data(), buffer.size());
-  if (length < 0 && errno == EINTR) return {};
-  if (length < 0) return os::os_error("cannot read the data to send");
-  queue_chunk({buffer.data(), static_cast<size_t>(length)});
-  return {};
+  if (ready.has_input) {
+    const auto size = os::BlockingSocket(request_.upload_fd, {}, nullptr).read_some(buffer);
+    if (!size.ok()) return prefixed("the data to send: ", size.error());
+    queue_chunk({buffer.data(), *size});
+  }
+  if (ready.can_write) {
+    const Result<size_t> sent = socket_.write_some(outgoing_);
+    can_write_ = sent.ok();
+    if (can_write_) outgoing_.erase(0, *sent);
+  }
+  if (!ready.can_read) return {};
+  const size_t size = socket_.read_some(buffer).value_or(0);
+  if (size == 0) return parser_.feed_end();
+  has_response_bytes_ = true;
+  return parser_.feed({buffer.data(), size});
 }
 
-void Transfer::queue_chunk(std::string_view chunk) {
+void ClientExchange::queue_chunk(std::string_view chunk) {
   std::array<char, 24> size{};
   std::snprintf(size.data(), size.size(), "%zx\r\n", chunk.size());
   outgoing_ = size.data();
@@ -110,50 +72,25 @@ void Transfer::queue_chunk(std::string_view chunk) {
   if (request_.on_upload_progress && !upload_ended_) request_.on_upload_progress(uploaded_bytes_);
 }
 
-Status Transfer::write_some() {
-  const ssize_t length =
-      ::send(descriptor_, outgoing_.data(), outgoing_.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-  if (length >= 0) {
-    outgoing_.erase(0, static_cast<size_t>(length));
-  } else if (errno == EPIPE || errno == ECONNRESET) {
-    can_write_ = false;
-  } else if (errno != EINTR && errno != EAGAIN) {
-    return unavailable(os::os_error("lost the connection to the daemon").message);
-  }
-  return {};
-}
-
-Status Transfer::read_some() {
-  std::array<char, kBufferBytes> buffer;
-  const ssize_t length = ::recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
-  if (length > 0) {
-    has_response_bytes_ = true;
-    return parser_.feed({buffer.data(), static_cast<size_t>(length)});
-  }
-  if (length < 0 && (errno == EINTR || errno == EAGAIN)) return {};
-  return parser_.feed_end();
-}
-
-// Waits for the first data to upload, because the daemon waits only a minute for each chunk, and
-// `docker save` may take longer to write the first one. Checks first that the daemon is running.
-Status wait_for_upload(const Client::Connect& connect, int upload_fd) {
-  ES_CHECK(connect());
-  pollfd poll_fd{upload_fd, POLLIN, 0};
-  while (::poll(&poll_fd, 1, -1) < 0 && errno == EINTR) {
-  }
-  return {};
-}
-
-}  // namespace
-
 Result<Response> Client::request(const ClientRequest& request) {
-  if (request.upload_fd >= 0) ES_CHECK(wait_for_upload(connect_, request.upload_fd));
+  // The daemon waits only a minute for each chunk, and `docker save` may take longer to write the
+  // first one. So the request begins when there is data, after a check that the daemon is running.
+  if (request.upload_fd >= 0) {
+    ES_CHECK(connect_());
+    ES_CHECK(os::BlockingSocket(request.upload_fd, {}, nullptr).wait(POLLIN));
+  }
   const bool was_connected = static_cast<bool>(connection_);
   if (!was_connected) {
     ES_TRY(connection_, connect_());
   }
-  Transfer transfer(connection_.get(), request);
-  auto response = transfer.run();
+  std::optional<Duration> timeout;
+  if (request.timeout_ms >= 0) timeout = milliseconds(request.timeout_ms);
+  ClientExchange transfer({connection_.get(), timeout, nullptr}, request);
+  Status status;
+  while (status.ok() && !transfer.is_done()) status = transfer.step();
+  if (!status.ok() && status.error().reason == Reason::kNodeTimeout)
+    status = Error{Errc::kTimeout, "the daemon did not respond in time"};
+  auto response = status.ok() ? Result<Response>(transfer.take_response()) : status.error();
   if (!response.ok() || !transfer.may_keep_connection()) connection_ = {};
   // The daemon may have closed the idle connection, so try again on a new one. Do not repeat a
   // request that changes something: the daemon may have processed it (RFC 9110 §9.2.2).

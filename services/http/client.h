@@ -1,5 +1,5 @@
 #pragma once
-// Client: a blocking HTTP/1.1 client for stream sockets, used by the command line. It sends one
+// Client: a blocking HTTP/1.1 client for stream sockets. It sends one
 // request at a time, and reuses the connection.
 
 #include <cstdint>
@@ -8,8 +8,10 @@
 #include <string_view>
 
 #include "core/base/result.h"
+#include "platform/linux/os/blocking_socket.h"
 #include "platform/linux/os/file_handle.h"
 #include "services/http/message.h"
+#include "services/http/response_parser.h"
 
 namespace es::http {
 
@@ -38,6 +40,38 @@ struct ClientRequest {
   int timeout_ms = -1;  // without a byte in either direction; negative: no limit
   // Called after a signal; true ends the request with kUnavailable.
   std::function<bool()> is_cancelled;
+};
+
+// One request on one connection. It reads while it writes, because the response may come before the
+// end of the upload.
+class ClientExchange {
+ public:
+  // `request` outlives this object; the timeout is that of `socket`.
+  ClientExchange(os::BlockingSocket socket, const ClientRequest& request);
+
+  // Waits until some bytes can be sent or received. Errors: those of BlockingSocket and of
+  // Client::request().
+  Status step();
+  bool is_done() const { return parser_.is_complete() || parser_.was_stopped(); }
+  Response take_response() { return parser_.take(); }
+
+  bool may_keep_connection() const {
+    return parser_.keep_alive() && !parser_.was_stopped() && outgoing_.empty() && upload_ended_;
+  }
+  // True if no response has begun and no upload data was read, so that the request can be repeated.
+  bool is_retryable() const { return !has_response_bytes_ && uploaded_bytes_ == 0; }
+
+ private:
+  void queue_chunk(std::string_view chunk);
+
+  os::BlockingSocket socket_;
+  const ClientRequest& request_;
+  ResponseParser parser_;
+  std::string outgoing_;
+  bool upload_ended_;
+  bool can_write_ = true;  // false after a failed write: the response has the reason
+  bool has_response_bytes_ = false;
+  uint64_t uploaded_bytes_ = 0;
 };
 
 class Client {

@@ -42,7 +42,7 @@ bool PeerAuthorizer::authorize(const PeerIdentity& from, identity::MessageKind k
   // From a sender with its own identity, a board accepts only messages about the identity conflict.
   // Like any manager, that sender may read its logs.
   using Kind = identity::MessageKind;
-  return kind >= Kind::kLogSubscribe || from.node != membership_.node ||
+  return kind >= identity::kFirstOutOfBandKind || from.node != membership_.node ||
          kind == Kind::kIdentityChallenge || kind == Kind::kIdentityReply ||
          kind == Kind::kFenceClone;
 }

@@ -1,7 +1,5 @@
 #include "platform/linux/mirrors/local_mirrors.h"
 
-#include <sys/socket.h>
-
 #include <algorithm>
 
 #include "core/model/volume_copy.h"
@@ -9,9 +7,9 @@
 #include "platform/linux/mirrors/mirror_changes.h"
 #include "platform/linux/mirrors/pass_receiver.h"
 #include "platform/linux/os/directory.h"
-#include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/socket_pair.h"
 
 namespace es::mirrors {
 
@@ -151,10 +149,8 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
   const auto is_receiving = [](const auto& one) { return !one.second.sender.empty(); };
   if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= ports::kMaxPasses)
     return Error{Errc::kLimit, "it receives too many copies at once"};
-  int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0)
-    return os::os_error("cannot create a socket");
-  const auto socket = std::make_shared<os::FileHandle>(ends[0]);
+  ES_TRY(os::SocketPair pair, os::socket_pair());
+  const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
   const os::Cancellation& cancellation = begin_job(mirror, from);
   const auto work = [this, mirror, socket, &cancellation](const loop::Job& job) -> Status {
     const Result<ReceivedPass> pass =
@@ -183,7 +179,7 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     end_job(mirror);
     os::release_free_memory();
   });
-  return os::FileHandle(ends[1]);
+  return std::move(pair.far);
 }
 
 void LocalMirrors::change(const ports::MirrorChange& change) {

@@ -1,13 +1,8 @@
 #include "platform/linux/mirrors/record_stream.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <cerrno>
+#include <utility>
 
 #include "core/wire/codec.h"
-#include "platform/linux/os/os_error.h"
 
 namespace es::mirrors {
 
@@ -23,10 +18,8 @@ Error connection_lost() { return unavailable("the connection was lost"); }
 
 }  // namespace
 
-Status RecordStream::wait(short events) const {
-  ES_TRY(const bool is_ready, cancellation_.wait(descriptor_, events, kSilenceTimeout));
-  return is_ready ? Status() : unavailable("the other node does not answer");
-}
+RecordStream::RecordStream(int descriptor, const os::Cancellation& cancellation)
+    : socket_(descriptor, kSilenceTimeout, &cancellation) {}
 
 Status RecordStream::send(const Record& record) {
   output_ += frame(record);
@@ -35,13 +28,7 @@ Status RecordStream::send(const Record& record) {
 
 Status RecordStream::flush() {
   const std::string bytes = std::exchange(output_, {});
-  for (size_t at = 0; at < bytes.size();) {
-    ES_CHECK(wait(POLLOUT));
-    const ssize_t size =
-        ::send(descriptor_, &bytes[at], bytes.size() - at, MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (size < 0 && errno != EAGAIN && errno != EINTR) return connection_lost();
-    if (size > 0) at += static_cast<size_t>(size);
-  }
+  ES_CHECK(socket_.write(bytes));
   sent_bytes_ += bytes.size();
   return {};
 }
@@ -50,14 +37,12 @@ Status RecordStream::flush() {
 Result<bool> RecordStream::fill(size_t size) {
   while (input_.size() - consumed_bytes_ < size) {
     input_.erase(0, std::exchange(consumed_bytes_, 0));
-    ES_CHECK(wait(POLLIN));
     const size_t before = input_.size();
     input_.resize(before + kStreamBufferBytes);
-    const ssize_t added = read(descriptor_, &input_[before], kStreamBufferBytes);
-    const int error = errno;
-    input_.resize(before + static_cast<size_t>(std::max<ssize_t>(added, 0)));
-    if (added == 0 || (added < 0 && error == ECONNRESET)) return false;
-    if (added < 0 && error != EAGAIN && error != EINTR) return os::os_error("cannot read", error);
+    const Result<size_t> added = socket_.read_some({&input_[before], kStreamBufferBytes});
+    input_.resize(before + (added.ok() ? *added : 0));
+    if (!added.ok()) return added.error();
+    if (*added == 0) return false;
   }
   return true;
 }

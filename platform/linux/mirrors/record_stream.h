@@ -5,7 +5,7 @@
 #include <string>
 
 #include "platform/linux/mirrors/record.h"
-#include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/blocking_socket.h"
 
 namespace es::mirrors {
 
@@ -13,8 +13,7 @@ namespace es::mirrors {
 class RecordStream {
  public:
   // Both arguments outlive this object.
-  RecordStream(int descriptor, const os::Cancellation& cancellation)
-      : descriptor_(descriptor), cancellation_(cancellation) {}
+  RecordStream(int descriptor, const os::Cancellation& cancellation);
 
   // May keep the record in a buffer until flush() or receive().
   Status send(const Record& record);
@@ -25,11 +24,9 @@ class RecordStream {
   uint64_t sent_bytes() const { return sent_bytes_; }
 
  private:
-  Status wait(short events) const;
   Result<bool> fill(size_t size);
 
-  const int descriptor_;
-  const os::Cancellation& cancellation_;
+  const os::BlockingSocket socket_;
   std::string output_;
   std::string input_;
   size_t consumed_bytes_ = 0;  // of input_

@@ -60,7 +60,7 @@ void open_backup_stream(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
   if (call->cluster.liveness(node->id) == NodeState::kDown)
     return call->fail(unavailable("it is down"));
-  reply_with_stream(call, node->id, {{}, wire::StreamPurpose::kBackup}, "");
+  reply_with_stream(call, node->id, wire::BackupAccess{}, "");
 }
 
 class StateUpload final : public http::BodySink {

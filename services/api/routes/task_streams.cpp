@@ -95,13 +95,13 @@ void list_running_tasks(const CallPtr& call) {
   call->reply(json::write(list));
 }
 
-Result<wire::StreamTarget> read_stream_target(const Call& call, TaskId task) {
+Result<wire::TaskAccess> read_stream_target(const Call& call, TaskId task) {
   for (const auto& [purpose, name] : enum_names(wire::StreamPurpose())) {
-    if (name != call.query("purpose") || purpose > wire::StreamPurpose::kPortForward) continue;
-    if (purpose != wire::StreamPurpose::kPortForward) return wire::StreamTarget{task, purpose};
+    if (name != call.query("purpose")) continue;
+    if (purpose != wire::StreamPurpose::kPortForward) return wire::TaskAccess{task, purpose};
     const uint64_t port = parse_count(call.query("port")).value_or(0);
     if (port == 0 || port > UINT16_MAX) return invalid("port: must be a number from 1 to 65535");
-    return wire::StreamTarget{task, purpose, static_cast<uint16_t>(port)};
+    return wire::TaskAccess{task, purpose, static_cast<uint16_t>(port)};
   }
   return invalid("purpose: must be inspect, exec, cp or port-forward");
 }
@@ -113,7 +113,7 @@ Result<state::Ref<Task>> find_stream_task(const Call& call) {
   return find_task(*call.cluster.tables(), call.argument(0));
 }
 
-void log_request(const Call& call, const wire::StreamTarget& target, const Task& task,
+void log_request(const Call& call, const wire::TaskAccess& target, const Task& task,
                  const std::string& node) {
   const std::string name = container_name(task);
   const std::string purpose(to_string(target.purpose));
@@ -126,7 +126,7 @@ void log_request(const Call& call, const wire::StreamTarget& target, const Task&
 
 void open_task_stream(const CallPtr& call) {
   ES_REPLY_TRY(const auto task, call, find_stream_task(*call));
-  ES_REPLY_TRY(const wire::StreamTarget target, call, read_stream_target(*call, task->id));
+  ES_REPLY_TRY(const wire::TaskAccess target, call, read_stream_target(*call, task->id));
   const std::string node = host_name_of(*call, task->node_id);
   if (task->node_id != call->membership.status().node) log_request(*call, target, *task, node);
   const std::string subject = "cannot reach " + task_name(*task) + " on node " + node + ": ";

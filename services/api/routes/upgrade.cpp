@@ -60,9 +60,7 @@ void start_upgrade(const CallPtr& call) {
 }
 
 void upload_bundle(const CallPtr& call) {
-  wire::StreamTarget target;
-  target.upgrade.emplace();
-  reply_with_stream(call, call->membership.status().node, target,
+  reply_with_stream(call, call->membership.status().node, UpgradeOrder(),
                     "this manager cannot take the bundle: ");
 }
 

@@ -1,6 +1,7 @@
 #include "services/api/streams/socket_stream.h"
 
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/socket_pair.h"
 
 namespace es::api {
 
@@ -17,6 +18,13 @@ void reply_with_stream(const CallPtr& call, NodeId node, const wire::StreamTarge
         os::write_all(client.socket.get(),
                       "HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
     return is_open ? std::move(client.socket) : os::FileHandle();
+  });
+}
+
+Result<os::FileHandle> dial(const loop::Job& job, ClusterBackend& cluster, NodeId node,
+                            const wire::StreamTarget& target) {
+  return job.call<os::FileHandle>([&cluster, node, target](Done<os::FileHandle> done) {
+    cluster.open_stream(node, target, os::through_socket_pair(std::move(done)));
   });
 }
 

@@ -1,8 +1,9 @@
 #pragma once
-// Joins the connection of a client to a stream of a node.
+// Joins the connection of a client, or a job, to a stream of a node.
 
 #include <string>
 
+#include "platform/linux/loop/jobs.h"
 #include "services/api/call.h"
 
 namespace es::api {
@@ -11,5 +12,10 @@ namespace es::api {
 // An error has `subject` before its message.
 void reply_with_stream(const CallPtr& call, NodeId node, const wire::StreamTarget& target,
                        const std::string& subject);
+
+// Blocks until `node` has accepted the stream, and returns its socket. Errors: those of
+// ClusterBackend::open_stream() and of Job::call().
+Result<os::FileHandle> dial(const loop::Job& job, ClusterBackend& cluster, NodeId node,
+                            const wire::StreamTarget& target);
 
 }  // namespace es::api

@@ -45,7 +45,7 @@ class ClusterCopy {
   // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
   // is down gets none.
   bool should_retry(const Part& part, const Error& error);
-  // For another node, it allows only the requests of wire::StreamPurpose::kBackup.
+  // For another node, it allows only the requests of wire::BackupAccess.
   EngineClient engine_of(NodeId node) const;
   Status copy_images_of(const Node& node, const state::ImageCatalog& catalog);
 

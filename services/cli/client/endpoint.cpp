@@ -7,7 +7,8 @@
 
 #include <array>
 
-#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/blocking_socket.h"
+#include "platform/linux/os/socket_pair.h"
 #include "services/http/listen_socket.h"
 
 namespace es::cli {
@@ -19,7 +20,7 @@ constexpr std::string_view kPing = "HEAD /_ping HTTP/1.1\r\nHost: docker\r\n\r\n
 // The answer, and what the start-up files of the login shell print before it.
 constexpr size_t kMaxPingAnswerBytes = 64 << 10;
 // Includes the time to type a password. Equal to the default LoginGraceTime of sshd.
-constexpr int kLoginTimeoutMs = 120'000;
+constexpr Duration kLoginTimeout = minutes(2);
 
 // Finds out why the daemon cannot be reached, and adds advice.
 Error explain_socket_error(const std::string& path) {
@@ -68,11 +69,7 @@ Result<os::FileHandle> connect_endpoint(const std::string& endpoint) {
   if (!is_ssh_endpoint(endpoint)) return connect_local(endpoint);
   ES_TRY(PendingConnection pending, PendingConnection::start(endpoint, true));
   for (;;) {
-    pollfd readable{pending.descriptor(), POLLIN, 0};
-    const int ready = poll(&readable, 1, kLoginTimeoutMs);
-    if (ready < 0 && errno == EINTR) continue;
-    if (ready < 0) return os::os_error("poll");
-    if (ready == 0)
+    if (!os::BlockingSocket(pending.descriptor(), kLoginTimeout, nullptr).wait(POLLIN).ok())
       return Error{Errc::kTimeout, "the daemon at " + endpoint + " did not respond in time"};
     ES_TRY(const bool is_complete, pending.read_answer());
     if (is_complete) return pending.take_socket();
@@ -84,16 +81,14 @@ Result<PendingConnection> PendingConnection::start(const std::string& endpoint, 
   pending.endpoint_ = endpoint;
   if (is_ssh_endpoint(endpoint)) {
     ES_TRY(const SshUrl url, SshUrl::parse(endpoint));
-    std::array<int, 2> ends{};
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-      return os::os_error("cannot create a unix socket");
-    pending.socket_ = os::FileHandle(ends[0]);
-    const os::FileHandle of_ssh(ends[1]);
+    ES_TRY(os::SocketPair pair, os::socket_pair(0));
+    pending.socket_ = std::move(pair.near);
     const std::string command = "edgeswarm system dial-stdio" +
                                 (url.socket.empty() ? "" : " -H " + endpoint_url(url.socket));
     ES_TRY(SshProcess ssh,
-           SshProcess::start(url, command,
-                             {.input = ends[1], .output = ends[1], .may_prompt = may_prompt}));
+           SshProcess::start(
+               url, command,
+               {.input = pair.far.get(), .output = pair.far.get(), .may_prompt = may_prompt}));
     pending.ssh_.emplace(std::move(ssh));
   } else {
     ES_TRY(pending.socket_, connect_local(endpoint));

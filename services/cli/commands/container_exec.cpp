@@ -1,16 +1,12 @@
-#include <poll.h>
 #include <signal.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
+#include <unistd.h>
 
-#include <array>
-
-#include "platform/linux/os/file.h"
-#include "platform/linux/os/os_error.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/pump.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/client/upgrade.h"
 #include "services/cli/commands/all.h"
@@ -30,13 +26,6 @@ struct ExecSession {
   bool has_terminal;
   bool raw_mode = true;  // so that Ctrl-C reaches the container, too
   int64_t received_bytes = 0;
-  std::string unsent = {};
-  std::array<char, 32 << 10> buffer = {};
-
-  std::string_view receive(int from) {
-    return {buffer.data(),
-            static_cast<size_t>(std::max<ssize_t>(read(from, buffer.data(), buffer.size()), 0))};
-  }
 
   void resize() const {
     const Console now = system_console();
@@ -44,14 +33,6 @@ struct ExecSession {
         path + "/resize?h=" + std::to_string(now.rows) + "&w=" + std::to_string(now.columns);
     // The daemon may have closed the connection while it was idle.
     if (!engine.post(target).ok()) static_cast<void>(engine.post(target));
-  }
-
-  void forward_input(int socket) {
-    if (unsent.empty()) unsent = receive(STDIN_FILENO);
-    const ssize_t sent = send(socket, unsent.data(), unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    has_input = sent > 0 || (sent < 0 && errno == EAGAIN);
-    unsent.erase(0, has_input ? static_cast<size_t>(std::max<ssize_t>(sent, 0)) : unsent.size());
-    if (!has_input) shutdown(socket, SHUT_WR);
   }
 
   Status run(int socket) {
@@ -66,19 +47,18 @@ struct ExecSession {
       (frame.from_stderr ? console.err : console.out)(frame.text);
       return Status();
     };
-    for (StreamDecoder decoder;;) {
-      const pollfd input = unsent.empty() ? pollfd{has_input ? STDIN_FILENO : -1, POLLIN, 0}
-                                          : pollfd{socket, POLLOUT, 0};
-      std::array all{pollfd{socket, POLLIN, 0}, input, pollfd{resized.get(), POLLIN, 0}};
-      if (poll(all.data(), all.size(), -1) < 0 && errno != EINTR) return os::os_error("poll");
-      if (all[2].revents != 0 && !receive(resized.get()).empty()) resize();
-      if (all[1].revents != 0) forward_input(socket);
-      if (all[0].revents == 0) continue;
-      const std::string_view output = receive(socket);
-      if (output.empty()) return {};
+    StreamDecoder decoder;
+    const auto on_output = [&](std::string_view output) {
       received_bytes += static_cast<int64_t>(output.size());
-      ES_CHECK(has_terminal ? print({false, output}) : decoder.feed(output, print));
-    }
+      return has_terminal ? print({false, output}) : decoder.feed(output, print);
+    };
+    const auto on_signal = [this](std::string_view) {
+      resize();
+      return Status();
+    };
+    return pump({{resized.get(), -1, on_signal},
+                 {has_input ? STDIN_FILENO : -1, socket},
+                 {socket, -1, on_output}});
   }
 };
 

@@ -1,8 +1,4 @@
-#include <poll.h>
 #include <sys/socket.h>
-
-#include <array>
-#include <cerrno>
 
 #include "core/base/amount.h"
 #include "core/base/printable.h"
@@ -11,6 +7,7 @@
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/readable.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/client/pump.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/http/listen_socket.h"
@@ -22,50 +19,12 @@ namespace {
 // Each has a thread here, and a stream on two daemons. Further clients are disconnected.
 constexpr size_t kMaxForwardedConnections = 64;
 
-// One direction of a connection.
-struct ForwardedFlow {
-  int from;
-  int to;
-  std::string unsent = {};
-  bool has_ended = false;
-
-  pollfd wanted() const {
-    return unsent.empty() ? pollfd{has_ended ? -1 : from, POLLIN, 0} : pollfd{to, POLLOUT, 0};
-  }
-  // Returns false if the connection is broken.
-  bool advance() {
-    if (unsent.empty()) {
-      unsent.resize(64 << 10);
-      const ssize_t size = recv(from, unsent.data(), unsent.size(), MSG_DONTWAIT);
-      unsent.resize(static_cast<size_t>(std::max<ssize_t>(size, 0)));
-      has_ended = size == 0;
-      if (has_ended) shutdown(to, SHUT_WR);
-      return size >= 0 || errno == EAGAIN;
-    }
-    const ssize_t sent = send(to, unsent.data(), unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    if (sent < 0 && errno != EAGAIN) {  // the other direction may still have a last response
-      unsent.clear();
-      has_ended = true;
-    }
-    unsent.erase(0, static_cast<size_t>(std::max<ssize_t>(sent, 0)));
-    return true;
-  }
-};
-
 // Looks for the task anew, so that forwarding goes on after the task was replaced.
 Status forward_connection(const std::string& endpoint, const std::string& name, uint16_t port,
                           int client) {
   ES_TRY(const auto tasks, find_tasks(endpoint, name));
   ES_TRY(const os::FileHandle task, tasks.front().connect_to_port(port));
-  std::array flows{ForwardedFlow{client, task.get()}, ForwardedFlow{task.get(), client}};
-  while (!flows[0].has_ended || !flows[1].has_ended) {
-    std::array wanted{flows[0].wanted(), flows[1].wanted()};
-    poll(wanted.data(), wanted.size(), -1);
-    for (size_t i = 0; i < flows.size(); ++i) {
-      if (wanted[i].revents != 0 && !flows[i].advance()) return {};
-    }
-  }
-  return {};
+  return pump({{client, task.get()}, {task.get(), client}});
 }
 
 }  // namespace

@@ -189,12 +189,12 @@ TEST_CASE("invalid messages are logged and dropped") {
 
 TEST_CASE("only managers read other nodes' logs, and everybody may reply") {
   Bench bench;
-  const std::string ask = wire::encode(Envelope{wire::LogSubscribe{1, {}}});
+  const std::string ask = wire::encode(Envelope{wire::StreamInput{1, {}, wire::LogRequest{}}});
   bench.driver().on_message(bench.peer, ask);
   CHECK(bench.logs.empty());
   bench.driver().on_message(bench.me, ask);
   CHECK(bench.logs.size() == 1);
-  bench.driver().on_message(bench.peer, wire::encode(Envelope{wire::LogChunk{1, {}}}));
+  bench.driver().on_message(bench.peer, wire::encode(Envelope{wire::StreamOutput{1, {}}}));
   CHECK(bench.logs.size() == 2);
 }
 
@@ -266,7 +266,7 @@ TEST_CASE("only a manager may speak for another node, and only with a worker's r
     bench.pass(milliseconds(100));
   }
   const PeerIdentity other{bench.me.cluster, NodeId{{4, 4}}, NodeRole::kManager};
-  const std::string chunk = encode(Envelope{wire::LogChunk{1, {}}});
+  const std::string chunk = encode(Envelope{wire::StreamOutput{1, {}}});
   struct Case {
     const char* name;
     PeerIdentity via;
