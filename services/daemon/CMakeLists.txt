@@ -3,6 +3,6 @@ es_module(daemon DEPS driver membership node linux board json http images distri
 
 es_program(edgeswarm . es_daemon es_cli es_embedded_shim)
 if(ES_PRODUCT)
-  target_link_options(edgeswarm PRIVATE -Wl,--wrap=__madvise) # see memory_lock.cpp
+  target_link_options(edgeswarm PRIVATE -Wl,--wrap=__madvise) # see host/memory_lock.cpp
   es_split_debug_symbols(edgeswarm)
 endif()

@@ -9,9 +9,9 @@
 #include "services/api/docker_api.h"
 #include "services/container_api/container_api.h"
 #include "services/daemon/backends/backends.h"
-#include "services/daemon/docker_link.h"
+#include "services/daemon/host/docker_link.h"
 #include "services/daemon/metrics_server.h"
-#include "services/daemon/remote_access.h"
+#include "services/daemon/streams/remote_access.h"
 #include "services/http/server.h"
 
 namespace es::daemon {

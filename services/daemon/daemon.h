@@ -8,10 +8,10 @@
 
 #include "platform/linux/loop/mailbox.h"
 #include "services/daemon/api_server.h"
-#include "services/daemon/enrollment.h"
-#include "services/daemon/membership_steps.h"
-#include "services/daemon/upgrade_sender.h"
-#include "services/daemon/watchdog.h"
+#include "services/daemon/host/watchdog.h"
+#include "services/daemon/membership/enrollment.h"
+#include "services/daemon/membership/membership_steps.h"
+#include "services/daemon/upgrade/upgrade_sender.h"
 
 namespace es::daemon {
 

@@ -14,7 +14,7 @@
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/store/sqlite_store.h"
 #include "services/config/settings.h"
-#include "services/daemon/membership_backup.h"
+#include "services/daemon/membership/membership_backup.h"
 
 namespace es::daemon {
 

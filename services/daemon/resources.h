@@ -2,9 +2,9 @@
 // Resources: the objects of the daemon that outlive a membership. They, and this struct, also
 // outlive each component that gets a reference to it.
 
-#include "services/daemon/containers.h"
 #include "services/daemon/data_directory.h"
-#include "services/daemon/upgrader.h"
+#include "services/daemon/host/containers.h"
+#include "services/daemon/upgrade/upgrader.h"
 
 namespace es::daemon {
 

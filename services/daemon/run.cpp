@@ -13,10 +13,10 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/daemon.h"
+#include "services/daemon/host/memory_lock.h"
 #include "services/daemon/log_writer.h"
-#include "services/daemon/memory_lock.h"
-#include "services/daemon/successor.h"
-#include "services/daemon/trial.h"
+#include "services/daemon/upgrade/successor.h"
+#include "services/daemon/upgrade/trial.h"
 
 namespace es::daemon {
 

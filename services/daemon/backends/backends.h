@@ -9,7 +9,7 @@
 #include "platform/linux/dataplane/address_probe.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/api/backends.h"
-#include "services/daemon/node_readings.h"
+#include "services/daemon/host/node_readings.h"
 #include "services/daemon/resources.h"
 
 namespace es::daemon {

@@ -1,4 +1,4 @@
-#include "services/daemon/address_choice.h"
+#include "services/daemon/membership/address_choice.h"
 
 #include "core/model/ipv4.h"
 #include "doctest/doctest.h"

@@ -1,6 +1,6 @@
 // How a node gets and stores a new certificate.
 
-#include "services/daemon/certificate_signer.h"
+#include "services/daemon/member/certificate_signer.h"
 
 #include <doctest.h>
 

@@ -1,4 +1,4 @@
-#include "services/daemon/commit_timer.h"
+#include "services/daemon/member/commit_timer.h"
 
 #include <numeric>
 

@@ -7,9 +7,9 @@
 #include "doctest/doctest.h"
 #include "platform/linux/crypto/random.h"
 #include "services/daemon/data_directory.h"
-#include "services/daemon/host_monitor.h"
-#include "services/daemon/membership_controller.h"
-#include "services/daemon/new_membership.h"
+#include "services/daemon/host/host_monitor.h"
+#include "services/daemon/membership/membership_controller.h"
+#include "services/daemon/membership/new_membership.h"
 
 namespace es::daemon {
 namespace {

@@ -1,6 +1,6 @@
 // The output of tasks between two nodes, over a link that can be full, silent or hostile.
 
-#include "services/daemon/log_stream.h"
+#include "services/daemon/logs/log_stream.h"
 
 #include <doctest.h>
 

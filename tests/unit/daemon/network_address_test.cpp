@@ -1,4 +1,4 @@
-#include "services/daemon/network_address.h"
+#include "services/daemon/membership/network_address.h"
 
 #include <sched.h>
 

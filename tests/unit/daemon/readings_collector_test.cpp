@@ -1,6 +1,6 @@
 // Readings of other nodes, which may be silent or lie.
 
-#include "services/daemon/readings_collector.h"
+#include "services/daemon/member/readings_collector.h"
 
 #include <doctest.h>
 

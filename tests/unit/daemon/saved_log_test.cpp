@@ -9,8 +9,8 @@
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/log_files.h"
-#include "services/daemon/log_source.h"
-#include "services/daemon/saved_log_store.h"
+#include "services/daemon/logs/log_source.h"
+#include "services/daemon/logs/saved_log_store.h"
 
 namespace es::daemon {
 

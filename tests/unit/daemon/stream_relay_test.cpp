@@ -1,6 +1,6 @@
 // Byte streams between two nodes, over a link that can lose messages.
 
-#include "services/daemon/stream_relay.h"
+#include "services/daemon/streams/stream_relay.h"
 
 #include <doctest.h>
 #include <signal.h>

@@ -1,4 +1,4 @@
-#include "services/daemon/watchdog.h"
+#include "services/daemon/host/watchdog.h"
 
 #include "doctest/doctest.h"
 

@@ -1,0 +1,76 @@
+#include "services/daemon/host/node_readings.h"
+
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "platform/linux/board/machine.h"
+
+namespace es::daemon {
+
+namespace {
+
+// The line "cpu" of proc_stat(5): user, nice, system, idle, iowait, irq, softirq, steal. The times
+// of guests, which follow, are already part of the first two.
+void read_processor_times(const board::Machine& machine, wire::NodeReadings& readings) {
+  constexpr size_t kIdle = 4, kIoWait = 5, kSteal = 8;
+  const std::string text = machine.text("/proc/stat");
+  const auto columns = split_nonempty(cut_at(text, '\n').first, ' ');
+  if (columns.size() <= kSteal) return;
+  const int64_t tick_ns = seconds(1).ns / sysconf(_SC_CLK_TCK);
+  int64_t busy_ns = 0;
+  int64_t idle_ns = 0;
+  for (size_t i = 1; i <= kSteal; ++i)
+    (i == kIdle || i == kIoWait ? idle_ns : busy_ns) +=
+        tick_ns * board::first_number(columns[i]).value_or(0);
+  readings.cpu_busy_ns = busy_ns;
+  readings.cpu_total_ns = busy_ns + idle_ns;
+}
+
+std::optional<int64_t> scaled_number(std::string_view text, int64_t unit) {
+  const auto count = board::first_number(text);
+  return count ? std::optional(*count * unit) : std::nullopt;
+}
+
+wire::TaskReadings read_task(const cgroup::Tree& cgroups, TaskId task) {
+  cgroup::Usage used = cgroups.usage(task.to_string());
+  wire::TaskReadings readings{task, {}, {}};
+  if (used.cpu_ns > 0) readings.cpu_ns = used.cpu_ns;
+  if (used.memory_bytes > 0)
+    readings.memory_bytes =
+        std::max<int64_t>(used.memory_bytes - used.memory_stat["inactive_file"], 0);
+  return readings;
+}
+
+}  // namespace
+
+wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
+  const board::Machine machine;
+  wire::NodeReadings readings;
+  readings.board = node.host.read_board();
+  read_processor_times(machine, readings);
+  const std::string memory = machine.text("/proc/meminfo");
+  readings.memory_total_bytes = scaled_number(board::value_of(memory, "MemTotal"), 1'024);
+  readings.memory_available_bytes = scaled_number(board::value_of(memory, "MemAvailable"), 1'024);
+  readings.uptime_ns = scaled_number(machine.text("/proc/uptime"), seconds(1).ns);
+  struct statvfs disk{};
+  if (statvfs(node.settings.data_dir.c_str(), &disk) == 0 && disk.f_blocks != 0) {
+    readings.disk_total_bytes = static_cast<int64_t>(uint64_t{disk.f_blocks} * disk.f_frsize);
+    readings.disk_available_bytes = static_cast<int64_t>(uint64_t{disk.f_bavail} * disk.f_frsize);
+  }
+  const Member* const member = node.member.get();
+  if (member == nullptr) return readings;
+  if (const auto error = member->node().service_error())
+    readings.error = shortened(error->message, wire::kMaxReadingsErrorBytes);
+  readings.mirrors = member->node().agent().volumes().readings(node.loop.now());
+  const runtime::ContainerRuntime* const runtime = node.containers.runtime();
+  if (!with_tasks || runtime == nullptr) return readings;
+  for (const auto& [id, local] : member->node().agent().tasks()) {
+    if (container_runs(local.status) && readings.tasks.size() < wire::kMaxTaskReadings)
+      readings.tasks.push_back(read_task(runtime->cgroups(), id));
+  }
+  return readings;
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,208 @@
+#include "services/daemon/member/member.h"
+
+#include <utility>
+
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/crypto/sha256.h"
+
+namespace es::daemon {
+
+Result<std::unique_ptr<Member>> Member::start(
+    MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+    crypto::NodeIdentity identity, const ports::Loaded& loaded,
+    const std::vector<ports::AdoptedContainer>& containers) {
+  auto member = std::unique_ptr<Member>(
+      new Member(std::move(ports), std::move(options), std::move(saved_logs), std::move(identity)));
+  ES_CHECK(member->open(loaded, containers));
+  return member;
+}
+
+Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+               crypto::NodeIdentity identity)
+    : ports_(std::move(ports)),
+      options_(std::move(options)),
+      clock_(ports_.loop, [this] { driver_->wake(); }),
+      transport_(ports_.loop, ports_.log.with_component("transport")),
+      signer_(
+          std::move(identity),
+          [this](const crypto::NodeIdentity& renewed) {
+            return ports_.vault.save_identity(renewed);
+          },
+          ports_.post,
+          [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
+      saved_logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
+      streams_(
+          {.loop = ports_.loop,
+           .self = signer_.identity().self().node,
+           .send =
+               [this](NodeId to, const driver::Envelope& envelope) {
+                 return driver_->send_out_of_band(to, envelope);
+               },
+           .is_down = [this](NodeId other) { return node().liveness(other) == NodeState::kDown; },
+           .connect = ports_.connect_stream,
+           .send_log = [this](const wire::LogRequest& request) { return send_log(request); }}),
+      log_saver_({ports_.loop, saved_logs_, streams_,
+                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}) {}
+
+Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) {
+  const std::string directory = ports_.log_directory(request.task);
+  ES_TRY(LogSource source, LogSource::open(request, directory, saved_logs_.find(request.task)));
+  const auto has_ended = [this, task = request.task] {
+    const agent::LocalTask* const local = find_task(task);
+    return local == nullptr || is_terminal(local->status.state);
+  };
+  return {std::make_shared<LogSender>(
+      ports_.loop, std::move(source),
+      [this, task = request.task] { return ports_.log_directory(task); }, has_ended)};
+}
+
+std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequest& request,
+                                                LogReceiver::OnBatch on_batch) {
+  const auto find_saved = [this, task = request.task] { return saved_logs_.find(task); };
+  return LogReceiver::open(streams_, node, request,
+                           with_saved_log(request, find_saved, std::move(on_batch)));
+}
+
+Status Member::open(const ports::Loaded& loaded,
+                    const std::vector<ports::AdoptedContainer>& containers) {
+  options_.node.seed = crypto::OsRandom().next();
+  describe(signer_.identity());
+  const driver::Ports driver_ports{
+      transport_,      ports_.store,   clock_, signer_,
+      images_,         ports_.runtime, *this,  &ports_.image_distribution,
+      &floating_link_, &mirrors_};
+  devices_.watch({});  // first, because the agent may name devices at once
+  ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
+  ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,
+                           node().membership().gossip_keys));
+  log_saver_.start(containers);
+  driver_->begin();
+  return {};
+}
+
+Status Member::use_identity(const crypto::NodeIdentity& renewed) {
+  ES_CHECK(transport_.set_identity(renewed));
+  describe(renewed);
+  driver_->describe(options_.node.description);
+  return {};
+}
+
+void Member::report_network(std::vector<std::string> refused_ports,
+                            std::vector<std::string> connected_ranges,
+                            std::vector<std::string> own_addresses, std::string data_ip) {
+  NodeDescription& reported = options_.node.description;
+  if (reported.refused_ports == refused_ports && reported.connected_ranges == connected_ranges &&
+      reported.own_addresses == own_addresses && reported.data_ip == data_ip)
+    return;
+  reported.refused_ports = std::move(refused_ports);
+  reported.connected_ranges = std::move(connected_ranges);
+  reported.own_addresses = std::move(own_addresses);
+  reported.data_ip = std::move(data_ip);
+  driver_->describe(reported);
+}
+
+std::vector<NodeId> Member::other_live_nodes() const {
+  std::vector<NodeId> nodes;
+  if (node().tables() == nullptr) return nodes;
+  for (const auto& [id, other] : node().tables()->rows<Node>()) {
+    if (id != node().membership().node && node().liveness(id) != NodeState::kDown)
+      nodes.push_back(id);
+  }
+  return nodes;
+}
+
+void Member::report_board(const BoardDescription& board) {
+  NodeDescription& reported = options_.node.description;
+  if (reported.board == board) return;
+  reported.board = board;
+  driver_->describe(reported);
+}
+
+void Member::report_upgrade(const UpgradeReport& upgrade) {
+  options_.node.description.upgrade = upgrade;
+  driver_->describe(options_.node.description);
+}
+
+void Member::request_shutdown(bool is_requested) {
+  if (std::exchange(is_shutting_down_, is_requested) == is_requested) return;
+  driver_->handle(node::ShutdownChanged{is_requested});
+}
+
+// The key for encrypted networks is derived from that of the certificate. So it is renewed with it,
+// and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
+void Member::describe(const crypto::NodeIdentity& identity) {
+  options_.node.description.trust_bundle_hash = trust_bundle_hash(identity.ca_certificates_der());
+  crypto::Sha256 hash;
+  hash.add("edgeswarm: key for encrypted networks\n");
+  hash.add(identity.key().to_pem().view());
+  options_.node.description.tunnel_key =
+      ports_.use_tunnel_key(crypto::Secret(crypto::view(hash.finish())));
+}
+
+void Member::node_statuses_changed() {
+  if (node().leader())
+    leader_lost_at_.reset();
+  else if (!leader_lost_at_)
+    leader_lost_at_ = ports_.loop.now();
+  log_saver_.node_statuses_changed();
+  ports_.on_notification(api::NodeStatusChanged{});
+}
+
+// Reports changes of containers to clients that watch events.
+void Member::before_event(const node::Event& event) {
+  statistics_.before_event(node(), event);
+  const auto* change = std::get_if<node::ContainerChanged>(&event.body);
+  if (change == nullptr) return;
+  const auto* started = std::get_if<ports::ContainerStarted>(&change->event);
+  const auto* exited = std::get_if<ports::ContainerExited>(&change->event);
+  if (started != nullptr && started->pid != 0)
+    notify_container(api::ContainerAction::kStarted, change->task);
+  if (exited != nullptr) log_saver_.container_exited(change->task, *exited);
+  if (exited != nullptr)
+    notify_container(api::ContainerAction::kEnded, change->task, exited->exit_code);
+}
+
+void Member::before_effect(const node::Effect& effect) {
+  statistics_.before_effect(node(), effect);
+  if (const auto* start = std::get_if<agent::StartContainer>(&effect)) {
+    notify_container(api::ContainerAction::kCreated, start->config.task);
+    images_.before_start(start->config);
+  } else if (const auto* stop = std::get_if<agent::StopContainer>(&effect)) {
+    images_.before_stop(stop->task);
+  } else if (const auto* removal = std::get_if<agent::RemoveContainer>(&effect)) {
+    saved_logs_.remove(removal->task);
+    notify_container(api::ContainerAction::kRemoved, removal->task);
+  } else if (const auto* health = std::get_if<agent::AnnounceHealth>(&effect)) {
+    using enum api::ContainerAction;
+    notify_container(health->state == HealthState::kHealthy ? kHealthy : kUnhealthy, health->task);
+  }
+}
+
+const agent::LocalTask* Member::find_task(TaskId task) const {
+  const auto& tasks = node().agent().tasks();
+  const auto found = tasks.find(task);
+  return found == tasks.end() ? nullptr : &found->second;
+}
+
+void Member::notify_container(api::ContainerAction action, TaskId task, int64_t exit_code) {
+  const agent::LocalTask* local = find_task(task);
+  ports_.on_notification(api::ContainerNotification{
+      action, task, local == nullptr ? nullptr : &local->task, exit_code});
+}
+
+void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
+  std::visit(
+      [&](const auto& content) {
+        if constexpr (requires { streams_.receive(from, content); })
+          streams_.receive(from, content);
+        else if constexpr (requires { mirrors_.receive(from, content); })
+          mirrors_.receive(from, content);
+        else if constexpr (requires { readings_.receive(from, content); })
+          readings_.receive(from, content);
+        else
+          ports_.image_distribution.exchange().receive(from, envelope);
+      },
+      envelope.content);
+}
+
+}  // namespace es::daemon

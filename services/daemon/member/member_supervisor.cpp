@@ -1,0 +1,178 @@
+#include "services/daemon/member/member_supervisor.h"
+
+#include <utility>
+
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/process.h"
+#include "services/daemon/host/node_readings.h"
+#include "services/daemon/membership/network_address.h"
+#include "services/daemon/membership/new_membership.h"
+#include "services/daemon/upgrade/successor.h"
+
+namespace es::daemon {
+
+namespace {
+
+// How often addresses, sensors and the lock are checked. Each check wakes an idle board, and a new
+// address goes unnoticed for this long.
+constexpr Duration kHostPollInterval = seconds(10);
+
+MemberOptions options_for(const Resources& resources, const wire::Membership& membership) {
+  MemberOptions options;
+  options.listen = listen_address(resources.settings, membership.listen);
+  options.node.gossip_port = resources.settings.gossip_port;
+  options.node.bounds.feature_level = trial_feature_level().value_or(kFeatureLevel);
+  options.node.description = resources.host.description();
+  options.node.description.data_ip = data_ip_of(membership.data_path).value_or("");
+  options.node.description.own_addresses = own_addresses();
+  options.node.address = current_address(membership, options.listen);
+  return options;
+}
+
+}  // namespace
+
+MemberSupervisor::MemberSupervisor(const Resources& resources,
+                                   std::function<void(std::string)> on_end)
+    : node_(resources),
+      on_end_(std::move(on_end)),
+      autolock_(resources),
+      poll_timer_(resources.loop, [this] { poll_host(); }),
+      interface_watch_(resources.loop, dataplane::interface_changes(), [this] { check_link(); }) {}
+
+Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
+                               const std::vector<ports::AdoptedContainer>& containers) {
+  ES_TRY(const auto membership, node::LocalNode::membership_on(loaded));
+  MemberOptions options = options_for(node_, *membership);
+  route_to_managers(membership->managers, options.node.address.ip);  // before the first dial
+  if (options.node.address != membership->address) {
+    node_.log.info("the address of this node changed",
+                   {{"from", membership->address}, {"to", options.node.address}});
+  }
+  runtime::ContainerRuntime* const runtime = node_.containers.runtime();
+  runtime->network().set_handed_over(0);  // an earlier membership may have ended in a handover
+  MemberPorts member_ports{
+      node_.loop,
+      node_.data.store(),
+      node_.images,
+      *runtime,
+      node_.image_distribution,
+      node_.data.vault(),
+      [runtime](TaskId task) { return runtime->log_directory(task); },
+      [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
+      node_.post,
+      node_.log,
+      [this](const api::Notification& notification) {
+        reconcile_lock();
+        node_.member.notify(notification);
+      },
+      on_end_,
+      [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
+      std::cref(node_.member.connect_stream),
+      [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
+      runtime->volumes(),
+      runtime->freezer()};
+  ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
+  SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
+                                    data_key.derive("edgeswarm", "saved logs")};
+  ES_TRY(auto member,
+         Member::start(std::move(member_ports), std::move(options), std::move(saved_logs),
+                       std::move(identity), loaded, containers));
+  // A node that has lost its store knows no task yet, and will be assigned its old ones again.
+  const auto& tasks = member->node().agent().tasks();
+  if (!tasks.empty() || !os::exists(node_.settings.damaged_store_dir()))
+    runtime->remove_unknown_logs([&](TaskId task) { return tasks.contains(task); });
+  node_.member.set(std::move(member));
+  runtime->volumes().watch([&current = node_.member](std::vector<VolumeSummary> volumes) {
+    if (Member* running = current.get(); running != nullptr && !running->node().has_left())
+      running->driver().handle(node::VolumesChanged{std::move(volumes)});
+  });
+  node_.images.watch([&current = node_.member](std::vector<StoredImage> images) {
+    if (Member* running = current.get(); running != nullptr && !running->node().has_left())
+      running->driver().handle(node::ImagesChanged{std::move(images)});
+  });
+  node_.log.info("this node is in a cluster",
+                 {{"node", membership->node}, {"cluster", membership->cluster}});
+  if (const Status watched = interface_watch_.restart(); !watched.ok())
+    node_.log.warn("a lost link will be noticed late", {{"error", watched.error()}});
+  for (dataplane::KernelWatch* watch : {&firewall_watch_, &routing_watch_}) {
+    if (const Status watched = watch->restart(); !watched.ok())
+      node_.log.warn("a dead data path may go unnoticed", {{"error", watched.error()}});
+  }
+  has_link_ = true;
+  check_link();
+  poll_timer_.after(kHostPollInterval);
+  reconcile_lock();
+  return {};
+}
+
+// A kernel without WireGuard or IPv6 is no reason for a warning: most clusters have no such
+// networks.
+std::string MemberSupervisor::use_tunnel_key(crypto::Secret key) {
+  auto public_key = dataplane::try_encrypted_networks(key.view());
+  if (!public_key.ok()) {
+    node_.log.info("encrypted networks need WireGuard in the kernel, which this node does not have",
+                   {{"error", public_key.error()}});
+    return {};
+  }
+  node_.containers.runtime()->use_tunnel_key(std::move(key));
+  return std::move(public_key).value();
+}
+
+// The journal must exist before the disk gets its lock, and as long as it has one.
+void MemberSupervisor::reconcile_lock() {
+  const state::Tables* const tables = node_.member.tables();
+  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const bool may_be_locked =
+      (cluster && !cluster->unlock_key.empty()) || !node_.data.vault().has_lock("");
+  node_.containers.runtime()->network().keep_journal(may_be_locked);
+  autolock_.reconcile();
+}
+
+void MemberSupervisor::check_link() {
+  Member* const member = node_.member.get();
+  if (member == nullptr) return;
+  member->floating_link().refresh();
+  const wire::Membership& membership = member->node().membership();
+  route_to_managers(membership.managers, membership.address.ip);
+  std::vector<SocketAddress> peers;
+  for (const wire::ManagerAddress& manager : membership.managers) {
+    if (manager.node != membership.node) peers.push_back(manager.address);
+  }
+  for (const auto& [id, peer] : member->node().gossip().members())
+    peers.push_back(peer.record.address);
+  const bool is_up = has_link(membership.address.ip, peers);
+  if (std::exchange(has_link_, is_up) == is_up) return;
+  node_.log.info("the link of this node changed", {{"link", is_up ? "up" : "down"}});
+  member->driver().handle(node::LinkChanged{is_up});
+}
+
+void MemberSupervisor::route_to_managers(const std::vector<wire::ManagerAddress>& managers,
+                                         const std::string& own_ip) {
+  if (const Status routed = manager_routes_.reconcile(gateways_to(managers, own_ip)); !routed.ok())
+    node_.log.warn("cannot route to a manager on another network", {{"error", routed.error()}});
+}
+
+void MemberSupervisor::network_changed() {
+  if (Member* const member = node_.member.get())
+    member->driver().handle(node::HostNetworkChanged{});
+}
+
+// A node may get its address after its start, or a new one later.
+void MemberSupervisor::poll_host() {
+  Member* const member = node_.member.get();
+  if (member == nullptr) return;
+  const wire::Membership& membership = member->node().membership();
+  const SocketAddress current =
+      current_address(membership, listen_address(node_.settings, membership.listen));
+  if (current != membership.address) member->driver().handle(node::AddressChanged{current});
+  check_link();  // it also depends on routes, peers and the node's address
+  member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
+                         own_addresses(), data_ip_of(membership.data_path).value_or(""));
+  node_.host.read_board();
+  member->report_board(node_.host.description().board);
+  reconcile_lock();
+  os::release_free_memory();  // here, because a timer of its own would wake the board again
+  poll_timer_.after(kHostPollInterval);
+}
+
+}  // namespace es::daemon

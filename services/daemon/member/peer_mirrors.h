@@ -1,0 +1,49 @@
+#pragma once
+// PeerMirrors: the Mirrors port of a member. It connects mirrors::LocalMirrors to those of other
+// nodes, by a StreamRelay of its own: so passes and streams to tasks cannot crowd each other out.
+
+#include <functional>
+
+#include "core/node/local_node.h"
+#include "platform/linux/mirrors/local_mirrors.h"
+#include "services/daemon/streams/stream_relay.h"
+
+namespace es::daemon {
+
+class PeerMirrors final : public ports::Mirrors {
+ public:
+  // All of them outlive this object.
+  struct Ports {
+    loop::Loop& loop;
+    volumes::LocalVolumes& volumes;
+    volumes::Freezer& freezer;
+    NodeId self;
+    std::function<const node::LocalNode&()> node;
+    std::function<Status(NodeId, const driver::Envelope&, const SocketAddress&)> send;
+    Logger log;
+  };
+
+  explicit PeerMirrors(Ports ports);
+
+  void watch(Listener* listener) override { local_.watch(listener); }
+  void start_pass(const ports::MirrorPass& pass) override { local_.start_pass(pass); }
+  void finish_pass(VolumeMirrorId mirror) override { local_.finish_pass(mirror); }
+  void cancel_pass(VolumeMirrorId mirror) override { local_.cancel_pass(mirror); }
+  void accept_passes(const std::map<VolumeMirrorId, NodeId>& sources) override {
+    local_.accept_passes(sources);
+  }
+  void change(const ports::MirrorChange& change) override { local_.change(change); }
+
+  void receive(NodeId from, const wire::PassStream& stream);
+  void peer_lost(NodeId node) { streams_.peer_lost(node); }
+
+ private:
+  Status send(NodeId to, const driver::Envelope& envelope) const;
+  void connect(NodeId to, VolumeMirrorId mirror, Done<os::FileHandle> done);
+
+  const Ports ports_;
+  StreamRelay streams_;
+  mirrors::LocalMirrors local_;
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,151 @@
+#include "services/daemon/member/readings_collector.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/utf8.h"
+#include "core/wire/codec.h"
+
+namespace es::daemon {
+
+namespace {
+
+void keep_between(std::optional<int64_t>& value, int64_t least, int64_t most = INT64_MAX) {
+  if (value && (*value < least || *value > most)) value.reset();
+}
+
+// Another node may send anything. Afterwards, no difference of two values overflows, and no part is
+// larger than its whole.
+wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
+  BoardReadings& board = readings.board;
+  keep_between(board.temperature_millicelsius, -100'000, 200'000);
+  for (int64_t* value : {&board.cpu_hz, &board.cpu_max_hz, &board.card_written_bytes})
+    *value = std::max<int64_t>(*value, 0);
+  for (const auto& [part, whole] :
+       {std::pair(&readings.cpu_busy_ns, &readings.cpu_total_ns),
+        std::pair(&readings.memory_available_bytes, &readings.memory_total_bytes),
+        std::pair(&readings.disk_available_bytes, &readings.disk_total_bytes)}) {
+    keep_between(*whole, 1);
+    keep_between(*part, 0, whole->value_or(-1));
+  }
+  keep_between(readings.uptime_ns, 0);
+  readings.error = shortened(readings.error, wire::kMaxReadingsErrorBytes);
+  readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
+  for (wire::TaskReadings& task : readings.tasks) {
+    keep_between(task.cpu_ns, 0);
+    keep_between(task.memory_bytes, 0);
+  }
+  readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
+  for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
+  return readings;
+}
+
+}  // namespace
+
+// Numbers start at the current time, so that a late reply to an earlier membership matches none.
+ReadingsCollector::ReadingsCollector(Ports ports)
+    : ports_(std::move(ports)),
+      last_request_(static_cast<uint64_t>(ports_.loop.now().ns)),
+      timer_(ports_.loop, [this] { finish_due(); }) {}
+
+ReadingsCollector::~ReadingsCollector() {
+  for (const auto& [request, collection] : std::exchange(collections_, {}))
+    collection.done(unavailable("this node left the cluster"));
+}
+
+ReadingsCollector::Collection* ReadingsCollector::add(const std::vector<NodeId>& nodes,
+                                                      bool with_tasks, Duration timeout,
+                                                      const Done<wire::ReadingsByNode>& done) {
+  if (collections_.size() >= kMaxCollections) return nullptr;
+  const wire::ReadingsRequest request{++last_request_, with_tasks};
+  return &(collections_[request.request] = {ports_.loop.now() + timeout, done, request,
+                                            std::vector<NodeId>(nodes.rbegin(), nodes.rend())});
+}
+
+void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
+                                Done<wire::ReadingsByNode> done) {
+  Collection* const collection = add(nodes, with_tasks, timeout, done);
+  if (collection == nullptr)
+    return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
+  const NodeId leader = ports_.other_leader ? ports_.other_leader() : NodeId();
+  const wire::ReadingsRequest recursive{collection->request.request, with_tasks, true};
+  if (nodes.size() > kMaxUnansweredRequests && !leader.empty() &&
+      ports_.send(leader, driver::Envelope{recursive}).ok()) {
+    collection->resolver = leader;
+    collection->direct_at =
+        ports_.loop.now() + std::min(kRecursiveRequestTimeout, Duration{timeout.ns / 2});
+  }
+  finish_due();
+}
+
+void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& request) {
+  const wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
+  // After an error, the manager reports that this node did not answer.
+  static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());
+  if (!request.is_recursive || !ports_.other_nodes) return;
+  std::vector<NodeId> nodes = ports_.other_nodes();
+  std::erase(nodes, from);
+  Collection* const collection =
+      add(nodes, request.with_tasks, kRecursiveRequestTimeout * 2, [](const auto&) {});
+  if (collection == nullptr) return;
+  collection->client = from;
+  collection->client_request = request.request;
+  finish_due();
+}
+
+void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
+  const auto found = collections_.find(reply.request);
+  if (found == collections_.end()) return;
+  Collection& collection = found->second;
+  const bool is_from_resolver = from == collection.resolver;
+  const NodeId node = is_from_resolver && !reply.origin.empty() ? reply.origin : from;
+  if (collection.awaited.erase(node) == 0 &&
+      !(is_from_resolver && std::erase(collection.unasked, node) > 0))
+    return;
+  if (collection.client.empty()) {
+    collection.replies.emplace(node, without_impossible_values(reply.readings));
+  } else if (wire::encoded_size(reply) <= kMaxForwardedReplyBytes) {
+    const wire::ReadingsReply forwarded{collection.client_request, reply.readings, node};
+    static_cast<void>(ports_.send(collection.client, driver::Envelope{forwarded}).ok());
+  }
+  finish_due();
+}
+
+Instant ReadingsCollector::ask_more(Collection& collection) {
+  const Instant now = ports_.loop.now();
+  if (now < collection.direct_at) return collection.direct_at;
+  Instant next = now + kUnansweredRequestTtl;
+  size_t unanswered = 0;
+  for (const auto& [node, asked_at] : collection.awaited) {
+    if (asked_at + kUnansweredRequestTtl <= now) continue;
+    ++unanswered;
+    next = earlier(next, asked_at + kUnansweredRequestTtl);
+  }
+  while (!collection.unasked.empty() && unanswered < kMaxUnansweredRequests) {
+    const NodeId node = collection.unasked.back();
+    collection.unasked.pop_back();
+    if (!ports_.send(node, driver::Envelope{collection.request}).ok()) continue;
+    collection.awaited.emplace(node, now);
+    ++unanswered;
+  }
+  return collection.unasked.empty() ? kNever : next;
+}
+
+void ReadingsCollector::finish_due() {
+  Instant next = kNever;
+  std::vector<Collection> due;
+  for (auto one = collections_.begin(); one != collections_.end();) {
+    const bool is_overdue = one->second.deadline <= ports_.loop.now();
+    if (!is_overdue) next = earlier(next, ask_more(one->second));
+    if (is_overdue || (one->second.awaited.empty() && one->second.unasked.empty())) {
+      due.push_back(std::move(one->second));
+      one = collections_.erase(one);
+    } else {
+      next = earlier(next, (one++)->second.deadline);
+    }
+  }
+  timer_.at(next);
+  for (Collection& collection : due) collection.done(std::move(collection.replies));
+}
+
+}  // namespace es::daemon
