@@ -202,18 +202,37 @@ CLASS_HEAD = re.compile(r"(?<!enum )\b(?:class|struct)\s+(?:\[\[\w+\]\]\s*)?(?:\
 DATA_MEMBER = re.compile(r"\b[a-z]\w*_(?=\s*(?:\[[^\]]*\]\s*)*(?:$|,))")
 
 
+def class_body(code, start):
+    """The text of the class that begins at `start`, without what its braces and parentheses contain."""
+    depth, body = 1, []
+    for character in code[start:]:
+        depth += (character in "{(") - (character in "})")
+        if depth == 0:
+            break
+        if depth == 1:
+            body.append(";" if character == "}" else character)
+    return "".join(body)
+
+
+def declarations_of(body):
+    """The declarations of data members in the result of class_body()."""
+    declarations = [one.split("=")[0] for one in body.split(";") if ")" not in one.split("=")[0].split(">")[-1]]
+    return [one for one in declarations if not re.search(r"\bstatic\b", one)]
+
+
 def data_members(code):
-    """(line, name, count) of each class. Only private members count, whose names end in an underscore: a plain struct is data."""
+    """(line, name, count) of each class. Only private members count, whose names end in an underscore: a plain struct is data.
+
+    A private struct without functions only wraps members, so a member of that type counts as all of them.
+    """
     for head in CLASS_HEAD.finditer(code):
-        depth, body = 1, []
-        for character in code[head.end():]:
-            depth += (character in "{(") - (character in "})")
-            if depth == 0:
-                break
-            if depth == 1:
-                body.append(";" if character == "}" else character)
-        declarations = [one.split("=")[0] for one in "".join(body).split(";") if ")" not in one.split("=")[0].split(">")[-1]]
-        count = sum(len(DATA_MEMBER.findall(one)) for one in declarations if not re.search(r"\bstatic\b", one))
+        body, count = class_body(code, head.end()), 0
+        for declaration in declarations_of(body):
+            names = DATA_MEMBER.findall(declaration)
+            kind = (["", ""] + declaration.split())[-2] if names else "?"
+            is_private = kind and re.search(rf"\bstruct {re.escape(kind)}\s*;", body.partition("private:")[2])
+            wrapped = class_body(code, re.compile(rf"\bstruct {kind}\s*{{").search(code, head.end()).end()) if is_private else ")"
+            count += len(names) if ")" in wrapped else wrapped.count(";")
         yield code.count("\n", 0, head.start()) + 1, head.group(1), count
 
 

@@ -4,9 +4,7 @@
 // takes well below a millisecond). It can be destroyed at any time: containers and shims keep
 // running, and the next runtime adopts them.
 
-#include <deque>
 #include <functional>
-#include <list>
 #include <map>
 #include <memory>
 #include <set>
@@ -19,13 +17,16 @@
 #include "platform/linux/dataplane/task_network.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/runtime/bundle.h"
+#include "platform/linux/runtime/cgroup_remover.h"
 #include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/freezer.h"
+#include "platform/linux/runtime/health_prober.h"
 #include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
-#include "platform/linux/runtime/running_probe.h"
 #include "platform/linux/runtime/runtime_options.h"
+#include "platform/linux/runtime/shim_process.h"
 #include "platform/linux/runtime/shim_program.h"
+#include "platform/linux/runtime/start_queue.h"
 #include "platform/linux/volumes/local_volumes.h"
 
 namespace es::runtime {
@@ -45,7 +46,7 @@ class ContainerRuntime final : public ports::Runtime {
   void stop(TaskId task) override;
   void kill(TaskId task) override;
   void probe(TaskId task, std::function<void(Probe)> done) override {
-    probe(task, kMaxProbeRetries, std::move(done));
+    prober_.probe(task, std::move(done));
   }
   void remove(TaskId task) override;
   void set_volume_aside(const std::string& name, const std::string& new_name) override {
@@ -57,7 +58,7 @@ class ContainerRuntime final : public ports::Runtime {
   void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
   void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
                    std::function<void(ProbedPaths)> done) override {
-    probes_.paths.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));
+    path_probe_.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));
   }
   // The node's private key for encrypted networks.
   void use_tunnel_key(crypto::Secret key) { network_.use_tunnel_key(std::move(key)); }
@@ -92,37 +93,22 @@ class ContainerRuntime final : public ports::Runtime {
   const cgroup::Tree& cgroups() const { return cgroups_; }
 
  private:
-  // A probe that fails after its task was frozen is repeated. There is a limit, so that a check that
-  // hangs until the next freeze still fails.
-  static constexpr int kMaxProbeRetries = 2;
-
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,
                    OciRuntime oci_runtime, ShimProgram shim);
 
   Result<RunningContainer*> running(TaskId task) const;
-  // Calls the listener in the next iteration of the loop, never from inside a call of the port.
-  void emit_later(TaskId task, ports::ContainerEvent event);
-  void attach_volumes(ports::ContainerConfig config);
-  void probe(TaskId task, int retries, std::function<void(Probe)> done);
   Freezer::Ports freezer_ports();
-  void process_queue();
-  size_t count_active_starts() const;
-  bool cancel_waiting(TaskId task);
   void stop_now(TaskId task);
-  void launch(const ports::ContainerConfig& config);
-  Status try_launch(const ports::ContainerConfig& config);
-  Status try_launch_in_network(const ports::ContainerConfig& config);
-  Status kill_stale_container(const TaskDirectory& directory);
+  // See StartQueue::Ports::launch.
+  Result<bool> launch(const ports::ContainerConfig& config);
+  Result<bool> launch_in_network(const ports::ContainerConfig& config);
   void kill_unwatched(const TaskDirectory& directory, int shim_pid);
   RunningContainer& watch(const TaskDirectory& directory, TaskId task, StopRecord stop,
-                          int shim_pid, os::FileHandle shim_process);
+                          ShimProcess shim);
   void on_container(TaskId task, ports::ContainerEvent event);
   void clean_up_exited(TaskId task);
-  void remove_cgroup(const std::string& name, int tries);
-
-  Result<ports::ContainerEvent> adopt_one(TaskId task);
-  ports::ContainerEvent watch_adopted(const TaskDirectory& directory, TaskId task, int shim_pid,
-                                      os::FileHandle shim_process);
+  ports::ContainerEvent watch_adopted(const TaskDirectory& directory, TaskId task,
+                                      ShimProcess shim);
   ports::ContainerEvent finalize_unwatched(TaskId task);
 
   loop::Loop& loop_;
@@ -135,32 +121,16 @@ class ContainerRuntime final : public ports::Runtime {
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
   Freezer freezer_{freezer_ports()};
-  // Containers that wait for their volumes; true: stop() was called meanwhile.
-  std::map<TaskId, bool> attaching_;
   Listener listener_;
-  std::deque<ports::ContainerConfig> waiting_;  // at most options_.max_queued_starts
-  struct Start {
-    std::vector<std::string> capabilities;
-    Instant begun;
-    bool has_bind_mount;
-  };
+  StartQueue starts_;
+  // Of the containers that are starting; their seccomp filters are cached under them.
+  std::map<TaskId, std::vector<std::string>> capabilities_;
   std::map<TaskId, std::unique_ptr<loop::Timer>> draining_;  // until they get their stop signal
-  // At most options_.max_concurrent_starts, plus kMaxHangingStarts starts that hang.
-  std::map<TaskId, Start> starting_;
-  std::vector<std::pair<TaskId, ports::ContainerEvent>> undelivered_;
+  std::set<TaskId> removing_;  // containers that are removed when they have ended
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
-  struct Probes {
-    std::list<RunningProbe> health;  // the agent requests one at a time for each task
-    dataplane::PathProbe paths;
-  };
-  Probes probes_{{}, dataplane::PathProbe(loop_)};
-  loop::Timer queue_timer_;
-  struct DelayedRemovals {
-    std::set<TaskId> containers;              // to be removed when they have ended
-    std::map<std::string, int> cgroup_tries;  // that remain, by the name of a busy cgroup
-    loop::Timer cgroup_timer;
-  };
-  DelayedRemovals removals_;
+  HealthProber prober_{loop_, options_, context_, shim_.path(), freezer_};
+  dataplane::PathProbe path_probe_{loop_};
+  CgroupRemover cgroup_remover_{loop_, cgroups_, options_.log};
 };
 
 }  // namespace es::runtime
