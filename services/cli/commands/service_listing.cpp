@@ -1,11 +1,20 @@
+// The commands that show services and their tasks.
+
 #include "platform/linux/os/wall_clock.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/network_names.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
+#include "services/cli/format/inspect.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/format/schedule_text.h"
+#include "services/cli/format/service_text.h"
+#include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -82,6 +91,54 @@ Result<int> service_ls(Call& call) {
        {"LastRun", "LAST RUN", true, 0, true},
        {"NextRun", "NEXT RUN", true, 0, true}},
       row_of, {.with_status = true, .path = "/services", .extra_columns = 2});
+}
+
+Result<int> service_ps(Call& call) {
+  ListOptions options;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"service ps web", "service ps --no-trunc web",
+                       "service ps --filter desired-state=running web"});
+  options.declare_for_tasks(syntax);
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine = reading_client(call);
+  // List the services that exist, even if others do not.
+  std::vector<std::string> ids;
+  const int code = for_each_name(call.console, names, [&](const std::string& name) -> Status {
+    ES_TRY(const Json service, engine.get("/services/" + path_escape(name)));
+    ids.push_back(text_at(service, "/ID"));
+    return {};
+  });
+  if (ids.empty()) return code;
+  for (const std::string& id : ids) options.filters.push_back("service=" + id);
+  ES_CHECK(print_tasks(call.console, engine, options));
+  return code;
+}
+
+Result<int> service_inspect(Call& call) {
+  InspectOptions options;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"service inspect web", "service inspect --pretty web",
+                       "service inspect --format '{{json .Spec.Labels}}' web"});
+  options.declare(syntax, true);
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine = reading_client(call);
+  std::vector<Json> services;
+  for (const std::string& name : names) {
+    // With --pretty, include the defaults of settings that are not set.
+    ES_TRY(Json service, engine.get("/services/" + path_escape(name) +
+                                    query({{"insertDefaults", options.pretty ? "1" : ""}})));
+    if (options.pretty) ES_CHECK(use_network_names(engine, service["Spec"]));
+    services.push_back(std::move(service));
+  }
+  if (!options.pretty)
+    ES_CHECK(print_documents(call.console, services, options.format));
+  else
+    for (const Json& service : services) call.console.out(service_text(service));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

@@ -1,11 +1,16 @@
+// The commands for secrets and configs.
+
 #include <unistd.h>
 
 #include "core/base/base64.h"
+#include "platform/linux/os/wall_clock.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/object_list.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -33,6 +38,20 @@ Result<int> file_create(Call& call) {
   ES_TRY(const Json response, EngineClient(call.endpoint).post("/" + kind + "s/create", body));
   call.console.out(text_at(response, "/ID") + "\n");
   return kExitSuccess;
+}
+
+Result<int> file_ls(Call& call) {
+  const auto row_of = [](const Json& file) -> std::vector<std::string> {
+    const auto age = [&](const char* pointer) {
+      return human_age(time_at(file, pointer), os::wall_now());
+    };
+    return {short_id(text_at(file, "/ID")), text_at(file, "/Spec/Name"), age("/CreatedAt"),
+            age("/UpdatedAt")};
+  };
+  const std::string example = call.command.group() + " ls --filter label=project";
+  return list_objects(
+      call, {example},
+      {{"ID", "ID"}, {"Name", "NAME"}, {"CreatedAt", "CREATED"}, {"UpdatedAt", "UPDATED"}}, row_of);
 }
 
 }  // namespace es::cli

@@ -1,8 +1,15 @@
+// The commands for networks.
+
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
+#include "services/cli/format/inspect.h"
+#include "services/cli/format/object_list.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -54,6 +61,59 @@ Result<int> network_create(Call& call) {
   EngineClient engine(call.endpoint);
   ES_TRY(const Json response, engine.post("/networks/create", body));
   call.console.out(text_at(response, "/Id") + "\n");
+  return kExitSuccess;
+}
+
+Result<int> network_ls(Call& call) {
+  const auto row_of = [](const Json& network) -> std::vector<std::string> {
+    return {short_id(text_at(network, "/Id")), text_at(network, "/Name"),
+            text_at(network, "/Driver"), text_at(network, "/Scope"),
+            text_at(network, "/IPAM/Config/0/Subnet")};
+  };
+  return list_objects(call, {"network ls", "network ls --filter driver=overlay"},
+                      {{"ID", "NETWORK ID"},
+                       {"Name", "NAME"},
+                       {"Driver", "DRIVER"},
+                       {"Scope", "SCOPE"},
+                       {"Subnet", "SUBNET"}},
+                      row_of);
+}
+
+Result<int> network_inspect(Call& call) {
+  InspectOptions options;
+  bool verbose = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"network inspect backend", "network inspect --format '{{.Id}}' backend"});
+  options.declare(syntax, false);
+  syntax.flag(verbose, "v,verbose", "Also show the network's nodes, services and tasks");
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine = reading_client(call);
+  std::vector<Json> networks;
+  for (const std::string& name : names) {
+    ES_TRY(Json network,
+           engine.get("/networks/" + path_escape(name) + query({{"verbose", verbose ? "1" : ""}})));
+    networks.push_back(std::move(network));
+  }
+  ES_CHECK(print_documents(call.console, networks, options.format));
+  return kExitSuccess;
+}
+
+Result<int> network_prune(Call& call) {
+  std::vector<std::string> filters;
+  bool force = false;
+  Syntax syntax(call, {"network prune", "network prune --filter label=temporary"});
+  syntax.texts(filters, "filter", "FILTER",
+               "Filter by until=TIME, label=KEY[=VALUE] or label!=KEY[=VALUE]");
+  syntax.flag(force, "f,force", "Accepted for compatibility with Docker; there is no prompt");
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  ES_TRY(const Json response,
+         engine.post("/networks/prune" + query({{"filters", filters_document(filters)}}), {}));
+  for (const Json& name : value_at(response, "/NetworksDeleted"))
+    call.console.out(text_of(name) + "\n");
   return kExitSuccess;
 }
 

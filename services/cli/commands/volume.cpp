@@ -1,0 +1,267 @@
+// The commands for volumes.
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/model/volume_mirror.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/args/syntax.h"
+#include "services/cli/args/values.h"
+#include "services/cli/client/archive_download.h"
+#include "services/cli/client/change.h"
+#include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
+#include "services/cli/commands/all.h"
+#include "services/cli/format/object_list.h"
+#include "services/cli/progress/wait.h"
+#include "services/json/json.h"
+#include "services/schema/volume_copy.h"
+#include "services/status/readings.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr Duration kMovePollInterval = milliseconds(150);
+// The move goes on during an election. This is about a minute if each request waits for a leader.
+constexpr int kMaxFailedMovePolls = 10;
+
+// Returns what the move is doing; empty: it is complete. Errors: kPrecondition if it has failed.
+Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& copies,
+                                  const std::string& target_id, const std::string& target) {
+  std::string error = "the move was cancelled, or the volume was removed";
+  for (const schema::VolumeOverview& copy : copies) {
+    if (copy.state == CopyState::kReleased) continue;
+    if (copy.node_id.to_string() == target_id)
+      return std::string(copy.exists ? "" : "waiting until " + target + " has taken over");
+    if (copy.move_error) error = *copy.move_error + "; the volume stays on " + copy.node;
+  }
+  for (const schema::VolumeOverview& copy : copies) {
+    if (copy.move_phase == MovePhase::kCopying)
+      return "copying to " + target + " while its tasks run";
+    if (copy.move_phase == MovePhase::kCaughtUp)
+      return "waiting for other volumes, for jobs, or for images on " + target;
+    if (copy.move_phase) return std::string("stopping its tasks, and copying the rest");
+  }
+  return Error{Errc::kPrecondition, error};
+}
+
+// Empty for a standard stream.
+std::string archive_file_in(const std::vector<std::string>& arguments) {
+  return arguments.size() < 2 || arguments[1] == "-" ? std::string() : arguments[1];
+}
+
+}  // namespace
+
+Result<int> volume_create(Call& call) {
+  std::string driver;
+  std::vector<std::string> options;
+  std::vector<std::string> labels;
+  std::vector<std::string> names;
+  Syntax syntax(
+      call, {"volume create data", "volume create -o type=none -o o=bind -o device=/mnt/usb data",
+             "volume create -o type=tmpfs -o o=size=16m cache"});
+  syntax.text(driver, "d,driver", "DRIVER", "Volume driver; only \"local\" is supported");
+  syntax.texts(options, "o,opt", "KEY=VALUE", "Set type, device or o, as for mount(8)");
+  syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
+  syntax.arguments(names, 0, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const Json body{{"Name", names.empty() ? "" : names[0]},
+                  {"Driver", driver},
+                  {"DriverOpts", key_values(options)},
+                  {"Labels", key_values(labels)}};
+  ES_TRY(const Json volume, EngineClient(call.endpoint).post("/volumes/create", body));
+  call.console.out(text_at(volume, "/Name") + "\n");
+  return kExitSuccess;
+}
+
+Result<int> volume_ls(Call& call) {
+  std::optional<status::Readings> readings;  // asks all nodes, so only if there is a mirror
+  const auto row_of = [&](const Json& volume) -> std::vector<std::string> {
+    std::vector<std::string> nodes;
+    std::vector<std::string> mirrors;
+    for (const Json& node : value_at(volume, "/Status/BoundTo")) nodes.push_back(text_of(node));
+    using Copies = std::vector<schema::VolumeOverview>;
+    for (auto& copy : read_as<Copies>(value_at(volume, "/Status/Copies")).value_or({})) {
+      if (copy.moving_to) nodes.push_back("moving to " + *copy.moving_to);
+      if (!copy.max_age_s) continue;
+      if (!readings)
+        readings =
+            read_as<status::Readings>(EngineClient(call.endpoint).get("/edgeswarm/v1/readings"))
+                .value_or({});
+      status::add_mirror_state(copy, *readings);
+      mirrors.push_back(*copy.mirror);
+    }
+    return {text_at(volume, "/Name"), text_at(volume, "/Driver"), joined_with(nodes, ", "),
+            text_at(volume, "/Mountpoint"), joined_with(mirrors, "; ")};
+  };
+  return list_objects(call, {"volume ls", "volume ls --filter dangling=true"},
+                      {{"Name", "VOLUME NAME"},
+                       {"Driver", "DRIVER"},
+                       {"Node", "NODE"},
+                       {"Mountpoint", "MOUNTPOINT", false},
+                       {"Mirror", "MIRROR"}},
+                      row_of, {.list_pointer = "/Volumes", .extra_columns = 1});
+}
+
+Result<int> volume_update(Call& call) {
+  std::vector<std::string> added;
+  std::vector<std::string> removed;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume update --label-add edgeswarm.volume.mirror=5m shop_db",
+                       "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
+                       "volume update --label-rm edgeswarm.volume.mirror shop_db"});
+  syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
+  syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (added.empty() && removed.empty()) return syntax.usage_error("give --label-add or --label-rm");
+
+  for (const std::string& name : removed) {
+    added.insert(added.begin(),
+                 name + "=" + (name == kMirrorLabel ? "off" : age_text(kDefaultFreezeTimeout)));
+  }
+  const std::string target = "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/update";
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target, key_values(added)));
+  print_warnings(call.console, parse_update_result(response, names.front()));
+  call.console.out(names.front() + "\n");
+  return kExitSuccess;
+}
+
+Result<int> volume_move(Call& call) {
+  std::string from;
+  bool is_detached = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume move shop_db pi-2"});
+  syntax.flag(is_detached, "d,detach", "Do not wait until the volume has moved");
+  syntax.text(from, "from", "NODE", "The node whose copy to move, if there are several");
+  syntax.arguments(names, 2, 2);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  const std::string path = "/edgeswarm/v1/volumes/" + path_escape(names[0]);
+  ES_TRY(const Json response,
+         engine.post(path + "/move" + query({{"to", names[1]}, {"from", from}})));
+  print_warnings(call.console, parse_update_result(response, names[0]));
+  std::string shown;
+  for (int failures = 0; !is_detached; sleep_for(kMovePollInterval)) {
+    const auto copies = read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies"));
+    if (!copies.ok() && ++failures < kMaxFailedMovePolls) continue;
+    if (!copies.ok())
+      return Error{copies.error().code, copies.error().message + "; the move may still go on"};
+    failures = 0;
+    ES_TRY(const std::string step, move_progress(*copies, text_at(response, "/ID"), names[1]));
+    if (step.empty()) break;
+    if (std::exchange(shown, step) != step) call.console.err(one_line(step) + "\n");
+  }
+  call.console.out(names[0] + "\n");
+  return kExitSuccess;
+}
+
+Result<int> volume_promote(Call& call) {
+  std::string node;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume promote shop_db"});
+  syntax.text(node, "node", "NODE", "The lost node, if several nodes have a copy");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const std::string target =
+      "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/promote" + query({{"node", node}});
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
+  print_warnings(call.console, parse_update_result(response, names.front()));
+  call.console.out(names.front() + "\n");
+  return kExitSuccess;
+}
+
+Result<int> volume_release(Call& call) {
+  std::string node;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume release shop_db", "volume release --node pi-2 shop_db"});
+  syntax.text(node, "node", "NODE", "The node whose copy to release, if there are several");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const std::string target =
+      "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/release" + query({{"node", node}});
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
+  print_warnings(call.console, parse_update_result(response, names.front()));
+  call.console.out(names.front() + "\n");
+  return kExitSuccess;
+}
+
+// `volume export` and `volume import`
+Result<int> volume_export(Call& call) {
+  std::string node;
+  std::vector<std::string> arguments;
+  Syntax syntax(call, {"volume export shop_db db.tar", "volume export shop_db | gzip > db.tar.gz"});
+  syntax.text(node, "node", "NODE",
+              "Export the volume of this node (default: the node that it is bound to)");
+  syntax.arguments(arguments, 1, 2);
+  if (const auto code = syntax.parse()) return *code;
+  const std::string path = archive_file_in(arguments);
+  if (path.empty() && call.console.is_terminal)
+    return syntax.usage_error("standard output is a terminal; name a file");
+
+  ES_CHECK(download_archive(
+      call.endpoint,
+      "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/export" + query({{"node", node}}),
+      path));
+  return kExitSuccess;
+}
+
+Result<int> volume_import(Call& call) {
+  std::string node;
+  std::vector<std::string> labels;
+  std::vector<std::string> arguments;
+  Syntax syntax(
+      call, {"volume import shop_db db.tar.gz", "volume import --node pi-2 photos < photos.tar"});
+  syntax.text(node, "node", "NODE",
+              "Create the volume on this node (default: the node that is asked)");
+  syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
+  syntax.arguments(arguments, 1, 2);
+  if (const auto code = syntax.parse()) return *code;
+  os::FileHandle file;
+  if (const std::string path = archive_file_in(arguments); !path.empty()) {
+    ES_TRY(file, os::open_file(path, O_RDONLY));
+  }
+  http::ClientRequest request;
+  request.upload_fd = file ? file.get() : STDIN_FILENO;
+  if (::isatty(request.upload_fd) == 1)
+    return syntax.usage_error(
+        "standard input is a terminal; name a file, or pipe an archive to this command");
+
+  request.method = "PUT";
+  request.target =
+      "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/import" +
+      query({{"node", node}, {"labels", labels.empty() ? "" : json::print(key_values(labels))}});
+  ES_CHECK(EngineClient(call.endpoint).request(std::move(request)));
+  call.console.out(arguments[0] + "\n");
+  return kExitSuccess;
+}
+
+Result<int> volume_prune(Call& call) {
+  std::vector<std::string> filters;
+  bool all = false;
+  bool force = false;
+  Syntax syntax(call, {"volume prune --force", "volume prune --force --all --filter label!=keep"});
+  syntax.flag(all, "a,all", "Also remove named volumes");
+  syntax.texts(filters, "filter", "FILTER", "Filter by label=KEY[=VALUE] or label!=KEY[=VALUE]");
+  syntax.flag(force, "f,force", "Confirm the deletion of the volumes' data (required)");
+  if (const auto code = syntax.parse()) return *code;
+  // Docker prompts for confirmation here, and users rely on that.
+  if (!force)
+    return syntax.usage_error("this deletes the data of unused volumes; confirm with --force");
+
+  if (all) filters.emplace_back("all=true");
+  const std::string target = "/volumes/prune" + query({{"filters", filters_document(filters)}});
+  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
+  for (const Json& name : value_at(response, "/VolumesDeleted"))
+    call.console.out(text_of(name) + "\n");
+  return kExitSuccess;
+}
+
+}  // namespace es::cli
