@@ -160,6 +160,8 @@ foreach(file ${files})
     es_e2e_test(e2e.${file} ${file} ${native} QUICK NEEDS build.daemon)
   elseif(file STREQUAL "outages.postgresql") # 20 outages of up to a minute, each followed by up to two minutes until tasks move back
     es_e2e_test(e2e.${file} ${file} ${native} -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS build.daemon tools.e2e)
+  elseif(file STREQUAL "outages.whole_site")
+    es_e2e_test(e2e.${file} ${file} ${native} FIRST TIMEOUT 1800 NEEDS build.daemon tools.e2e)
   else()
     es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon tools.e2e)
   endif()
@@ -208,6 +210,12 @@ es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
 es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
         COMMAND ${background} ${pytest} tests/toolchain/test_release.py)
+
+# Each preset groups the files in another way, and so hides other missing includes. tidy.all builds the preset clang.
+foreach(preset dev test separate asan tsan cov fuzz smoke x86_64 aarch64 armv7)
+  es_test(presets.${preset} USES builds COMMAND ${background} ${dev} build ${preset})
+  set_tests_properties(presets.${preset} PROPERTIES RESOURCE_LOCK build-${preset})
+endforeach()
 
 # Each runs `./dev test` itself, and so has the machine for itself.
 foreach(release bookworm trixie)

@@ -25,34 +25,34 @@ std::string_view without_authority(std::string_view text) {
   return slash == std::string_view::npos ? std::string_view("/") : text.substr(slash);
 }
 
-struct Reason {
+struct StatusLine {
   int status;
   std::string_view phrase;
 };
 
-constexpr std::array kReasons{Reason{101, "UPGRADED"},
-                              Reason{200, "OK"},
-                              Reason{401, "Unauthorized"},
-                              Reason{201, "Created"},
-                              Reason{202, "Accepted"},
-                              Reason{204, "No Content"},
-                              Reason{304, "Not Modified"},
-                              Reason{400, "Bad Request"},
-                              Reason{403, "Forbidden"},
-                              Reason{404, "Not Found"},
-                              Reason{405, "Method Not Allowed"},
-                              Reason{406, "Not Acceptable"},
-                              Reason{408, "Request Timeout"},
-                              Reason{409, "Conflict"},
-                              Reason{413, "Content Too Large"},
-                              Reason{417, "Expectation Failed"},
-                              Reason{429, "Too Many Requests"},
-                              Reason{431, "Request Header Fields Too Large"},
-                              Reason{500, "Internal Server Error"},
-                              Reason{501, "Not Implemented"},
-                              Reason{503, "Service Unavailable"},
-                              Reason{504, "Gateway Timeout"},
-                              Reason{505, "HTTP Version Not Supported"}};
+constexpr std::array kStatusLines{StatusLine{101, "UPGRADED"},
+                                  StatusLine{200, "OK"},
+                                  StatusLine{401, "Unauthorized"},
+                                  StatusLine{201, "Created"},
+                                  StatusLine{202, "Accepted"},
+                                  StatusLine{204, "No Content"},
+                                  StatusLine{304, "Not Modified"},
+                                  StatusLine{400, "Bad Request"},
+                                  StatusLine{403, "Forbidden"},
+                                  StatusLine{404, "Not Found"},
+                                  StatusLine{405, "Method Not Allowed"},
+                                  StatusLine{406, "Not Acceptable"},
+                                  StatusLine{408, "Request Timeout"},
+                                  StatusLine{409, "Conflict"},
+                                  StatusLine{413, "Content Too Large"},
+                                  StatusLine{417, "Expectation Failed"},
+                                  StatusLine{429, "Too Many Requests"},
+                                  StatusLine{431, "Request Header Fields Too Large"},
+                                  StatusLine{500, "Internal Server Error"},
+                                  StatusLine{501, "Not Implemented"},
+                                  StatusLine{503, "Service Unavailable"},
+                                  StatusLine{504, "Gateway Timeout"},
+                                  StatusLine{505, "HTTP Version Not Supported"}};
 
 }  // namespace
 
@@ -126,7 +126,7 @@ std::string percent_encode(std::string_view text, bool keep_slash) {
 }
 
 std::string_view reason_phrase(int status) {
-  for (const Reason& one : kReasons) {
+  for (const StatusLine& one : kStatusLines) {
     if (one.status == status) return one.phrase;
   }
   return "Unknown";

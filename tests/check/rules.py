@@ -87,6 +87,8 @@ MAX_FUNCTION_LINES = 70
 MAX_DATA_MEMBERS = 20
 # A class that is one algorithm may have more: its variables are those of its paper, and every rule reads most of them.
 MAX_DATA_MEMBERS_OF_ALGORITHM = {"Raft": 35, "Gossip": 31}
+# These classes were over the limit when members in private structs began to count. They may only shrink.
+MAX_DATA_MEMBERS_OF_UNSPLIT = {"ImageDownload": 29, "PathMonitor": 26, "Connection": 27}
 PREFERRED_COLUMNS = 100
 SOURCE_DIRECTORIES = ("core", "platform", "services", "tests")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
@@ -269,7 +271,7 @@ def file_violations(root, path):
         for number, length in long_functions(code):
             yield number, f"a function has at most {MAX_FUNCTION_LINES} lines, this one {length}"
         for number, name, count in data_members(code):
-            limit = MAX_DATA_MEMBERS_OF_ALGORITHM.get(name, MAX_DATA_MEMBERS)
+            limit = (MAX_DATA_MEMBERS_OF_ALGORITHM | MAX_DATA_MEMBERS_OF_UNSPLIT).get(name, MAX_DATA_MEMBERS)
             if count > limit:
                 yield number, f"a class has at most {limit} data members, {name} has {count}; split the class, not its file"
 

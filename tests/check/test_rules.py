@@ -102,6 +102,8 @@ CASES = [
     ("a class too large, in other notations", "services/api/x.cpp",
      "struct C final : B {\n" + members("std::function<void(int)> f{0}_;\nT a{0}_{{1, 2}};\nchar b{0}_[2], c{0}_;", 6) + "};\n", 1,
      "C has 24"),
+    ("a class too large, with its members in a private struct", "services/api/x.cpp",
+     "class C {\n private:\n  struct S {\n" + members("int m{};", 21) + "};\n  S state_;\n};\n", 1, "C has 21"),
     ("core links a library", "core/raft/CMakeLists.txt", "es_module(raft\n  LIBS tp_uv)\n", 2, "links only core, not tp_uv"),
     ("core links platform", "core/node/CMakeLists.txt", "es_module(node DEPS raft linux)\n", 1, "not es_linux"),
     ("raft links gossip", "core/raft/CMakeLists.txt", "es_module(raft DEPS gossip)\n", 1, "may not link core/gossip"),

@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
-"""Writes the data directory of an only manager to an archive, for tests/e2e/storage/test_old_data.py.
+"""Writes the data directory of an only manager to an archive, and its backup beside it, for tests/e2e/storage/test_old_data.py.
 
-usage: EDGESWARM=BINARY_OF_THAT_COMMIT make_data_directory.py tests/data/COMMIT.tar.xz
+usage: EDGESWARM=BINARY_OF_THAT_COMMIT make_data_directory.py tests/data/COMMIT
 
 Run it as root on x86-64. The keys in the archive belong to no real cluster. To keep the archive small, the image has
 only one file, and the tasks run the machine's busybox.
 """
 import os
+import shutil
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from lib.archives import archive_of, member, tar_of  # noqa: E402
+from lib.backups import back_up  # noqa: E402
 from lib.lab import Lab  # noqa: E402
 from lib.waiting import wait_for  # noqa: E402
 
@@ -32,6 +34,7 @@ with Lab() as lab:
     board.es("service", "create", "--name", "worker", "--replicas", "2", "--network", "back", *BUSYBOX,
              "trap exit TERM; /busybox sleep 1d & wait")
     wait_for("the first line", lambda: board.files_with("image secret config"))
+    shutil.copyfile(back_up(board, "--images", "--volumes"), sys.argv[1] + ".backup")
     board.power_off()
-    subprocess.run(["tar", "--sparse", "--xattrs", "--xattrs-include=*", "--numeric-owner", "--sort=name", "-cJf", sys.argv[1],
+    subprocess.run(["tar", "--sparse", "--xattrs", "--xattrs-include=*", "--numeric-owner", "--sort=name", "-cJf", sys.argv[1] + ".tar.xz",
                     "-C", board.data_dir, "."], check=True)

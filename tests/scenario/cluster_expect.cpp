@@ -134,6 +134,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"answers", &ClusterScenario::expect_answers},
       Handler{"board", &ClusterScenario::expect_board},
       Handler{"floating", &ClusterScenario::expect_floating},
+      Handler{"upgrade", &ClusterScenario::expect_upgrade},
   };
   ES_TRY(const std::string what, line.word("what to look at"));
   for (const Handler& handler : kHandlers) {
@@ -412,6 +413,16 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));
   ES_CHECK(expect_name(line, "services", list_text(service_names(node))));
+  ES_CHECK(expect_name(line, "version", world_.cluster().upgrades().program_of(*board).version));
+  return line.finish();
+}
+
+Status ClusterScenario::expect_upgrade(Line& line) {
+  ES_TRY(const state::Tables* known, world_.tables());
+  const Cluster& cluster = *known->cluster();
+  ES_CHECK(expect_name(line, "state", std::string(to_string(cluster.upgrade.state))));
+  ES_CHECK(expect_sentence(line, "error", cluster.upgrade.error));
+  ES_CHECK(expect_name(line, "level", cluster.feature_level > kFeatureLevel ? "next" : "same"));
   return line.finish();
 }
 

@@ -1,12 +1,14 @@
 #pragma once
 // ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
 // cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
-// messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images, cluster_faults.cpp the faults, and
-// cluster_expect.cpp the checks.
+// messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images,
+// cluster_site.cpp upgrades and backups, cluster_faults.cpp the faults, and cluster_expect.cpp the
+// checks.
 
 #include "tests/scenario/cluster_world.h"
 #include "tests/scenario/line.h"
 #include "tests/scenario/runner.h"
+#include "tests/sim/backup.h"
 
 namespace es::scenario {
 
@@ -61,6 +63,9 @@ class ClusterScenario {
   Status card(Line& line);
   Status copy(Line& line);
   Status force_new_cluster(Line& line);
+  Status upgrade(Line& line);
+  Status backup(Line& line);
+  Status restore(Line& line);
   Status kill(Line& line);
   Status leader_down(Line& line);
   Status manager_up(Line& line);
@@ -83,6 +88,7 @@ class ClusterScenario {
   Status expect_answers(Line& line);
   Status expect_board(Line& line);
   Status expect_floating(Line& line);
+  Status expect_upgrade(Line& line);
 
   // Whether the line says expect=refused.
   static Result<bool> take_refusal(Line& line);
@@ -99,6 +105,7 @@ class ClusterScenario {
   sim::Board* asked_ = nullptr;
   std::map<std::string, ports::Loaded> cards_;  // saved contents, by name
   std::map<std::string, std::string> tokens_;   // saved join secrets, by name
+  std::optional<sim::Backup> backup_;           // the last one
 };
 
 // Runs a file of the cluster grammar (docs/scenarios.md) in a new world.

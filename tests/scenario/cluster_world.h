@@ -94,6 +94,7 @@ class ClusterWorld {
   void bring_managers_up();
 
   Status kill_container(TaskId task, int64_t code);
+  sim::Cluster& cluster() { return cluster_; }
   sim::Segment& segment() { return cluster_.world().segment; }
   const std::string& board_name(size_t index) { return cluster_.board(index).name(); }
   sim::ImageRegistry& registry() { return cluster_.world().registry; }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/identity/certificate_policy.h"
+#include "core/node/restore/restored_cluster.h"
 #include "core/wire/codec.h"
 
 namespace es::sim {
@@ -52,15 +53,38 @@ void Board::init(const es::Cluster& cluster, NodeAvailability availability) {
   self.description = description_;
   self.address = address_;
   self.manager = ManagerInfo{1};
-  save_membership_ = [this, cluster, self] {
-    disk_.write_now(node::LocalNode::first_manager(cluster, self, world_.wall()));
+  become_only_manager(cluster.id, self.id, world_.wall(),
+                      node::LocalNode::first_manager(cluster, self, world_.wall()));
+}
+
+WallTime Board::restore(const state::Tables& saved) {
+  es::Node self;
+  self.id = NodeId::draw(seeds_);
+  self.description = description_;
+  self.address = address_;
+  self.incarnation = seeds_.next();
+  const WallTime restored_at = node::restore_time(*saved.cluster(), wall(), seeds_.next());
+  become_only_manager(saved.cluster()->id, self.id, restored_at,
+                      node::restored_manager_batch(saved, self, {}, restored_at).value());
+  return restored_at;
+}
+
+void Board::become_only_manager(ClusterId cluster, NodeId self, WallTime issued_at,
+                                ports::Batch batch) {
+  save_membership_ = [this, cluster, self, issued_at, batch = std::move(batch)] {
+    disk_.write_now(batch);
     const identity::CertificateDates dates =
-        identity::issue_dates(world_.wall(), identity::kDefaultValidity);
-    signer_.set_identity({cluster.id, self.id, NodeRole::kManager},
+        identity::issue_dates(issued_at, identity::kDefaultValidity);
+    signer_.set_identity({cluster, self, NodeRole::kManager, dates.not_before},
                          {dates.not_before, dates.not_after});
   };
   start();
   lifecycle_->handle(membership::InitRequested{kMembershipRequest, false});
+}
+
+void Board::report_upgrade(const UpgradeReport& report) {
+  description_.upgrade = report;
+  if (driver_) driver_->describe(description_);
 }
 
 void Board::join(size_t manager, const std::string& secret, NodeAvailability availability) {

@@ -66,6 +66,8 @@ class Board : private ports::Transport,
 
   // Creates a new cluster with this board as its first manager.
   void init(const Cluster& cluster, NodeAvailability availability);
+  // Makes this board the only manager of the cluster in a backup. Returns Cluster::restored_at.
+  WallTime restore(const state::Tables& saved);
   // Asks `manager` to admit this board, and repeats the request until it does. A second call
   // replaces the manager and the secret.
   void join(size_t manager, const std::string& secret, NodeAvailability availability);
@@ -132,6 +134,8 @@ class Board : private ports::Transport,
   void set_wall_error(Duration error) { wall_error_ = error; }
   // Installs another version of edgeswarm. It runs from the next start on.
   void install(uint32_t feature_level) { feature_level_ = feature_level; }
+  // Changes what the node says about its last upgrade, now and after each start.
+  void report_upgrade(const UpgradeReport& report);
   // Replaces the card with a new, empty one. Pre: !is_up().
   void wipe();
   const LanPort& lan() const { return lan_; }
@@ -185,6 +189,8 @@ class Board : private ports::Transport,
 
   // The steps of core/membership
   void boot();
+  // `batch` is the first content of the disk. The certificate is issued at `issued_at`.
+  void become_only_manager(ClusterId cluster, NodeId self, WallTime issued_at, ports::Batch batch);
   void execute(const membership::Action& action);
   std::optional<membership::Outcome> run_step(const membership::RunStep& run);
   void await_admission();

@@ -73,6 +73,15 @@ Board& Cluster::add(const std::string& name, NodeDescription description, NodeRo
   return board;
 }
 
+Board& Cluster::add_restored(const std::string& name, NodeDescription description,
+                             const state::Tables& saved) {
+  description.hostname = name;
+  Board& board = make(name, std::move(description), NodeRole::kManager, {});
+  check_invariants();
+  invariants_.begin_restored_cluster(board.restore(saved));
+  return board;
+}
+
 Board* Cluster::find(const std::string& name) {
   const auto found = std::find_if(boards_.rbegin(), boards_.rend(),
                                   [&](const auto& board) { return board->name() == name; });
@@ -114,7 +123,7 @@ bool Cluster::run_until(Duration time, const std::function<bool()>& condition) {
 Board* Cluster::leader() {
   Board* found = nullptr;
   for (const auto& board : boards_) {
-    if (!board->is_up() || !board->node()->leads()) continue;
+    if (!invariants_.is_current(*board) || !board->node()->leads()) continue;
     if (found == nullptr ||
         board->node()->replica()->raft().term() > found->node()->replica()->raft().term()) {
       found = board.get();
@@ -126,7 +135,8 @@ Board* Cluster::leader() {
 const state::Tables* Cluster::tables() {
   if (Board* board = leader()) return board->node()->tables();
   for (const auto& board : boards_) {
-    if (board->is_up() && board->node()->tables() != nullptr) return board->node()->tables();
+    if (invariants_.is_current(*board) && board->node()->tables() != nullptr)
+      return board->node()->tables();
   }
   return nullptr;
 }

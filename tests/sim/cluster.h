@@ -10,6 +10,7 @@
 
 #include "tests/sim/board.h"
 #include "tests/sim/invariants.h"
+#include "tests/sim/upgrades.h"
 
 namespace es::sim {
 
@@ -35,6 +36,12 @@ class Cluster {
              std::string secret = {});
   // Adds a board with a copy of another board's card. It has no power yet.
   Board& copy(const Board& original, const std::string& name, std::string ip = {});
+  // Adds a board that restores these tables of a backup, and leads the cluster from now on.
+  Board& add_restored(const std::string& name, NodeDescription description,
+                      const state::Tables& saved);
+  // Tells the invariants that the operator has replaced the volumes of this board from a backup.
+  void give_up_data_of(const Board& board) { invariants_.give_up_data_of(board); }
+  ScriptedUpgrades& upgrades() { return upgrades_; }
   Board& board(size_t index) { return *boards_[index]; }
   // The newest board with that name, or null.
   Board* find(const std::string& name);
@@ -45,7 +52,8 @@ class Cluster {
   bool run_until(Duration time, const std::function<bool()>& condition);
   World& world() { return *world_; }
 
-  // Null if there is no leader. If two boards act as leader, the one with the higher term.
+  // Null if there is no leader. If two boards act as leader, the one with the higher term. Boards
+  // that have not heard of the last restore do not count, here and in tables().
   Board* leader();
   // The leader's tables, else those of any manager that is up, else null.
   const state::Tables* tables();
@@ -68,7 +76,9 @@ class Cluster {
   void heal();
 
   // The first invariant that was broken; empty: none. run() checks them after every step.
-  const std::string& violation() const { return invariants_.violation(); }
+  const std::string& violation() const {
+    return invariants_.violation().empty() ? upgrades_.violation() : invariants_.violation();
+  }
   uint64_t trace_hash() const { return world_->trace.value(); }
 
  private:
@@ -82,6 +92,7 @@ class Cluster {
   std::vector<NodeRole> first_roles_;  // of the boards
   JoinSecrets secrets_;
   Invariants invariants_;
+  ScriptedUpgrades upgrades_{*world_, boards_};
   Instant next_liveness_check_;
 };
 

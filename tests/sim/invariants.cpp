@@ -48,6 +48,14 @@ void Invariants::report_violation(std::string what) {
   if (violation_.empty()) violation_ = std::move(what);
 }
 
+void Invariants::begin_restored_cluster(WallTime restored_at) {
+  Invariants fresh;
+  fresh.restored_at_ = restored_at;
+  fresh.volumes_ = std::move(volumes_);
+  fresh.violation_ = std::move(violation_);
+  *this = std::move(fresh);
+}
+
 void Invariants::check(Board& board) {
   const std::vector<state::Event> events = board.take_events();
   if (!board.violation().empty()) report_violation(board.violation());
@@ -60,7 +68,7 @@ void Invariants::check(Board& board) {
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
   if (std::string what = volumes_.check(board, events); !what.empty())
     report_violation(std::move(what));
-  if (!board.is_up() || board.node()->replica() == nullptr) {
+  if (!is_current(board) || board.node()->replica() == nullptr) {
     copies_.erase(board.index());
     return;
   }
@@ -354,7 +362,7 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     if (!follows) without_leader_at_[board.get()] = now;
   }
   for (const auto& board : boards) {
-    if (!board->is_up() || !board->node()->leads()) continue;
+    if (!is_current(*board) || !board->node()->leads()) continue;
     if (leader != nullptr) {
       leader_term_ = 0;  // two boards act as leader
       return;
@@ -373,7 +381,10 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
   if (now - since < kMaxLivenessLag || !world.network.is_healthy()) return;
   for (const auto& board : boards) {
     if (board->id().empty() || now - board->changed_at() < kMaxLivenessLag) continue;
-    if (!leader->node()->tables()->node(board->id())) continue;
+    // The leader is more patient with a node on trial, and searches for a survivor with a backoff.
+    const auto row = leader->node()->tables()->node(board->id());
+    if (!row || row->is_unconfirmed || row->description.upgrade.state == UpgradeState::kRunning)
+      continue;
     if (board->is_up() && board->disk().is_faulty()) continue;
     // The board may need time to find out that none of the managers that it knew is still a manager
     // (docs/decisions/0005).

@@ -37,6 +37,13 @@ class Invariants {
   void check_liveness(const std::vector<std::unique_ptr<Board>>& boards, World& world);
   // Each part of the LAN has one holder, 5 s after the last change. Call it now and then.
   void check_floating_address(const std::vector<std::unique_ptr<Board>>& boards, World& world);
+  // A restored cluster has a new Raft log, and its tasks are back in the state of the backup.
+  void begin_restored_cluster(WallTime restored_at);
+  void give_up_data_of(const Board& board) { volumes_.forget(board); }
+  // Whether the board is up, and has heard of the last restore.
+  bool is_current(const Board& board) const {
+    return board.is_up() && board.node()->membership().restored_at == restored_at_;
+  }
   const std::string& violation() const { return violation_; }
 
  private:
@@ -93,6 +100,7 @@ class Invariants {
   Instant leader_since_;
   std::map<const Board*, Instant> without_leader_at_;  // when the board last had no leader
   std::map<const Board*, Instant> floating_doubts_;    // since when it sees no holder, or a second
+  WallTime restored_at_;
   VolumeInvariants volumes_;
   ScheduleInvariants schedules_;
   DependencyInvariants dependencies_;

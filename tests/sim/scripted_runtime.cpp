@@ -1,8 +1,10 @@
 #include "tests/sim/scripted_runtime.h"
 
-#include "core/state/reservations.h"
+#include <algorithm>
 
 #include "core/base/amount.h"
+#include "core/model/stack.h"
+#include "core/state/reservations.h"
 
 namespace es::sim {
 

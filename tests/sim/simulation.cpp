@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "tests/sim/backup.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/convergence.h"
 #include "tests/sim/faults.h"
@@ -27,6 +28,11 @@ bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
 
 bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
+bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
+
+// All managers are lost at the end of the run, and a backup from the fault phase is restored.
+bool loses_managers(uint64_t seed) { return seed % 8 == 4; }
+
 class Simulation {
  public:
   explicit Simulation(const SimulationPlan& plan)
@@ -50,6 +56,9 @@ class Simulation {
   void run_faults();
   void stop_background_faults();
   void power_cycle_one();
+  void start_upgrade();
+  std::string converge();
+  std::string restore_after_disaster();
   std::string check_history();
   template <class Make>
   std::string check_writes_accepted(Make make);
@@ -62,6 +71,8 @@ class Simulation {
   Workload workload_;
   ImageWorkload images_{cluster_, plan_.seed ^ 0x1a6e};
   Duration load_time_;
+  Prng operator_prng_{plan_.seed ^ 0x0be7};  // draws the upgrades, backups and disasters
+  std::optional<Backup> backup_;
   std::unique_ptr<FaultInjector> faults_;  // its scheduled actions outlast the fault phase
   std::vector<std::string> drawn_;         // descriptions of all faults
 };
@@ -146,9 +157,69 @@ void Simulation::run_faults() {
       workload_.stop();
     else if (fetches_images(plan_.seed))
       images_.step();
+    if (runs_upgrades(plan_.seed) && operator_prng_.chance(1, 8)) start_upgrade();
+    if (loses_managers(plan_.seed) && (!backup_ || operator_prng_.chance(1, 20))) {
+      if (auto taken = take_backup(cluster_); taken.ok()) backup_ = std::move(taken).value();
+    }
   }
   workload_.stop();
   faults_->end();
+}
+
+// The cluster may refuse the command, for example while too few managers are ready.
+void Simulation::start_upgrade() {
+  Board* const manager = cluster_.leader();
+  if (manager == nullptr) return;
+  orchestrator::StartUpgrade command{"", "", true};
+  if (operator_prng_.chance(3, 4)) {
+    Program program{"new"};
+    // All programs of a run have one level, because real nodes refuse to go back to a lower one.
+    program.feature_level += plan_.seed % 16 == 1;
+    if (operator_prng_.chance(1, 3))
+      program.conduct =
+          operator_prng_.chance(1, 2) ? Program::Conduct::kCrashes : Program::Conduct::kHangs;
+    command = cluster_.upgrades().upload(*manager, program);
+  }
+  cluster_.world().schedule.after(
+      milliseconds(500), [manager, command] { manager->command(command, [](const auto&) {}); });
+}
+
+// Returns the violation; empty: the cluster is in the requested state.
+std::string Simulation::converge() {
+  const auto is_upgrading = [this] {
+    return cluster_.upgrades().is_busy() ||
+           cluster_.tables()->cluster()->upgrade.state == UpgradeState::kRunning;
+  };
+  const Instant deadline = cluster_.world().schedule.now() + kConvergenceTimeout;
+  while (cluster_.violation().empty()) {
+    cluster_.run(kConvergenceCheckInterval);
+    cluster_.readmit();
+    if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading()) break;
+    if (cluster_.world().schedule.now() < deadline) continue;
+    const std::string missing = not_converged(cluster_);
+    return "no convergence: " + (missing.empty() ? "the upgrade or the clean-up goes on" : missing);
+  }
+  return cluster_.violation();
+}
+
+// Some of the lost boards come back after the restore, with their old cards or with empty ones.
+std::string Simulation::restore_after_disaster() {
+  std::vector<Board*> lost;
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    Board& board = cluster_.board(i);
+    if (board.node()->tables() != nullptr || operator_prng_.chance(1, 4)) lost.push_back(&board);
+  }
+  for (Board* board : lost) cluster_.power_off(*board);
+  const Status restored = restore_backup(cluster_, *backup_, "restored",
+                                         cluster_.board(0).description(), kOutageDuration);
+  if (!restored.ok()) return "the restore fails: " + restored.error().message;
+  cluster_.run(seconds(5));
+  for (Board* board : lost) {
+    if (operator_prng_.chance(1, 2)) board->wipe();
+    cluster_.start(*board);
+  }
+  const std::string violation = converge();
+  return violation.empty() ? violation : "after the restore: " + violation;
 }
 
 void Simulation::stop_background_faults() {
@@ -257,20 +328,12 @@ SimulationResult Simulation::run() {
   if (!cluster_.violation().empty()) return result(cluster_.violation());
   stop_background_faults();
   power_cycle_one();
-  bool converged = false;
-  const Instant healed_at = cluster_.world().schedule.now();
-  while (!converged && cluster_.violation().empty() &&
-         cluster_.world().schedule.now() - healed_at < kConvergenceTimeout) {
-    cluster_.run(kConvergenceCheckInterval);
-    cluster_.readmit();
-    converged = workload_.clean_up() && not_converged(cluster_).empty();
-  }
-  if (!cluster_.violation().empty()) return result(cluster_.violation());
-  if (!converged) return result("no convergence after healing: " + not_converged(cluster_));
+  if (std::string violation = converge(); !violation.empty()) return result(violation);
   if (load_time_.ns == 0) return result();
   if (std::string violation = images_.finish(); !violation.empty()) return result(violation);
   if (std::string violation = check_history(); !violation.empty()) return result(violation);
-  return result(check_writes_accepted());
+  if (std::string violation = check_writes_accepted(); !violation.empty()) return result(violation);
+  return result(backup_ ? restore_after_disaster() : "");
 }
 
 }  // namespace

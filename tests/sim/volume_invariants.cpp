@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/model/stack.h"
+
 namespace es::sim {
 
 std::string VolumeInvariants::check(Board& board, const std::vector<state::Event>& events) {

@@ -19,6 +19,11 @@ class VolumeInvariants {
   // empty: none.
   std::string check(Board& board, const std::vector<state::Event>& events);
 
+  // The slots whose data is on this board may begin again elsewhere.
+  void forget(const Board& board) {
+    std::erase_if(uses_, [&](const auto& use) { return use.second.board == &board; });
+  }
+
  private:
   // The time of creation identifies a copy.
   struct Use {

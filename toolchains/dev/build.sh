@@ -1,12 +1,12 @@
 # usage: ./dev build [PRESET] [TARGET]...
 #
-# Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), test, clang, asan, tsan, cov,
-# fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three, and `all` builds every preset. Builds of the same
-# preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
+# Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), test, separate, clang, asan,
+# tsan, cov, fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three, and `all` builds every preset. Builds of
+# the same preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything
-presets=(dev test clang asan tsan cov fuzz smoke)
+presets=(dev test separate clang asan tsan cov fuzz smoke)
 products=(x86_64 aarch64 armv7)
 
 # Copies ninja's output, but of its status lines only one for each fifth of the work, and none in the first seconds.

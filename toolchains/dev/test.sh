@@ -8,7 +8,7 @@
 #   -N               list the tests, and run none
 #
 # The parts are: check unit scenario sim e2e qemu products, and only in `full`: tidy mutants fuzz costs asan tsan toolchain
-# bare. tests/suite.cmake defines them. Tests that need root are skipped without it.
+# presets bare. tests/suite.cmake defines them. Tests that need root are skipped without it.
 #
 # The tests use build/dev if it exists, and otherwise build/test, which is quicker to build from nothing. ES_PRESET overrides this.
 #
@@ -16,7 +16,7 @@
 # were skipped. The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-parts=(check unit scenario sim e2e qemu products tidy mutants fuzz costs asan tsan toolchain bare)
+parts=(check unit scenario sim e2e qemu products tidy mutants fuzz costs asan tsan toolchain presets bare)
 selection=(--label-regex '^quick$')
 patterns=
 case ${1:-} in

@@ -1,24 +1,25 @@
-"""A data directory that commit 81fb309c has written still starts (tests/data/make_data_directory.py)."""
+"""Data that commit 4b393f0a has written keeps working, and older data is refused (tests/data/make_data_directory.py)."""
 import os
+import pathlib
 import subprocess
 
 import pytest
 
+from lib.backups import restore
 from lib.board import Board
 from lib.lab import ROOT
 from lib.upgrades import upgrade_state
 from lib.waiting import wait_for
 
-OLD_FEATURE_LEVEL = 5
+OLDEST_FEATURE_LEVEL = 9
+
+pytestmark = pytest.mark.skipif(os.uname().machine != "x86_64", reason="the image in the data is for x86-64")
 
 
-@pytest.fixture(scope="module")
-def board(lab):
-    if os.uname().machine != "x86_64":
-        pytest.skip("the image in the data directory is for x86-64")
-    board = lab.boards["m1"] = Board(lab, "m1", 1)
+def board_with_data(lab, name, number, commit):
+    board = lab.boards[name] = Board(lab, name, number)
     os.mkdir(board.data_dir)
-    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/81fb309c.tar.xz", "-C", board.data_dir], check=True)
+    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{commit}.tar.xz", "-C", board.data_dir], check=True)
     return board
 
 
@@ -30,20 +31,41 @@ def expect_services(board, starts):
         "busybox", "wget", "-qY", "off", "-O-", f"http://{board.ip}:8080/starts", check=False).stdout == starts * "image secret config\n")
 
 
-def test_on_trial(board):
+def test_on_trial(lab):
     """During its trial, a program keeps the feature level of the one before it."""
-    board.environment = {"EDGESWARM_TRIAL": str(OLD_FEATURE_LEVEL)}
+    board = board_with_data(lab, "m1", 1, "4b393f0a")
+    board.environment = {"EDGESWARM_TRIAL": str(OLDEST_FEATURE_LEVEL)}
     board.power_on()
     expect_services(board, 2)
-    assert upgrade_state(board)["FeatureLevel"] == OLD_FEATURE_LEVEL
-    board.expect_refusal("older version", "swarm", "update", "--managers", "3")
+    assert upgrade_state(board)["FeatureLevel"] == OLDEST_FEATURE_LEVEL
 
 
-def test_services_and_volumes(board):
+def test_services_and_volumes(lab):
+    board = lab["m1"]
     board.power_off()
     board.environment = {}
     board.power_on()
     expect_services(board, 3)
     assert board.get("/volumes/unused")["Labels"] == {"kept": "yes"}
-    assert upgrade_state(board)["FeatureLevel"] > OLD_FEATURE_LEVEL
     board.es("service", "scale", "worker=3")
+    board.power_off()
+
+
+def test_backup(lab):
+    board = lab.board("new")
+    restore(board, f"{ROOT}/tests/data/4b393f0a.backup", wait_s=0)
+    expect_services(board, 2)
+    board.power_off()
+
+
+def test_unsupported_data(lab):
+    """The daemon refuses data of a version that was never released in one sentence, and changes no file."""
+    board = board_with_data(lab, "old", 9, "81fb309c")
+
+    def files():
+        return {path: path.read_bytes() for path in pathlib.Path(board.data_dir).rglob("*") if path.is_file()}
+    before = files()
+    result = lab.lan.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir", board.run_dir, check=False)
+    assert result.returncode != 0
+    assert "never released and is not supported" in (result.stdout + result.stderr).splitlines()[-1]
+    assert files() == before

@@ -1,0 +1,60 @@
+// ClusterScenario: the commands that can lose a whole site: upgrade, backup and restore.
+
+#include "tests/scenario/cluster_scenario.h"
+#include "tests/scenario/cluster_spec.h"
+#include "tests/scenario/cluster_values.h"
+
+namespace es::scenario {
+
+namespace {
+
+Result<sim::Program> take_program(Line& line, std::string version) {
+  sim::Program program{std::move(version)};
+  ES_TRY(const auto level, line.option("level"));
+  if (level && *level != "next") return invalid("'level=" + *level + "' is not 'level=next'");
+  if (level) ++program.feature_level;
+  const std::string conduct = line.optional_word().value_or("works");
+  if (conduct == "crashes")
+    program.conduct = sim::Program::Conduct::kCrashes;
+  else if (conduct == "hangs")
+    program.conduct = sim::Program::Conduct::kHangs;
+  else if (conduct != "works")
+    return invalid("'" + conduct + "' is none of works, crashes and hangs");
+  return program;
+}
+
+}  // namespace
+
+Status ClusterScenario::upgrade(Line& line) {
+  ES_TRY(const std::string version, line.word("a version, or 'rollback'"));
+  orchestrator::StartUpgrade command{"", "", true};
+  if (version != "rollback") {
+    ES_TRY(const sim::Program program, take_program(line, version));
+    ES_CHECK(world_.tables());
+    sim::Board* const leader = world_.cluster().leader();
+    if (leader == nullptr) return invalid("nobody leads");
+    command = world_.cluster().upgrades().upload(*leader, program);
+  }
+  return submit_command(line, [&] { return orchestrator::Command(command); });
+}
+
+Status ClusterScenario::backup(Line& line) {
+  ES_CHECK(line.finish());
+  ES_CHECK(world_.tables());
+  ES_TRY(backup_, sim::take_backup(world_.cluster()));
+  return {};
+}
+
+Status ClusterScenario::restore(Line& line) {
+  ES_TRY(const std::string name, line.word("a new board"));
+  ES_TRY(const NodeDescription description, take_description(line));
+  ES_TRY(const auto wait, line.option("wait"));
+  ES_TRY(const Duration timeout, parse_duration(wait.value_or("60s")));
+  ES_TRY(const bool refusal, take_refusal(line));
+  ES_CHECK(line.finish());
+  if (!backup_) return invalid("'restore' needs a 'backup' before it");
+  return check_outcome(refusal,
+                       sim::restore_backup(world_.cluster(), *backup_, name, description, timeout));
+}
+
+}  // namespace es::scenario
