@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/base/ascii.h"
+#include "core/base/text.h"
 
 namespace es {
 
@@ -15,11 +16,8 @@ namespace {
 
 template <class Number>
 Result<Number> parse_decimal_integer(std::string_view text, const char* expected) {
-  Number number = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || code != std::errc() || end != text.data() + text.size())
-    return invalid(expected);
-  return number;
+  if (const auto number = whole_number<Number>(text)) return *number;
+  return invalid(expected);
 }
 
 std::string scaled(uint64_t size_bytes, double base, const char* format,

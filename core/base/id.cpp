@@ -1,7 +1,5 @@
 #include "core/base/id.h"
 
-#include <algorithm>
-
 namespace es {
 
 namespace {

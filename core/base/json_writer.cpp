@@ -1,5 +1,6 @@
 #include "core/base/json_writer.h"
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es {
@@ -59,10 +60,7 @@ void JsonWriter::quote(std::string_view value) {
       bytes_ += '\\';
       bytes_ += c;
     } else if (static_cast<uint8_t>(c) < 0x20) {
-      constexpr char kHex[] = "0123456789abcdef";
-      bytes_ += "\\u00";
-      bytes_ += kHex[static_cast<uint8_t>(c) >> 4];
-      bytes_ += kHex[c & 0xf];
+      bytes_ += "\\u" + hex_text(static_cast<uint8_t>(c), 4);
     } else {
       bytes_ += c;
     }

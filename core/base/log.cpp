@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "core/base/text.h"
+
 namespace es {
 
 namespace {
@@ -22,8 +24,7 @@ void append_log_value(std::string& out, std::string_view value) {
   for (const char c : value) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte < ' ' || byte > '~') {
-      constexpr std::string_view kHex = "0123456789abcdef";
-      out += {'\\', 'x', kHex[byte >> 4], kHex[byte & 15]};
+      out += "\\x" + hex_text(byte, 2);
       continue;
     }
     if (c == '"' || c == '\\') out += '\\';

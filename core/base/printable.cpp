@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es {
@@ -35,9 +36,7 @@ bool is_unprintable(uint32_t c) {
 std::string json_escape(uint32_t c) {
   if (c >= 0x10000)
     return json_escape(0xd800 + ((c - 0x10000) >> 10)) + json_escape(0xdc00 + (c & 0x3ff));
-  std::string text = "\\u";
-  for (const int shift : {12, 8, 4, 0}) text += "0123456789abcdef"[c >> shift & 15];
-  return text;
+  return "\\u" + hex_text(c, 4);
 }
 
 }  // namespace

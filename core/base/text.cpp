@@ -31,6 +31,12 @@ std::string joined_with(const std::vector<std::string>& texts, std::string_view 
   return all;
 }
 
+std::string hex_text(uint64_t number, int digits) {
+  std::string text;
+  while (digits-- > 0) text += "0123456789abcdef"[number >> (4 * digits) & 15];
+  return text;
+}
+
 KeyValue split_key_value(std::string_view text) {
   const size_t equals = text.find('=');
   if (equals == std::string_view::npos) return {std::string(text), "", false};

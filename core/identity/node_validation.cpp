@@ -9,7 +9,6 @@
 #include "core/base/utf8.h"
 #include "core/identity/packed_address.h"
 #include "core/model/image_reference.h"
-#include "core/model/limits.h"
 
 namespace es::identity {
 

@@ -1,6 +1,7 @@
 #include "core/model/arp.h"
 
 #include "core/base/big_endian.h"
+#include "core/base/text.h"
 
 namespace es {
 
@@ -44,11 +45,8 @@ std::optional<ArpPacket> parse_arp(std::string_view bytes) {
 }
 
 std::string mac_text(uint64_t mac) {
-  std::string text;
-  for (int shift = 44; shift >= 0; shift -= 4) {
-    text += "0123456789abcdef"[(mac >> shift) & 15];
-    if (shift % 8 == 0 && shift > 0) text += ':';
-  }
+  std::string text = hex_text(mac >> 40, 2);
+  for (int shift = 32; shift >= 0; shift -= 8) text += ':' + hex_text(mac >> shift, 2);
   return text;
 }
 

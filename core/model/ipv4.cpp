@@ -1,8 +1,6 @@
 #include "core/model/ipv4.h"
 
-#include <charconv>
-
-#include "core/model/address.h"
+#include "core/base/text.h"
 
 namespace es {
 
@@ -16,27 +14,25 @@ std::string ipv4_text(uint32_t address) {
 }
 
 std::optional<uint32_t> parse_ipv4(std::string_view text) {
-  if (!is_numeric_ip(text) || text.find(':') != std::string_view::npos) return std::nullopt;
   uint32_t address = 0;
   for (int part = 0; part < 4; ++part) {
-    uint32_t byte = 0;
-    const char* end = std::from_chars(text.data(), text.data() + text.size(), byte).ptr;
-    text.remove_prefix(static_cast<size_t>(end - text.data()) + (part < 3 ? 1 : 0));
-    address = address << 8 | byte;
+    const auto [first, rest] = cut_at(text, '.');
+    const std::string_view digits = part < 3 ? first : text;
+    const auto byte = whole_number<uint8_t>(digits);
+    // A leading zero is refused, because 010 is 8 to some parsers and 10 to others.
+    if (!byte || (digits.size() > 1 && digits[0] == '0')) return std::nullopt;
+    address = address << 8 | *byte;
+    text = rest;
   }
   return address;
 }
 
 std::optional<Subnet> parse_subnet(std::string_view text) {
-  const size_t slash = text.find('/');
-  const auto address = parse_ipv4(text.substr(0, slash));
-  if (!address || slash == std::string_view::npos) return std::nullopt;
-  const std::string_view bits = text.substr(slash + 1);
-  uint32_t prefix_bits = 0;
-  const auto parsed = std::from_chars(bits.data(), bits.data() + bits.size(), prefix_bits);
-  if (parsed.ec != std::errc() || parsed.ptr != bits.data() + bits.size() || prefix_bits > 32)
-    return std::nullopt;
-  const Subnet subnet = Subnet::around(*address, prefix_bits);
+  const auto [start, bits] = cut_at(text, '/');
+  const auto address = parse_ipv4(start);
+  const auto prefix_bits = whole_number<uint32_t>(bits);
+  if (!address || !prefix_bits || *prefix_bits > 32) return std::nullopt;
+  const Subnet subnet = Subnet::around(*address, *prefix_bits);
   return subnet.address == *address ? std::optional(subnet) : std::nullopt;
 }
 

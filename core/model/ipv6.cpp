@@ -5,7 +5,7 @@
 #include <cstddef>
 
 #include "core/base/big_endian.h"
-#include "core/model/address.h"
+#include "core/base/text.h"
 #include "core/model/ipv4.h"
 
 namespace es {
@@ -16,20 +16,20 @@ constexpr size_t kAddressBytes = 16;
 constexpr int kGroups = 8;
 constexpr std::string_view kRangeSize = "/64";
 
-// One side of "::". Pre: is_numeric_ip() is true for the whole address.
-std::string groups_of(std::string_view text) {
+// Returns the bytes of the groups on one side of "::". Each has up to four hexadecimal digits, and
+// the end of the address may be a dotted quad (RFC 4291 §2.2).
+std::optional<std::string> groups_of(std::string_view text, bool ends_address) {
+  if (text.ends_with(':')) return std::nullopt;
   std::string bytes;
   while (!text.empty()) {
-    const size_t end = text.find(':');
-    const std::string_view group = text.substr(0, end);
-    unsigned number = 0;
-    if (const auto ipv4 = parse_ipv4(group)) {
+    const auto [group, rest] = cut_at(text, ':');
+    if (const auto ipv4 = parse_ipv4(group); ipv4 && rest.empty() && ends_address)
       append_big_endian(*ipv4, sizeof *ipv4, bytes);
-    } else {
-      std::from_chars(group.data(), group.data() + group.size(), number, 16);
-      append_big_endian(number, 2, bytes);
-    }
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
+    else if (const auto number = whole_number<uint16_t>(group, 16); number && group.size() <= 4)
+      append_big_endian(*number, sizeof *number, bytes);
+    else
+      return std::nullopt;
+    text = rest;
   }
   return bytes;
 }
@@ -78,13 +78,12 @@ std::string ipv6_text(std::string_view bytes) {
 }
 
 std::optional<std::string> parse_ipv6(std::string_view text) {
-  if (!is_numeric_ip(text) || text.find(':') == std::string_view::npos) return std::nullopt;
   const size_t gap = text.find("::");
-  if (gap == std::string_view::npos) return groups_of(text);
-  std::string head = groups_of(text.substr(0, gap));
-  const std::string tail = groups_of(text.substr(gap + 2));
-  head.resize(kAddressBytes - tail.size());
-  return head + tail;
+  const auto head = groups_of(text.substr(0, gap), gap == text.npos);
+  if (gap == text.npos) return head && head->size() == kAddressBytes ? head : std::nullopt;
+  const auto tail = groups_of(text.substr(gap + 2), true);
+  if (!head || !tail || head->size() + tail->size() >= kAddressBytes) return std::nullopt;
+  return *head + std::string(kAddressBytes - head->size() - tail->size(), '\0') + *tail;
 }
 
 std::string ipv6_range_text(uint64_t prefix) {

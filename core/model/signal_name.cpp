@@ -1,9 +1,7 @@
 #include "core/model/signal_name.h"
 
-#include <charconv>
-#include <string>
-
 #include "core/base/ascii.h"
+#include "core/base/text.h"
 
 namespace es {
 
@@ -28,10 +26,8 @@ constexpr int kMaxSignal = 64;
 constexpr int kMinRealTime = 34;  // as programs see it: the C library reserves the first two
 
 std::optional<int> parse_number(std::string_view text, int base) {
-  int number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  if (number > kMaxSignal - base || number + base < 1) return std::nullopt;
+  const int number = whole_number<int>(text).value_or(-1);
+  if (number < 0 || number > kMaxSignal - base || number + base < 1) return std::nullopt;
   return number + base;
 }
 

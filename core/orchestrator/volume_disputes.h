@@ -1,6 +1,6 @@
 #pragma once
 // Finds where the boards and a backup disagree about the owner of a volume, and stops the tasks of
-// such a volume. The scheduler then waits for the user (core/placement/volume_dispute.h).
+// such a volume. The scheduler then waits for the user (core/placement/volume_constraint.h).
 
 #include "core/base/prng.h"
 #include "core/state/draft.h"

@@ -2,7 +2,6 @@
 // no action is refused.
 
 #include <algorithm>
-#include <string>
 
 #include "core/base/hash.h"
 #include "core/state/bounds.h"

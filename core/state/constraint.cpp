@@ -1,7 +1,6 @@
 #include "core/state/constraint.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 
@@ -70,12 +69,8 @@ std::optional<Cidr> parse_ip_or_cidr(std::string_view text) {
   if (slash == std::string_view::npos) return Cidr{*address, 128};
   const std::string_view length = text.substr(slash + 1);
   const int width = text.find(':') == std::string_view::npos ? 32 : 128;
-  int bits = -1;
-  const auto parsed = std::from_chars(length.data(), length.data() + length.size(), bits);
-  if (parsed.ec != std::errc() || parsed.ptr != length.data() + length.size() || bits < 0 ||
-      bits > width) {
-    return std::nullopt;
-  }
+  const int bits = whole_number<int>(length).value_or(-1);
+  if (bits < 0 || bits > width) return std::nullopt;
   return Cidr{*address, bits + 128 - width};
 }
 

@@ -1,7 +1,5 @@
 #include "core/state/data_paths.h"
 
-#include <algorithm>
-
 namespace es::state {
 
 bool is_isolated(const Node& node, const std::vector<Ref<Node>>& ready) {

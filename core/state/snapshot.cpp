@@ -2,7 +2,6 @@
 // that are too far behind.
 
 #include <functional>
-#include <unordered_map>
 
 #include "core/state/bare_task.h"
 #include "core/state/tables.h"

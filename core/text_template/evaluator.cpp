@@ -1,10 +1,9 @@
 #include "core/text_template/evaluator.h"
 
-#include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "core/base/amount.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es::text_template {
@@ -28,11 +27,9 @@ std::optional<Value> parse_number(std::string_view word, bool is_negative) {
                  (is_negative ? "-" : "") + std::string(word)};
   }
   const int base = word.starts_with("0x") ? 16 : word.starts_with('0') ? 8 : 10;
-  const char* const end = word.data() + word.size();
-  int64_t integer = 0;
-  const auto read = std::from_chars(word.data() + (base == 16 ? 2 : 0), end, integer, base);
-  if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
-  return integer_value(is_negative ? -integer : integer);
+  const auto integer = whole_number<int64_t>(word.substr(base == 16 ? 2 : 0), base);
+  if (!integer) return std::nullopt;
+  return integer_value(is_negative ? -*integer : *integer);
 }
 
 }  // namespace

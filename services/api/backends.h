@@ -32,7 +32,7 @@
 #include "platform/linux/os/file_handle.h"
 #include "services/api/notification.h"
 #include "services/api/streams/watchers.h"
-#include "services/schema/swarm_state.h"
+#include "services/schema/schema.h"
 
 namespace es::api {
 

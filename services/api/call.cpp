@@ -1,7 +1,6 @@
 #include "services/api/call.h"
 
-#include <charconv>
-
+#include "core/base/text.h"
 #include "services/json/time_text.h"
 
 namespace es::api {
@@ -38,13 +37,9 @@ int status_of(Errc code) {
 
 Result<Version> Call::version(std::string_view what) const {
   const std::string_view text = query("version");
-  Version version;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), version.index);
-  if (code != std::errc() || end != text.data() + text.size() || text.empty()) {
-    return invalid("invalid " + std::string(what) + " version '" + std::string(text.substr(0, 32)) +
-                   "'");
-  }
-  return version;
+  if (const auto index = whole_number<uint64_t>(text)) return Version{*index};
+  return invalid("invalid " + std::string(what) + " version '" + std::string(text.substr(0, 32)) +
+                 "'");
 }
 
 Result<std::optional<WallTime>> Call::time(std::string_view name) const {

@@ -1,27 +1,16 @@
 #include "services/api/router.h"
 
-#include <charconv>
+#include "core/base/text.h"
 
 namespace es::api {
-
-namespace {
-
-bool is_number(std::string_view digits, int& number) {
-  const auto [end, code] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  return code == std::errc() && end == digits.data() + digits.size() && number >= 0;
-}
-
-}  // namespace
 
 Result<std::string_view> without_version(std::string_view path) {
   const std::string_view first = path.substr(0, path.find('/', 1));
   const size_t dot = first.find('.');
   if (!first.starts_with("/v") || dot == std::string_view::npos) return path;
-  int major = 0;
-  int minor = 0;
-  if (!is_number(first.substr(2, dot - 2), major) || !is_number(first.substr(dot + 1), minor)) {
-    return not_found("page not found");
-  }
+  const int major = whole_number<int>(first.substr(2, dot - 2)).value_or(-1);
+  const int minor = whole_number<int>(first.substr(dot + 1)).value_or(-1);
+  if (major < 0 || minor < 0) return not_found("page not found");
   const std::string subject = "client version " + std::string(first.substr(2));
   if (major < 1 || (major == 1 && minor < kMinApiMinor)) {
     return invalid(subject + " is too old. Minimum supported API version is " +

@@ -1,5 +1,7 @@
 #include "services/config/board_files.h"
 
+#include "core/base/text.h"
+
 namespace es::config {
 
 namespace {
@@ -26,8 +28,7 @@ std::string supplicant_file(const BoardSettings& board) {
   if (board.wifi_ssid.empty()) return {};
   std::string text = board.wifi_country.empty() ? "" : "country=" + board.wifi_country + "\n";
   text += "network={\nscan_ssid=1\nssid=";
-  for (const unsigned char byte : board.wifi_ssid)
-    text += {"0123456789abcdef"[byte >> 4], "0123456789abcdef"[byte & 15]};
+  for (const unsigned char byte : board.wifi_ssid) text += hex_text(byte, 2);
   const std::string& password = board.wifi_password;
   if (password == kOpenWifi) return text + "\nkey_mgmt=NONE\n}\n";
   return text + "\npsk=" + (password.size() == 64 ? password : "\"" + password + "\"") + "\n}\n";

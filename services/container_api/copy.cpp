@@ -7,6 +7,7 @@
 #include "core/base/utf8.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/layers/tree_extractor.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "services/api/routes/containers.h"
@@ -65,7 +66,7 @@ struct ContainerPath {
 
   // Returns the final target of a chain of symbolic links.
   std::string resolved(int max_links) const {
-    const std::string target = layers::link_target(open().value_or({}).get());
+    const std::string target = os::link_target(open().value_or({}).get(), "");
     if (target.empty() || max_links == 0) return path.starts_with('/') ? path : "/" + path;
     return ContainerPath{root, target.starts_with('/') ? target : parent() + target, container}
         .resolved(max_links - 1);

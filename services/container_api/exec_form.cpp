@@ -5,7 +5,6 @@
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/user_database.h"
-#include "services/json/json.h"
 #include "services/json/lenient.h"
 #include "services/json/read.h"
 

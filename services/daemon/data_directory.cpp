@@ -14,8 +14,8 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/process_usage.h"
 #include "platform/linux/os/remove_tree.h"
-#include "platform/linux/os/written_bytes.h"
 
 namespace es::daemon {
 

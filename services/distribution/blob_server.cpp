@@ -1,7 +1,6 @@
 #include "services/distribution/blob_server.h"
 
 #include <algorithm>
-#include <functional>
 
 #include "core/model/image_reference.h"
 

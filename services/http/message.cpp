@@ -5,16 +5,11 @@
 
 #include "core/base/ascii.h"
 #include "core/base/json_writer.h"
+#include "core/base/text.h"
 
 namespace es::http {
 
 namespace {
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  const char l = lower(c);
-  return l >= 'a' && l <= 'f' ? l - 'a' + 10 : -1;
-}
 
 // "http://host/path" becomes "/path": the form that proxies use, which every server must accept
 // (RFC 9112 §3.2.2).
@@ -116,8 +111,8 @@ std::string percent_encode(std::string_view text, bool keep_slash) {
   std::string out;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
-    const bool is_alnum = (c >= '0' && c <= '9') || (lower(c) >= 'a' && lower(c) <= 'z');
-    if (is_alnum || kUnreserved.find(c) != std::string_view::npos || (c == '/' && keep_slash))
+    if (is_alphanumeric(c) || kUnreserved.find(c) != std::string_view::npos ||
+        (c == '/' && keep_slash))
       out.push_back(c);
     else
       out += {'%', kHex[byte >> 4], kHex[byte & 15]};
@@ -147,10 +142,10 @@ Result<std::string> percent_decode(std::string_view text, bool in_query) {
   for (size_t i = 0; i < text.size(); ++i) {
     char c = text[i];
     if (c == '%') {
-      const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-      const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
-      if (high < 0 || low < 0) return invalid("the request's URL has an invalid %-escape");
-      c = static_cast<char>(high * 16 + low);
+      const auto code = whole_number<uint8_t>(text.substr(i + 1, 2), 16);
+      if (!code || i + 2 >= text.size())
+        return invalid("the request's URL has an invalid %-escape");
+      c = static_cast<char>(*code);
       i += 2;
     } else if (c == '+' && in_query) {
       c = ' ';

@@ -4,7 +4,6 @@
 
 #include "core/base/utf8.h"
 #include "services/images/platform_match.h"
-#include "services/json/json.h"
 #include "services/json/lenient.h"
 
 namespace es::images {

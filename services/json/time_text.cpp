@@ -1,8 +1,10 @@
 #include "services/json/time_text.h"
 
 #include <array>
-#include <charconv>
 #include <cstdio>
+
+#include "core/base/text.h"
+#include "core/model/gregorian.h"
 
 namespace es::json {
 
@@ -13,44 +15,13 @@ constexpr int64_t kNsPerSecond = 1'000'000'000;
 constexpr int64_t kMaxSeconds = 9'223'372'035;
 constexpr std::string_view kGoZero = "0001-01-01T00:00:00Z";
 
-struct Date {
-  int64_t year = 1970;
-  int64_t month = 1;
-  int64_t day = 1;
-};
-
-// Days since 1970-01-01 of the proleptic Gregorian calendar, and back (Howard Hinnant,
-// "chrono-Compatible Low-Level Date Algorithms"): years begin in March, so that the leap day is the
-// last one.
-int64_t days_from_date(Date date) {
-  const int64_t year = date.year - (date.month <= 2 ? 1 : 0);
-  const int64_t era = year / 400;
-  const int64_t year_of_era = year - era * 400;
-  const int64_t day_of_year =
-      (153 * (date.month + (date.month > 2 ? -3 : 9)) + 2) / 5 + date.day - 1;
-  const int64_t day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-  return era * 146'097 + day_of_era - 719'468;
+int64_t days_from_date(GregorianDate date) {
+  return first_day_of(date.year, date.month) + date.day - 1;
 }
 
-Date date_from_days(int64_t days) {
-  const int64_t shifted = days + 719'468;
-  const int64_t era = shifted / 146'097;
-  const int64_t day_of_era = shifted - era * 146'097;
-  const int64_t year_of_era =
-      (day_of_era - day_of_era / 1'460 + day_of_era / 36'524 - day_of_era / 146'096) / 365;
-  const int64_t day_of_year =
-      day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const int64_t shifted_month = (5 * day_of_year + 2) / 153;
-  const int64_t month = shifted_month + (shifted_month < 10 ? 3 : -9);
-  return {year_of_era + era * 400 + (month <= 2 ? 1 : 0), month,
-          day_of_year - (153 * shifted_month + 2) / 5 + 1};
-}
-
-bool is_real_date(Date date) {
-  if (date.year < 1970 || date.year > 2261 || date.month < 1 || date.month > 12 || date.day < 1)
-    return false;
-  const Date back = date_from_days(days_from_date(date));
-  return back.month == date.month && back.day == date.day;
+bool is_real_date(GregorianDate date) {
+  return date.year >= 1970 && date.year <= 2261 && date.month >= 1 && date.month <= 12 &&
+         date.day >= 1 && days_from_date(date) < first_day_of(date.year, date.month + 1);
 }
 
 // Reads a text from its front. After a mismatch, ok() stays false.
@@ -59,12 +30,10 @@ class Scanner {
   explicit Scanner(std::string_view text) : rest_(text) {}
 
   int64_t digits(size_t count) {
-    int64_t value = 0;
-    if (rest_.size() < count) return fail();
-    const auto [end, code] = std::from_chars(rest_.data(), rest_.data() + count, value);
-    if (code != std::errc() || end != rest_.data() + count || rest_[0] == '-') return fail();
+    const auto value = whole_number<uint32_t>(rest_.substr(0, count));
+    if (!value || rest_.size() < count) return fail();
     rest_.remove_prefix(count);
-    return value;
+    return *value;
   }
 
   bool take(char c) {
@@ -118,7 +87,7 @@ int64_t scan_offset_seconds(Scanner& in) {
 std::string rfc3339(WallTime time) {
   if (time.ns <= 0) return std::string(kGoZero);
   const int64_t whole = time.ns / kNsPerSecond;
-  const Date date = date_from_days(whole / 86'400);
+  const GregorianDate date = date_of_day(whole / 86'400);
   const int64_t second = whole % 86'400;
   std::array<char, 64> text{};
   int length =
@@ -135,7 +104,7 @@ std::string rfc3339(WallTime time) {
 Result<WallTime> parse_rfc3339(std::string_view text) {
   if (text == kGoZero) return WallTime{};
   Scanner in(text);
-  Date date;
+  GregorianDate date;
   date.year = in.digits(4);
   in.expect('-');
   date.month = in.digits(2);
@@ -162,11 +131,8 @@ Result<WallTime> parse_timestamp(std::string_view text) {
   const bool is_seconds =
       !whole.empty() && (digit_count == std::string_view::npos || text[digit_count] == '.');
   if (!is_seconds) return parse_rfc3339(text);
-  int64_t value = 0;
-  const auto [end, code] = std::from_chars(whole.data(), whole.data() + whole.size(), value);
-  if (code != std::errc() || end != whole.data() + whole.size() || value > kMaxSeconds) {
-    return invalid("the time is out of range");
-  }
+  const int64_t value = whole_number<int64_t>(whole).value_or(kMaxSeconds + 1);
+  if (value > kMaxSeconds) return invalid("the time is out of range");
   int64_t ns = 0;
   if (digit_count != std::string_view::npos) {
     Scanner in(text.substr(digit_count + 1));

@@ -2,7 +2,8 @@
 // write(value): converts a value of any field type to JSON, according to Docker's conventions.
 // Durations are in nanoseconds, times are in RFC 3339 format, and IDs and enumerations are strings.
 // Zero values are omitted (Go's omitempty), unless reading would then return a different value.
-// A struct with `kWritesDefaults` is not Docker's, and omits only its empty optional members.
+// A struct whose namespace declares writes_defaults() is not Docker's, and omits only its empty
+// optional members.
 
 #include <map>
 #include <optional>
@@ -107,7 +108,7 @@ Json Writer<T>::write(const T& object)
     if (is_hidden<T>(one.name)) return;
     if constexpr (is_flat<Member>()) {
       out.update(json::write(value));
-    } else if constexpr (requires { T::kWritesDefaults; }) {
+    } else if constexpr (requires(const T& one_of_them) { writes_defaults(one_of_them); }) {
       Json written = json::write(value);
       if (!written.is_null() || is_always_written<T>(one.name))
         out[std::string(one.name)] = std::move(written);

@@ -1,1 +1,1 @@
-es_module(logs DEPS base model wire json)
+es_module(logs DEPS base model wire json http)

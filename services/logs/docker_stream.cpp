@@ -1,11 +1,10 @@
 #include "services/logs/docker_stream.h"
 
 #include <array>
-#include <cstdint>
 #include <cstdio>
 
-#include "core/base/ascii.h"
 #include "core/base/big_endian.h"
+#include "services/http/message.h"
 #include "services/json/time_text.h"
 
 namespace es::logs {
@@ -24,19 +23,10 @@ std::string fixed_time(WallTime time) {
   return text.substr(0, text.size() - 1) + fraction.data();
 }
 
+// Go's url.QueryEscape, which Docker uses for the details, writes a space as '+'.
 std::string query_escaped(const std::string& text) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
   std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<uint8_t>(c);
-    const bool is_plain = is_alphanumeric(c) || c == '-' || c == '_' || c == '.' || c == '~';
-    if (is_plain)
-      out.push_back(c);
-    else if (c == ' ')
-      out.push_back('+');
-    else
-      out += {'%', kHex[byte >> 4], kHex[byte & 15]};
-  }
+  for (const char c : text) out += c == ' ' ? "+" : http::percent_encode({&c, 1});
   return out;
 }
 

@@ -1,7 +1,6 @@
 #include "services/registry/url.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 
 #include "core/base/ascii.h"
@@ -24,9 +23,8 @@ bool is_host_name(std::string_view host) {
 
 bool read_host(std::string_view text, Url& url) {
   if (const size_t colon = text.rfind(':'); colon != text.npos && !text.ends_with(']')) {
-    const char* const end = text.data() + text.size();
-    const auto read = std::from_chars(text.data() + colon + 1, end, url.port);
-    if (read.ec != std::errc() || read.ptr != end || url.port == 0) return false;
+    url.port = whole_number<uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (url.port == 0) return false;
     text = text.substr(0, colon);
   }
   const bool has_brackets = text.starts_with('[') && text.ends_with(']');

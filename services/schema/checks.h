@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/model/data_path.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -14,7 +15,6 @@ struct ImageCopies {
   uint64_t copies = 0;              // on how many nodes each image should be
   std::vector<std::string> errors;  // one sentence for each image that is on fewer nodes
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using I = ImageCopies;
     return field_list(field(1, "Images", &I::images), field(2, "Copies", &I::copies),
@@ -32,7 +32,6 @@ struct DataPaths {
   PathState lan = PathState::kUnknown;            // from tasks to the LAN
   GatewayState gateway = GatewayState::kUnknown;  // from tasks to the default gateway
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using D = DataPaths;
     return field_list(field(1, "Pending", &D::is_pending), field(2, "Errors", &D::errors),

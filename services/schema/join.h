@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/model/node.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -17,7 +18,6 @@ struct JoinRequest {
   NodeAvailability availability = NodeAvailability::kActive;
   std::string data_path;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using J = JoinRequest;
     return field_list(field(1, "token", &J::token), field(2, "addresses", &J::addresses),
@@ -33,7 +33,6 @@ struct JoinResponse {
   NodeId node;
   bool is_manager = false;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using J = JoinResponse;
     return field_list(field(1, "node", &J::node), field(2, "manager", &J::is_manager));

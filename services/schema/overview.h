@@ -11,7 +11,7 @@
 #include "core/model/task.h"
 #include "core/wire/readings.h"
 #include "services/json/shape.h"
-#include "services/schema/swarm_state.h"
+#include "services/schema/schema.h"
 #include "services/schema/upgrade.h"
 #include "services/schema/volume_copy.h"
 
@@ -30,7 +30,6 @@ struct SelfOverview {
   std::string floating_address_error;
   std::vector<std::string> managers;  // their IP addresses
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using S = SelfOverview;
     return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
@@ -48,7 +47,6 @@ struct TaskOverview {
   uint64_t slot = 0;  // 0 for a task of a global service
   TaskState state = TaskState::kNew;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using T = TaskOverview;
     return field_list(field(1, "ID", &T::id), field(2, "Service", &T::service),
@@ -61,7 +59,6 @@ struct Reservations {
   int64_t memory_bytes = 0;
   std::map<std::string, int64_t> generic;  // by kind
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using R = Reservations;
     return field_list(field(1, "NanoCPUs", &R::cpu_nano), field(2, "MemoryBytes", &R::memory_bytes),
@@ -121,7 +118,6 @@ struct NodeOverview {
   std::optional<wire::NodeReadings> readings;
   std::optional<double> cpu_used;  // only in the dashboard: from 0 to 1
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using N = NodeOverview;
     return field_list(
@@ -145,7 +141,6 @@ struct SlotCount {
   std::string reason;  // of the first of these slots
   std::string advice;  // the command that the scheduler recommends; empty if none
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using S = SlotCount;
     return field_list(field(1, "Count", &S::count), field(2, "Reason", &S::reason),
@@ -160,7 +155,6 @@ struct UpdateOverview {
   // For how long no task has changed, beyond the waits that the update's settings ask for.
   int64_t idle_s = 0;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using U = UpdateOverview;
     return field_list(field(1, "State", &U::state), field(2, "Message", &U::message),
@@ -194,7 +188,6 @@ struct ServiceOverview {
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using S = ServiceOverview;
     return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
@@ -222,7 +215,6 @@ struct Problem {
   std::string cause;    // a sentence without a full stop
   std::string command;  // the advice: a command that shows more, or repairs the problem
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using P = Problem;
     return field_list(field(1, "Severity", &P::severity), field(2, "Kind", &P::kind),
@@ -256,7 +248,6 @@ struct Overview {
   std::optional<bool> is_healthy;                // in `status`: there is no problem
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using O = Overview;
     return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "core/base/fields.h"
 #include "core/base/id.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -17,7 +17,6 @@ struct RestoreProgress {
   std::vector<std::string> confirmed;    // the other nodes that have reported theirs
   std::vector<std::string> unconfirmed;  // the nodes of the backup that have not
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using R = RestoreProgress;
     return field_list(field(1, "Cluster", &R::cluster), field(2, "InProgress", &R::is_in_progress),
@@ -33,7 +32,6 @@ struct RestorePlan {
   bool is_imported = false;  // an interrupted restore has brought the data there
   std::string hostname;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using R = RestorePlan;
     return field_list(field(1, "Node", &R::node), field(2, "Imported", &R::is_imported),

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "core/base/fields.h"
 #include "core/base/id.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -15,7 +15,6 @@ struct RunningTask {
   std::string node;       // the host name
   bool is_local = false;  // the task is on the node that was asked
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using R = RunningTask;
     return field_list(field(1, "ID", &R::id), field(2, "Name", &R::name),

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/model/upgrade.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -35,7 +36,6 @@ struct UpgradeNode {
   std::string bundle;  // the digest of the last bundle that the node has received
   UpgradeStep step = UpgradeStep::kQueued;  // `lost`: the node went down during its trial
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using U = UpgradeNode;
     return field_list(field(1, "Name", &U::name), field(2, "Version", &U::version),
@@ -56,7 +56,6 @@ struct UpgradeOverview {
   uint32_t feature_level = 0;      // of the cluster
   std::vector<UpgradeNode> nodes;  // empty in the overview
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using U = UpgradeOverview;
     return field_list(field(1, "ID", &U::id), field(2, "Name", &U::name),
@@ -72,7 +71,6 @@ struct UpgradeRequest {
   std::string name;    // of the bundle
   bool is_rollback = false;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using U = UpgradeRequest;
     return field_list(field(1, "Bundle", &U::bundle), field(2, "Name", &U::name),

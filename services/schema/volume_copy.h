@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "core/model/volume_copy.h"
+#include "services/schema/schema.h"
 
 namespace es::schema {
 
@@ -15,7 +16,6 @@ struct MirrorOverview {
   std::string node;  // the host name
   bool is_complete = false;
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using M = MirrorOverview;
     return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
@@ -43,7 +43,6 @@ struct VolumeOverview {
   std::optional<std::string> mirror_error;  // in `status`: why the last sync has failed
   std::optional<int64_t> mirror_age_s;      // in `status`, if the age is known
 
-  static constexpr bool kWritesDefaults = true;
   static constexpr auto fields() {
     using V = VolumeOverview;
     return field_list(

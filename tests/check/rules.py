@@ -36,7 +36,7 @@ CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 # those above it, so there is no cycle.
 SERVICES = {
     "json": set(), "http": set(), "shim": set(), "version": set(),
-    "logs": {"json"},
+    "logs": {"json", "http"},
     "images": {"json"},
     "registry": {"json", "http", "images"},
     "distribution": {"images", "registry"},

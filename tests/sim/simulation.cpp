@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 
+#include "core/base/text.h"
 #include "tests/sim/backup.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/convergence.h"
@@ -57,6 +58,7 @@ class Simulation {
   void stop_background_faults();
   void power_cycle_one();
   void start_upgrade();
+  void settle_a_dispute();
   std::string converge();
   std::string restore_after_disaster();
   std::string check_history();
@@ -184,6 +186,18 @@ void Simulation::start_upgrade() {
       milliseconds(500), [manager, command] { manager->command(command, [](const auto&) {}); });
 }
 
+// After a restore, two boards may claim a volume. The operator follows the advice of the pending task.
+void Simulation::settle_a_dispute() {
+  Board* const manager = cluster_.leader();
+  if (manager == nullptr || manager->node()->membership().restored_at == WallTime{}) return;
+  for (const auto& [id, task] : manager->node()->tables()->rows<Task>()) {
+    const auto words = split_nonempty(task->status.advice, ' ');
+    if (!state::needs_node(*task) || words.size() != 6 || words[2] != "release") continue;
+    const orchestrator::ReleaseVolume command{std::string(words[3]), std::string(words[5])};
+    return manager->command(command, [](const auto&) {});
+  }
+}
+
 // Returns the violation; empty: the cluster is in the requested state.
 std::string Simulation::converge() {
   const auto is_upgrading = [this] {
@@ -194,6 +208,7 @@ std::string Simulation::converge() {
   while (cluster_.violation().empty()) {
     cluster_.run(kConvergenceCheckInterval);
     cluster_.readmit();
+    settle_a_dispute();
     if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading()) break;
     if (cluster_.world().schedule.now() < deadline) continue;
     const std::string missing = not_converged(cluster_);

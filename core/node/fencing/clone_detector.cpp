@@ -1,7 +1,6 @@
 #include "core/node/fencing/clone_detector.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace es::node {
 

@@ -3,13 +3,15 @@
 
 #include "core/allocator/subnet.h"
 #include "core/base/ascii.h"
+#include "core/base/result.h"
+#include "core/model/cluster.h"
+#include "core/model/floating_address.h"
 #include "core/model/label_registry.h"
 #include "core/model/limits.h"
 #include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
-#include "core/orchestrator/commands/floating_address_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/restore.h"
@@ -21,6 +23,7 @@
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
+#include "core/state/draft.h"
 #include "core/wire/codec.h"
 
 namespace es::orchestrator {
@@ -32,6 +35,37 @@ using state::Ref;
 using Outcome = Result<CommandResult>;
 
 constexpr size_t kSecretBytes = 16;  // of a join secret
+
+// Checks the floating address of `spec`, if it differs from that of the cluster. Pre: the draft has
+// a cluster. Errors: kInvalid if it is malformed, belongs to a node, or is in the network of none;
+// kPrecondition if a manager, or each node in that network, is too old.
+Status check_floating_address(const state::Draft& draft, const ClusterSpec& spec) {
+  const std::string text = floating_address_in(spec.labels);
+  if (text.empty() || text == floating_address_in(draft.cluster()->spec.labels)) return {};
+  ES_TRY(const FloatingAddress floating, parse_floating_address(text));
+  const std::string subnet = floating.subnet.to_string();
+  bool is_on_lan = false;
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    std::vector<std::string> ips = node->description.own_addresses;
+    ips.push_back(node->address.ip);
+    ips.push_back(node->data_ip());
+    // A node reports its ranges only some time after its start.
+    const std::vector<std::string>& ranges = node->description.connected_ranges;
+    const bool has_range = ranges.empty() || std::ranges::count(ranges, subnet) > 0;
+    for (const std::string& own : ips) {
+      const uint32_t ip = parse_ipv4(own).value_or(0);
+      if (ip == floating.ip)
+        return invalid("the floating address " + own + " is in use by node " +
+                       node->description.hostname + "; choose a free address");
+      if (has_range && floating.subnet.contains(ip)) is_on_lan = true;
+    }
+  }
+  if (!is_on_lan)
+    return invalid("the floating address " + text +
+                   " is outside the boards' network: no node is in " + subnet +
+                   "; choose a free address in their subnet, with its prefix length");
+  return {};
+}
 
 // Returns the size of the parts that can have any length. The other parts are small, and must stay
 // changeable in a full cluster: drains, promotions, limits.

@@ -5,8 +5,10 @@
 
 #include "core/allocator/ports.h"
 #include "core/base/ascii.h"
+#include "core/base/result.h"
+#include "core/model/dependency.h"
+#include "core/model/service.h"
 #include "core/model/task_volumes.h"
-#include "core/orchestrator/commands/dependency_rules.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
@@ -18,6 +20,7 @@
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
+#include "core/state/draft.h"
 #include "core/state/growth.h"
 #include "core/wire/codec.h"
 
@@ -33,6 +36,18 @@ using state::Ref;
 constexpr uint64_t kMaxClusterReplicas = 10'000;
 // Limit for the tables after a rollback or scaling, which must also work in a full cluster.
 constexpr size_t kMaxStateBytesWithReserve = state::kMaxStateBytes + state::kReservedStateBytes;
+
+// `spec` is about to replace the specification with its name, if there is one. A dependency need
+// not exist yet. Errors: kInvalid.
+Status check_dependencies(const state::Draft& draft, const ServiceSpec& spec) {
+  if (!spec.task->container.labels.contains(kDependsOnLabel)) return {};
+  DependencyGraph graph;
+  for (const state::Ref<Service>& other : draft.services())
+    graph[other->spec.name] = dependencies_of(other->spec.task->container.labels);
+  graph[spec.name] = dependencies_of(spec.task->container.labels);
+  std::vector<std::string> order;
+  return append_in_start_order(graph, spec.name, order);
+}
 
 bool same_mode(const ServiceMode& a, const ServiceMode& b) {
   return a.replicated.has_value() == b.replicated.has_value() &&

@@ -1,5 +1,6 @@
 #include "platform/linux/board/device_scan.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
 #include "core/base/text.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 
 namespace es::board {
 namespace {
@@ -163,10 +165,8 @@ class DeviceScanner {
     for (int i = 0; i < kMaxDeviceLinks; ++i) {
       for (std::string above = directory_above(path); above != "/"; above = directory_above(above))
         watch(above);
-      std::array<char, PATH_MAX> bytes;
-      const ssize_t size = readlink(path.c_str(), bytes.data(), bytes.size());
-      if (size <= 0) return;
-      const std::string target(bytes.data(), static_cast<size_t>(size));
+      const std::string target = os::link_target(AT_FDCWD, path);
+      if (target.empty()) return;
       path = target.starts_with('/') ? target : directory_above(path) + "/" + target;
     }
   }

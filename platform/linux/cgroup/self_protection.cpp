@@ -1,7 +1,6 @@
 #include "platform/linux/cgroup/self_protection.h"
 
-#include <charconv>
-
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 
 namespace es::cgroup {
@@ -20,9 +19,7 @@ std::string own_path(const std::string& proc_self) {
 bool raise_memory_min(const std::string& path, int64_t memory_bytes) {
   const auto text = os::read_small_file(path);
   if (!text.ok()) return false;
-  int64_t now = 0;
-  std::from_chars(text->data(), text->data() + text->size(), now);
-  if (text->starts_with("max") || now >= memory_bytes) return true;
+  if (text->starts_with("max") || leading_number<int64_t>(*text) >= memory_bytes) return true;
   return os::write_small_file(path, std::to_string(memory_bytes)).ok();
 }
 

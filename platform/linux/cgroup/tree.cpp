@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <set>
 
 #include "core/base/text.h"
@@ -22,15 +21,8 @@ constexpr const char* kTaskControllers[] = {"cpu", "memory", "pids"};
 constexpr const char* kUnreserved = "unreserved";
 constexpr int kMaxDepth = 8;  // bounds the recursion into cgroups that a task has created
 
-// The number at the start of `text`; "max" and garbage are 0.
-int64_t parse_number(std::string_view text) {
-  int64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
-}
-
 int64_t read_number(const std::string& path) {
-  return parse_number(os::read_small_file(path).value_or("0"));
+  return leading_number<int64_t>(os::read_small_file(path).value_or("0"));
 }
 
 Counters read_counters(const std::string& path) {
@@ -38,7 +30,7 @@ Counters read_counters(const std::string& path) {
   Counters counters;
   for (const std::string_view line : split_nonempty(text, '\n')) {
     const auto [name, number] = cut_at(line, ' ');
-    counters[std::string(name)] = parse_number(number);
+    counters[std::string(name)] = leading_number<int64_t>(number);
   }
   return counters;
 }
@@ -48,7 +40,7 @@ int64_t sum_after(const std::string& path, std::string_view key) {
   const std::string text = "\n" + os::read_small_file(path).value_or("");
   int64_t sum = 0;
   for (size_t at = text.find(key); at != text.npos; at = text.find(key, at + 1))
-    sum += parse_number(std::string_view(text).substr(at + key.size()));
+    sum += leading_number<int64_t>(std::string_view(text).substr(at + key.size()));
   return sum;
 }
 
@@ -76,7 +68,7 @@ Status remove_directories(const std::string& path, int depth) {
 void kill_listed(const std::string& procs_file) {
   const std::string text = os::read_small_file(procs_file).value_or("");
   for (const std::string_view line : split_nonempty(text, '\n')) {
-    const auto pid = static_cast<pid_t>(parse_number(line));
+    const auto pid = static_cast<pid_t>(leading_number<int64_t>(line));
     if (pid > 1) ::kill(pid, SIGKILL);
   }
 }
@@ -261,7 +253,7 @@ std::vector<int> Tree::processes(const std::string& name) const {
     const std::string text =
         os::read_small_file(directory(hierarchy, name) + "/cgroup.procs").value_or("");
     for (const std::string_view line : split_nonempty(text, '\n'))
-      found.insert(static_cast<int>(parse_number(line)));
+      found.insert(static_cast<int>(leading_number<int64_t>(line)));
   }
   return {found.begin(), found.end()};
 }

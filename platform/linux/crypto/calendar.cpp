@@ -1,8 +1,9 @@
 #include "platform/linux/crypto/calendar.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
+
+#include "core/model/gregorian.h"
 
 namespace es::crypto {
 
@@ -14,34 +15,21 @@ constexpr int kMaxYear = 2200;  // the nanoseconds of WallTime reach 2262
 }  // namespace
 
 WallTime to_wall_time(const CalendarTime& time) {
-  using namespace std::chrono;
   if (time.year < 1970) return WallTime{0};
-  const int year = std::min(time.year, kMaxYear);
-  const auto date = std::chrono::year(year) / time.month / time.day;
-  const int64_t days = sys_days(date).time_since_epoch().count();
+  const int64_t days = first_day_of(std::min(time.year, kMaxYear), time.month) + time.day - 1;
   return WallTime{(((days * 24 + time.hour) * 60 + time.minute) * 60 + time.second) *
                   kNanosecondsPerSecond};
 }
 
-CalendarTime to_calendar(WallTime time) {
-  using namespace std::chrono;
+std::string to_digits(WallTime time) {
   const int64_t last = to_wall_time({kMaxYear, 12, 31, 23, 59, 59}).ns;
   const int64_t total = std::clamp<int64_t>(time.ns, 0, last) / kNanosecondsPerSecond;
-  const year_month_day date{sys_days(days(total / 86'400))};
+  const GregorianDate date = date_of_day(total / 86'400);
   const auto second = static_cast<int>(total % 86'400);
-  return {static_cast<int>(date.year()),
-          static_cast<int>(static_cast<unsigned>(date.month())),
-          static_cast<int>(static_cast<unsigned>(date.day())),
-          second / 3600,
-          second / 60 % 60,
-          second % 60};
-}
-
-std::string to_digits(WallTime time) {
-  const CalendarTime c = to_calendar(time);
   char text[80];
-  std::snprintf(text, sizeof text, "%04d%02d%02d%02d%02d%02d", c.year, c.month, c.day, c.hour,
-                c.minute, c.second);
+  std::snprintf(text, sizeof text, "%08d%02d%02d%02d",
+                static_cast<int>((date.year * 100 + date.month) * 100 + date.day), second / 3600,
+                second / 60 % 60, second % 60);
   return text;
 }
 

@@ -13,7 +13,6 @@ struct CalendarTime {
 
 // Dates outside the years 1970..2200 are moved into this range.
 WallTime to_wall_time(const CalendarTime& time);
-CalendarTime to_calendar(WallTime time);
 // "20361120043302", the date format of mbedTLS.
 std::string to_digits(WallTime time);
 

@@ -5,9 +5,9 @@
 #include <openssl/sha.h>
 
 #include <algorithm>
-#include <cstring>
 
 #include "core/base/assert.h"
+#include "core/base/text.h"
 
 namespace es::crypto {
 
@@ -42,13 +42,8 @@ Digest sha256(std::string_view bytes) {
 }
 
 std::string to_hex(const Digest& digest) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
-  text.reserve(2 * digest.size());
-  for (const uint8_t byte : digest) {
-    text += kDigits[byte >> 4];
-    text += kDigits[byte & 15];
-  }
+  for (const uint8_t byte : digest) text += hex_text(byte, 2);
   return text;
 }
 

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "platform/linux/dataplane/nftables/nft_set.h"
-#include "platform/linux/dataplane/nftables/nftables.h"
 
 namespace es::dataplane {
 

@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "platform/linux/dataplane/netlink/attributes.h"
-#include "platform/linux/dataplane/netlink/netlink.h"
 
 namespace es::dataplane {
 

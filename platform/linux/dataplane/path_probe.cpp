@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/icmp_echo.h"
 #include "platform/linux/dataplane/probe_namespace.h"
@@ -33,10 +33,7 @@ uint32_t default_gateway() {
   if (tab == std::string::npos ||
       !std::string_view(routes).substr(tab).starts_with(kAnyDestination))
     return 0;
-  uint32_t gateway = 0;
-  std::from_chars(routes.data() + tab + kAnyDestination.size(), routes.data() + routes.size(),
-                  gateway, 16);
-  return ntohl(gateway);
+  return ntohl(leading_number<uint32_t>(routes.substr(tab + kAnyDestination.size()), 16));
 }
 
 // A request that cannot be sent is one that gets no answer.

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <string>
 #include <utility>
 
@@ -63,8 +62,7 @@ Availability availability_in(std::string_view table, const PortKey& port) {
     const size_t colon = start == line.npos ? line.npos : line.find(':', start + 2);
     const size_t state = colon == line.npos ? line.npos : line.find(' ', colon + 6);
     if (state == line.npos) continue;
-    uint32_t number = 0;
-    std::from_chars(line.data() + colon + 1, line.data() + colon + 5, number, 16);
+    const auto number = leading_number<uint32_t>(line.substr(colon + 1, 4), 16);
     const bool listens = port.first == PortProtocol::kUdp || line.substr(state + 1, 2) == "0A";
     if (number != port.second || !listens) continue;
     if (!is_loopback(line.substr(start + 2, colon - start - 2))) return Availability::kTaken;

@@ -1,7 +1,5 @@
 #include "platform/linux/layers/delta_archive.h"
 
-#include <algorithm>
-
 #include "core/base/big_endian.h"
 #include "core/base/text.h"
 #include "core/model/image_reference.h"

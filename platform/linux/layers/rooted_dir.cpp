@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::layers {
@@ -33,10 +34,8 @@ std::string name_of(const std::string& path) {
 
 // Returns the absolute path without links, with a slash at its end; empty if it is unknown.
 std::string real_path_of(const os::FileHandle& file) {
-  std::string path(RootedDir::kMaxPathBytes + 1, '\0');
-  const std::string link = "/proc/self/fd/" + std::to_string(file.get());
-  const ssize_t length = file ? readlink(link.c_str(), path.data(), path.size()) : 0;
-  return length > 0 ? path.substr(0, static_cast<size_t>(length)) + "/" : std::string();
+  const std::string path = os::link_target(AT_FDCWD, "/proc/self/fd/" + std::to_string(file.get()));
+  return path.empty() ? path : path + "/";
 }
 
 }  // namespace

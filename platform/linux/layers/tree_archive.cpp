@@ -5,9 +5,7 @@
 #include <sys/stat.h>
 #include <sys/vfs.h>
 
-#include <algorithm>
-#include <climits>
-
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 
@@ -23,12 +21,6 @@ bool is_kernel_filesystem(int directory) {
 }
 
 }  // namespace
-
-std::string link_target(int link) {
-  char target[PATH_MAX];
-  return {target,
-          static_cast<size_t>(std::max<ssize_t>(readlinkat(link, "", target, sizeof target), 0))};
-}
 
 Status TreeArchive::find_next() {
   while (!next_ && !levels_.empty()) {
@@ -69,7 +61,7 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
   if (S_ISFIFO(info.st_mode)) entry.kind = TarEntry::Kind::kFifo;
   if (S_ISLNK(info.st_mode)) {
     entry.kind = TarEntry::Kind::kSymlink;
-    entry.target = link_target(file.get());
+    entry.target = os::link_target(file.get(), "");
   }
   if (!S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode)) return member;
   os::FileHandle opened(open(("/proc/self/fd/" + std::to_string(file.get())).c_str(),

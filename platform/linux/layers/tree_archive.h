@@ -11,9 +11,6 @@
 
 namespace es::layers {
 
-// Returns the target of a symbolic link that was opened with O_PATH; empty for anything else.
-std::string link_target(int link);
-
 class TreeArchive final : public TarWriter {
  public:
   // `top`: opened with O_PATH. `name`: its name in the archive.

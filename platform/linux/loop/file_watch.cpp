@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <array>
-#include <climits>
 #include <utility>
 
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::loop {
@@ -27,11 +27,8 @@ std::string parent_directory(const std::string& path) {
 
 // The absolute path to which a symbolic link points; empty if `path` is none.
 std::string link_target(const std::string& path) {
-  std::array<char, PATH_MAX> bytes;
-  const ssize_t size = readlink(path.c_str(), bytes.data(), bytes.size());
-  if (size <= 0) return {};
-  const std::string target(bytes.data(), static_cast<size_t>(size));
-  return target.starts_with('/') ? target : parent_directory(path) + "/" + target;
+  const std::string target = os::link_target(AT_FDCWD, path);
+  return target.empty() || target.starts_with('/') ? target : parent_directory(path) + "/" + target;
 }
 
 }  // namespace

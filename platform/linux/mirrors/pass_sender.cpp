@@ -1,6 +1,5 @@
 #include "platform/linux/mirrors/pass_sender.h"
 
-#include <algorithm>
 #include <cstring>
 
 #include "core/wire/codec.h"

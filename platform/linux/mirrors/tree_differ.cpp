@@ -5,7 +5,6 @@
 #include <sys/vfs.h>
 
 #include <algorithm>
-#include <cerrno>
 
 #include "core/wire/codec.h"
 #include "platform/linux/os/os_error.h"

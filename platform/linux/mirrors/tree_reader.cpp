@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::mirrors {
@@ -92,10 +93,8 @@ class TreeScan {
       entry.target = old->second.target;
       return true;
     }
-    char target[PATH_MAX];
-    const ssize_t length = readlinkat(parent, name, target, sizeof target);
-    if (length > 0) entry.target.assign(target, static_cast<size_t>(length));
-    return length > 0;
+    entry.target = os::link_target(parent, name);
+    return !entry.target.empty();
   }
 
   const Entries& known_;

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <climits>
 
 #include "platform/linux/os/os_error.h"
 
@@ -86,6 +87,12 @@ Result<FileHandle> create_file(const std::string& path, std::string_view bytes, 
   if (fchmod(file.get(), mode) != 0) return os_error("cannot set the mode of " + path);
   if (!write_all(file.get(), bytes)) return os_error("cannot write " + path);
   return file;
+}
+
+std::string link_target(int directory, const std::string& name) {
+  char target[PATH_MAX];
+  const ssize_t size = readlinkat(directory, name.c_str(), target, sizeof target);
+  return {target, size < 0 ? 0 : static_cast<size_t>(size)};
 }
 
 bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }

@@ -38,4 +38,8 @@ bool write_all(int file, std::string_view bytes);
 
 bool exists(const std::string& path);
 
+// Returns the target of a symbolic link, as readlinkat(2) does. Empty if `name` is no link or cannot
+// be read; errno says why.
+std::string link_target(int directory, const std::string& name);
+
 }  // namespace es::os

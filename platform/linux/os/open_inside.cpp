@@ -6,8 +6,9 @@
 #include <sys/syscall.h>
 
 #include <algorithm>
-#include <optional>
 #include <vector>
+
+#include "platform/linux/os/file.h"
 
 namespace es::os {
 
@@ -31,13 +32,6 @@ std::string take_name(std::string& path) {
   return name;
 }
 
-std::optional<std::string> link_target(int directory, const std::string& name) {
-  char target[PATH_MAX];
-  const ssize_t size = readlinkat(directory, name.c_str(), target, sizeof target);
-  if (size < 0) return std::nullopt;  // not a link; opening it reports other errors
-  return std::string(target, static_cast<size_t>(size));
-}
-
 FileHandle fail_with(int code) {
   errno = code;
   return {};
@@ -57,10 +51,10 @@ FileHandle open_step_by_step(int root, std::string path, int flags, Links links)
       if (!ancestors.empty()) ancestors.pop_back();
       continue;
     }
-    if (const auto target = link_target(directory, component)) {
+    if (const std::string target = link_target(directory, component); !target.empty()) {
       if (links == Links::kRefused || ++followed > kMaxLinks) return fail_with(ELOOP);
-      if (target->starts_with('/')) ancestors.clear();
-      path.insert(0, *target);
+      if (target.starts_with('/')) ancestors.clear();
+      path.insert(0, target);
       continue;
     }
     if (path.empty())

@@ -1,5 +1,6 @@
 #include "platform/linux/os/process.h"
 
+#include <fcntl.h>
 #include <link.h>
 #include <malloc.h>
 #include <sys/auxv.h>
@@ -68,9 +69,7 @@ FileHandle copy_descriptor(const FileHandle& process, int number) {
 
 std::string program_path() {
   constexpr std::string_view kReplaced = " (deleted)";
-  std::string path(PATH_MAX, '\0');
-  const ssize_t length = readlink("/proc/self/exe", path.data(), path.size());
-  path.resize(static_cast<size_t>(std::max<ssize_t>(length, 0)));
+  std::string path = link_target(AT_FDCWD, "/proc/self/exe");
   if (path.ends_with(kReplaced)) path.resize(path.size() - kReplaced.size());
   return path;
 }

@@ -1,5 +1,8 @@
 #include "platform/linux/os/process_usage.h"
 
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -50,6 +53,26 @@ ProcessUsage process_usage() {
   if (const auto boot = boot_time())
     used.start_time_ns = (*boot + seconds(1) / sysconf(_SC_CLK_TCK) * field(kStartTime)).ns;
   return used;
+}
+
+uint64_t written_bytes(const std::string& path) {
+  constexpr size_t kWrittenSectorsColumn = 6;  // the kernel's Documentation/block/stat.rst
+  constexpr uint64_t kSectorBytes = 512;       // on every device, and in getrusage(2)
+  struct stat info{};
+  std::string statistics;
+  if (stat(path.c_str(), &info) == 0) {
+    statistics = read_small_file("/sys/dev/block/" + std::to_string(major(info.st_dev)) + ":" +
+                                 std::to_string(minor(info.st_dev)) + "/stat")
+                     .value_or("");
+  }
+  if (const auto all = split_nonempty(statistics, ' '); all.size() > kWrittenSectorsColumn)
+    return leading_number<uint64_t>(all[kWrittenSectorsColumn]) * kSectorBytes;
+  uint64_t sectors = 0;
+  for (const auto who : {RUSAGE_SELF, RUSAGE_CHILDREN}) {
+    struct rusage usage{};
+    if (getrusage(who, &usage) == 0) sectors += static_cast<uint64_t>(usage.ru_oublock);
+  }
+  return sectors * kSectorBytes;
 }
 
 }  // namespace es::os

@@ -1,29 +1,72 @@
 #include "platform/linux/runtime/bundle.h"
 
 #include <linux/capability.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
+#include <cstdint>
+#include <cstdlib>
 
+#include "core/base/text.h"
 #include "platform/linux/cgroup/limits.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/container_files.h"
-#include "platform/linux/runtime/etc_mount.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/oci_mounts.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
-#include "platform/linux/runtime/resource_limits.h"
 #include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/user_database.h"
 
 namespace es::runtime {
 
 namespace {
+
+// The values are those of a systemd service, with two exceptions. Servers need more than its 1,024
+// files. And RLIMIT_NPROC would count the processes of a user ID in all containers.
+// Returns one entry for each resource. `max_threads`: kernel.threads-max. Unless `may_raise`, no
+// limit exceeds the hard limit of this process, because the OCI runtime could not set it.
+std::vector<Ulimit> default_ulimits(int64_t max_threads, bool may_raise) {
+  constexpr uint64_t kNone = UINT64_MAX;  // -1 in a Ulimit
+  constexpr uint64_t kEightMiB = 8 << 20;
+  const std::string nr_open = os::read_small_file("/proc/sys/fs/nr_open").value_or("1048576");
+  const auto files = static_cast<uint64_t>(std::min(std::atoll(nr_open.c_str()), 524'288LL));
+  const uint64_t signals = max_threads > 0 ? static_cast<uint64_t>(max_threads) / 2 : kNone;
+  const struct {
+    const char* name;
+    decltype(RLIMIT_AS) resource;
+    uint64_t soft, hard;
+  } limits[] = {{"as", RLIMIT_AS, kNone, kNone},
+                {"core", RLIMIT_CORE, 0, kNone},
+                {"cpu", RLIMIT_CPU, kNone, kNone},
+                {"data", RLIMIT_DATA, kNone, kNone},
+                {"fsize", RLIMIT_FSIZE, kNone, kNone},
+                {"locks", RLIMIT_LOCKS, kNone, kNone},
+                {"memlock", RLIMIT_MEMLOCK, kEightMiB, kEightMiB},
+                {"msgqueue", RLIMIT_MSGQUEUE, 819'200, 819'200},
+                {"nice", RLIMIT_NICE, 0, 0},
+                {"nofile", RLIMIT_NOFILE, 65'536, files},
+                {"nproc", RLIMIT_NPROC, kNone, kNone},
+                {"rss", RLIMIT_RSS, kNone, kNone},
+                {"rtprio", RLIMIT_RTPRIO, 0, 0},
+                {"rttime", RLIMIT_RTTIME, kNone, kNone},
+                {"sigpending", RLIMIT_SIGPENDING, signals, signals},
+                {"stack", RLIMIT_STACK, kEightMiB, kNone}};
+  std::vector<Ulimit> ulimits;
+  for (const auto& limit : limits) {
+    uint64_t hard = limit.hard;
+    rlimit own{};
+    if (!may_raise && getrlimit(limit.resource, &own) == 0 && own.rlim_max != RLIM_INFINITY)
+      hard = std::min<uint64_t>(hard, own.rlim_max);
+    ulimits.push_back(
+        {limit.name, static_cast<int64_t>(std::min(limit.soft, hard)), static_cast<int64_t>(hard)});
+  }
+  return ulimits;
+}
 
 std::string host_file(const std::string& path) { return os::read_small_file(path).value_or(""); }
 
@@ -121,9 +164,7 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
                                   const OciRuntime& oci_runtime) {
   utsname names{};
   uname(&names);
-  int64_t max_threads = 0;
-  const std::string text = host_file("/proc/sys/kernel/threads-max");
-  std::from_chars(text.data(), text.data() + text.size(), max_threads);
+  const auto max_threads = leading_number<int64_t>(host_file("/proc/sys/kernel/threads-max"));
   const bool may_raise_limits =
       ((own_bounding_set() >> CAP_SYS_RESOURCE) & 1) != 0 && is_initial_user_namespace("/proc");
   return {options,

@@ -3,9 +3,9 @@
 #include <sys/prctl.h>
 
 #include <array>
-#include <charconv>
 #include <string_view>
 
+#include "core/base/text.h"
 #include "core/model/capability.h"
 
 namespace es::runtime {
@@ -74,11 +74,10 @@ Result<std::vector<std::string>> resolve_capabilities(const std::vector<std::str
 
 Status check_privileges(const std::string& proc_status) {
   constexpr std::string_view kKey = "CapEff:\t";
-  uint64_t effective = 0;
-  if (const size_t at = proc_status.find(kKey); at != std::string::npos) {
-    std::from_chars(proc_status.data() + at + kKey.size(), proc_status.data() + proc_status.size(),
-                    effective, 16);
-  }
+  const size_t at = proc_status.find(kKey);
+  const uint64_t effective =
+      at == std::string::npos ? 0
+                              : leading_number<uint64_t>(proc_status.substr(at + kKey.size()), 16);
   std::string missing;
   for (const RequiredCapability& one : kRequiredCapabilities) {
     if (effective >> one.number & 1) continue;

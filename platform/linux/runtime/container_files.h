@@ -1,9 +1,10 @@
 #pragma once
-// The content of /etc/hosts and /etc/resolv.conf in a container.
+// The files /etc/hosts and /etc/resolv.conf of a container: their content, and their file system.
 
 #include <string>
 #include <string_view>
 
+#include "core/base/result.h"
 #include "core/ports/runtime.h"
 
 namespace es::runtime {
@@ -22,5 +23,11 @@ std::string merge_resolv_conf(std::string_view own, std::string_view host);
 
 // Returns a "nameserver" line for each server in `dns`; empty if the node's servers are to be used.
 std::string name_server_lines(const DnsConfig& dns);
+
+// Mounts it at <task_directory>/etc. Errors: kIo.
+Status mount_etc(const std::string& task_directory);
+
+// A container that has started keeps its files. Does nothing if nothing is mounted.
+void unmount_etc(const std::string& task_directory);
 
 }  // namespace es::runtime

@@ -18,7 +18,7 @@
 #include "platform/linux/runtime/api_socket.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
-#include "platform/linux/runtime/etc_mount.h"
+#include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
 

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "core/base/text.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -45,18 +45,14 @@ std::vector<uint64_t> segment_starts(const std::string& directory) {
     if (!name.starts_with(kSegmentPrefix)) continue;
     name.remove_prefix(kSegmentPrefix.size());
     if (name.size() != kSegmentNameDigits) continue;
-    uint64_t start = 0;
-    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), start, 16);
-    if (error == std::errc() && end == name.data() + name.size()) starts.push_back(start);
+    if (const auto start = whole_number<uint64_t>(name, 16)) starts.push_back(*start);
   }
   std::sort(starts.begin(), starts.end());
   return starts;
 }
 
 std::string segment_path(const std::string& directory, uint64_t start) {
-  std::string path = directory + "/" + std::string(kSegmentPrefix);
-  for (int shift = 60; shift >= 0; shift -= 4) path += "0123456789abcdef"[start >> shift & 0xf];
-  return path;
+  return directory + "/" + std::string(kSegmentPrefix) + hex_text(start, kSegmentNameDigits);
 }
 
 Result<uint64_t> log_end(const std::string& directory) {

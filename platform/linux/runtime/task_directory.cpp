@@ -15,7 +15,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
-#include "platform/linux/runtime/etc_mount.h"
+#include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/secret_mounts.h"
 

@@ -1,7 +1,6 @@
 #include "platform/linux/runtime/task_records.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
@@ -21,10 +20,7 @@ constexpr std::pair<const char*, Duration HealthCheck::*> kHealthDurations[] = {
 
 int64_t number(const RecordLines& lines, std::string_view key) {
   const auto found = lines.find(key);
-  if (found == lines.end()) return 0;
-  int64_t value = 0;
-  std::from_chars(found->second.data(), found->second.data() + found->second.size(), value);
-  return value;
+  return found == lines.end() ? 0 : leading_number<int64_t>(found->second);
 }
 
 RecordLines read_record(const std::string& path) {

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <optional>
 
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
@@ -19,10 +19,8 @@ constexpr size_t kMaxDatabaseBytes = 1 << 20;         // bounds the memory for a
 constexpr uint32_t kMaxId = (uint32_t{1} << 31) - 1;  // Docker's limit
 
 std::optional<uint32_t> parse_id(std::string_view text) {
-  uint32_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error != std::errc() || end != text.data() + text.size() || id > kMaxId) return std::nullopt;
-  return id;
+  const auto id = whole_number<uint32_t>(text);
+  return id > kMaxId ? std::nullopt : id;
 }
 
 // Removes the part up to `separator` from `text` and returns it.

@@ -10,9 +10,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdio>
 #include <cstring>
 
+#include "core/base/big_endian.h"
+#include "core/model/arp.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
@@ -79,11 +80,10 @@ void send_arp_probe(int socket, const Interface& interface, const Mac& own) {
          sizeof broadcast);
 }
 
-std::string mac_text(const Mac& mac) {
-  std::array<char, 18> text{};
-  std::snprintf(text.data(), text.size(), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
-                mac[3], mac[4], mac[5]);
-  return text.data();
+;
+std::snprintf(text.data(), text.size(), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
+              mac[3], mac[4], mac[5]);
+return text.data();
 }
 
 }  // namespace
@@ -140,7 +140,9 @@ Result<std::vector<AddressConflict>> find_address_conflicts() {
         const std::string ip = ipv4_text(ntohl(one.address.s_addr));
         if (std::memcmp(packet.arp_spa, &one.address, sizeof packet.arp_spa) == 0 &&
             std::ranges::count(conflicts, ip, &AddressConflict::ip) == 0)
-          conflicts.push_back({ip, mac_text(sender)});
+          conflicts.push_back(
+              {ip, mac_text(read_big_endian(
+                       {reinterpret_cast<const char*>(sender.data()), sender.size()}))});
       }
     }
   }

@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 
@@ -50,11 +51,9 @@ bool copy_file(int from, int to, const char* name) {
 }
 
 bool copy_link_or_pipe(int from, int to, const char* name, const struct stat& info) {
-  std::string target(PATH_MAX, '\0');
   const bool is_made =
       S_ISLNK(info.st_mode)
-          ? readlinkat(from, name, target.data(), target.size()) > 0 &&
-                symlinkat(target.c_str(), to, name) == 0
+          ? symlinkat(os::link_target(from, name).c_str(), to, name) == 0
           : mkfifoat(to, name, 0600) == 0 && fchmodat(to, name, info.st_mode & 0777, 0) == 0;
   return is_made && fchownat(to, name, info.st_uid, info.st_gid, AT_SYMLINK_NOFOLLOW) == 0;
 }

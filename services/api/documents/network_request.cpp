@@ -1,11 +1,11 @@
 #include "services/api/documents/network_request.h"
 
 #include <array>
-#include <charconv>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "services/api/documents/shapes.h"
@@ -132,9 +132,8 @@ Status read_options(const Labels& options, NetworkSpec& spec) {
     if (name != kMtuOption)
       return Error{Errc::kUnsupported,
                    "option " + shortened(name) + " of networks is not supported"};
-    const char* const end = value.data() + value.size();
-    const auto read = std::from_chars(value.data(), end, spec.mtu);
-    if (read.ec != std::errc() || read.ptr != end || spec.mtu == 0)
+    spec.mtu = whole_number<decltype(spec.mtu)>(value).value_or(0);
+    if (spec.mtu == 0)
       return invalid(name + " must be a number of bytes, not \"" + shortened(value) + "\"");
   }
   return {};

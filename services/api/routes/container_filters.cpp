@@ -1,7 +1,6 @@
 #include "services/api/routes/container_filters.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
@@ -16,13 +15,6 @@ namespace {
 Error invalid_filter_value(std::string_view key, const std::string& value, std::string_view rule) {
   return invalid("invalid filter '" + std::string(key) + "=" + shortened(value) + "': must be " +
                  std::string(rule));
-}
-
-std::optional<uint32_t> filter_number(std::string_view text) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 // `choices`: "a, b, c".
@@ -65,7 +57,8 @@ Result<ContainerFilters> ContainerFilters::parse(const Call& call) {
   ES_CHECK(check_filter_choices(filters, "status",
                                 "created, restarting, running, removing, paused, exited, dead"));
   for (const std::string& value : filters.values("exited")) {
-    if (!filter_number(value)) return invalid_filter_value("exited", value, "an exit code");
+    if (!whole_number<uint32_t>(value))
+      return invalid_filter_value("exited", value, "an exit code");
   }
   ES_TRY(const std::optional<bool> is_task, filters.flag("is-task"));
   parsed.excludes_tasks_ = is_task == false;
@@ -80,8 +73,8 @@ Status ContainerFilters::add_port_ranges(const char* key, const char* member) {
   for (const std::string& value : filters_.values(key)) {
     const auto [numbers, protocol] = cut_at(value, '/');
     const auto [from, to] = cut_at(numbers, '-');
-    const auto first = filter_number(from);
-    const auto last = from == numbers ? first : filter_number(to);
+    const auto first = whole_number<uint32_t>(from);
+    const auto last = from == numbers ? first : whole_number<uint32_t>(to);
     if (!first || !last || *first > *last || *last > UINT16_MAX)
       return invalid_filter_value(key, value, "PORT[-PORT][/PROTOCOL]");
     ports_.push_back({*first, *last, std::string(protocol.empty() ? "tcp" : protocol), member});

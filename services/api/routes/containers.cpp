@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,16 +10,56 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
-#include "services/api/documents/host_config.h"
+#include "core/model/stack.h"
+#include "core/model/task_settings.h"
+#include "core/model/task_spec.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/container_filters.h"
 #include "services/api/routes/routes.h"
+#include "services/json/json.h"
+#include "services/json/json_fwd.h"
 #include "services/json/time_text.h"
 
 namespace es::api {
 
 namespace {
+
+// Adds the members for TaskSettings to "HostConfig".
+void add_task_settings(const TaskSpec& spec, json::Json& host_config) {
+  const Labels& labels = spec.container.labels;
+  const TaskSettings settings = task_settings_of(labels);
+  host_config["Devices"] = json::Json::array();
+  for (const DeviceMapping& device : settings.devices) {
+    json::Json& out = host_config[device.is_cdi() ? "DeviceRequests" : "Devices"].emplace_back();
+    if (device.is_cdi()) {
+      out["Driver"] = "cdi";
+      out["DeviceIDs"].push_back(device.host);
+      continue;
+    }
+    out["PathOnHost"] = device.host;
+    out["PathInContainer"] = device.container;
+    out["CgroupPermissions"] = device.permissions;
+  }
+  for (const auto& [name, label] :
+       {std::pair("DeviceCgroupRules", kDeviceRulesLabel), {"SecurityOpt", kSecurityOptLabel}}) {
+    const std::string list = label_value(labels, label);
+    json::Json& out = host_config[name];
+    if (!check_task_setting(label, list).ok()) continue;
+    for (const std::string_view one : split_nonempty(list, ','))
+      out.push_back(std::string(trimmed(one)));
+  }
+  json::Json& groups = host_config["GroupAdd"];
+  for (const auto* list : {&spec.container.groups, &settings.host_groups}) {
+    for (const std::string& group : *list) groups.push_back(group);
+  }
+  host_config["Privileged"] = settings.privileged;
+  host_config["PidMode"] = settings.host_pid ? "host" : "";
+  host_config["IpcMode"] = settings.ipc == IpcMode::kPrivate ? "private"
+                           : settings.ipc == IpcMode::kHost  ? "host"
+                                                             : "none";
+  host_config["ShmSize"] = settings.shm_bytes;
+}
 
 std::string_view container_state(const Task& task) {
   if (container_runs(task.status)) return "running";
@@ -134,9 +173,7 @@ Json summary_ports(StorageBackend& storage, const Task& task) {
   }
   for (const std::string& text : exposed) {
     const auto [digits, protocol] = cut_at(text, '/');
-    uint16_t number = 0;
-    std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    if (number != 0)
+    if (const auto number = leading_number<uint16_t>(digits); number != 0)
       ports.push_back({{"PrivatePort", number}, {"Type", protocol.empty() ? "tcp" : protocol}});
   }
   return ports;
@@ -144,9 +181,7 @@ Json summary_ports(StorageBackend& storage, const Task& task) {
 
 void list_containers(const CallPtr& call) {
   ES_REPLY_TRY(const ContainerFilters filters, call, ContainerFilters::parse(*call));
-  const std::string_view limit_text = call->query("limit");
-  size_t limit = 0;  // none; Docker's client sends -1 for this
-  std::from_chars(limit_text.data(), limit_text.data() + limit_text.size(), limit);
+  const auto limit = leading_number<size_t>(call->query("limit"));  // Docker sends -1 for none
   const bool shows_all = call->flag("all") || filters.includes_stopped() || limit != 0;
   std::vector<Task> tasks = call->tasks.local_tasks();
   std::ranges::sort(tasks, is_newer_container);

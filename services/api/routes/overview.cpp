@@ -1,9 +1,9 @@
 // /edgeswarm/v1/overview and /readings: the facts behind `status`, `node stats` and the dashboard.
 // services/status decides what is a problem (docs/decisions/0052).
 
-#include <charconv>
 #include <map>
 
+#include "core/base/text.h"
 #include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
 #include "services/api/documents/service_summary.h"
@@ -147,14 +147,11 @@ void show_local_overview(const CallPtr& call) {
 // other nodes. ?tasks=1 adds the readings of tasks, and ?timeout= shortens the wait, in ms.
 void show_readings(const CallPtr& call) {
   const std::string_view text = call->query("timeout");
-  int64_t timeout_ms = kMaxReadingsTimeoutMs;
-  if (!text.empty()) {
-    const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), timeout_ms);
-    if (code != std::errc() || end != text.data() + text.size() || timeout_ms < 1 ||
-        timeout_ms > kMaxReadingsTimeoutMs)
-      return call->fail(invalid("timeout: must be from 1 to " +
-                                std::to_string(kMaxReadingsTimeoutMs) + " milliseconds"));
-  }
+  const int64_t timeout_ms =
+      text.empty() ? kMaxReadingsTimeoutMs : whole_number<int64_t>(text).value_or(0);
+  if (timeout_ms < 1 || timeout_ms > kMaxReadingsTimeoutMs)
+    return call->fail(invalid("timeout: must be from 1 to " +
+                              std::to_string(kMaxReadingsTimeoutMs) + " milliseconds"));
   const bool with_tasks = call->flag("tasks");
   // Read now, as the other nodes do, so that two readings have the same distance on all of them.
   Json own;

@@ -1,7 +1,6 @@
 #include "services/api/streams/image_upload.h"
 
 #include "core/model/platform.h"
-#include "services/api/call.h"
 
 namespace es::api {
 

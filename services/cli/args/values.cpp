@@ -1,7 +1,6 @@
 #include "services/cli/args/values.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 
 #include "platform/linux/os/file.h"
@@ -81,13 +80,9 @@ std::map<std::string, std::string> key_values(const std::vector<std::string>& te
 }
 
 Result<uint32_t> parse_mode(const KeyValue& field) {
-  const std::string& text = field.value;
-  uint32_t mode = 0;
-  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), mode, 8);
-  if (text.empty() || code != std::errc() || end != text.data() + text.size() || mode > 07777) {
-    return invalid(field.key + " must be an octal number, for example 0750");
-  }
-  return mode;
+  if (const auto mode = whole_number<uint32_t>(field.value, 8); mode && *mode <= 07777)
+    return *mode;
+  return invalid(field.key + " must be an octal number, for example 0750");
 }
 
 std::string resolve_env(const std::string& text) {

@@ -10,9 +10,9 @@
 #include "core/state/tables.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/backup/summary.h"
+#include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/client/image_loading.h"
 #include "services/schema/restore.h"
 
 namespace es::cli::backup {

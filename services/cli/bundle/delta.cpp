@@ -8,8 +8,8 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/archive_upload.h"
+#include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
-#include "services/cli/client/image_loading.h"
 #include "services/images/image_config.h"
 
 namespace es::cli::bundle {

@@ -10,10 +10,10 @@
 #include "platform/linux/layers/delta_writer.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/client/image_loading.h"
 #include "services/images/image_config.h"
 
 namespace es::cli {

@@ -3,8 +3,8 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/device_text.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/format/node_text.h"
 
 namespace es::cli {
 

@@ -6,9 +6,9 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/board_text.h"
-#include "services/cli/format/floating_text.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
+#include "services/cli/format/node_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -3,6 +3,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <string>
+
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/model/manager_policy.h"
@@ -13,7 +15,6 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/join_lines.h"
 #include "services/json/json.h"
 #include "services/json/write.h"
 #include "services/schema/join.h"
@@ -21,6 +22,11 @@
 namespace es::cli {
 
 namespace {
+
+std::string join_lines(const std::string& role, const std::string& token) {
+  return "To add a " + role + ", run this command on the other board:\n\n    edgeswarm join " +
+         token + "\n";
+}
 
 void declare_network_plan(Syntax& syntax, Json& body) {
   const auto number = [&body](const char* name) {

@@ -11,10 +11,10 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/board_text.h"
-#include "services/cli/format/device_text.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/format/node_text.h"
 #include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
 

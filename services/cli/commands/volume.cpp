@@ -9,7 +9,7 @@
 #include "platform/linux/os/file.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
-#include "services/cli/client/archive_download.h"
+#include "services/cli/client/archives.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"

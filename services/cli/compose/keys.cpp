@@ -1,7 +1,5 @@
 #include "services/cli/compose/keys.h"
 
-#include <algorithm>
-
 #include "core/base/text.h"
 #include "services/cli/compose/project.h"
 

@@ -1,7 +1,5 @@
 #include "services/cli/dashboard/access.h"
 
-#include <algorithm>
-
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/identity/constant_time.h"

@@ -8,7 +8,7 @@
 #include "platform/linux/dataplane/names.h"
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
-#include "services/cli/format/floating_text.h"
+#include "services/cli/format/node_text.h"
 #include "services/schema/checks.h"
 
 namespace es::cli {

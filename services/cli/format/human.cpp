@@ -1,7 +1,6 @@
 #include "services/cli/format/human.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdio>
 
 #include "core/base/utf8.h"

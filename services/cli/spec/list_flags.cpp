@@ -4,7 +4,6 @@
 
 #include "core/model/address.h"
 #include "core/model/network.h"
-#include "services/cli/args/file_text.h"
 #include "services/cli/args/mount_text.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/args/values.h"

@@ -1,7 +1,6 @@
 #include "services/cli/stack/relative_binds.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 #include "core/base/ascii.h"

@@ -1,9 +1,12 @@
 #include "services/daemon/host/docker_link.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <string_view>
 #include <tuple>
+
+#include "platform/linux/os/file.h"
 
 namespace es::daemon {
 
@@ -21,9 +24,7 @@ DockerLink::DockerLink(const std::string& socket)
 }
 
 DockerLink::~DockerLink() {
-  char target[kDockerLinkTarget.size() + 1];
-  const ssize_t size = is_default_ ? readlink(kDockerLinkPath, target, sizeof target) : -1;
-  if (size > 0 && std::string_view(target, static_cast<size_t>(size)) == kDockerLinkTarget)
+  if (is_default_ && os::link_target(AT_FDCWD, kDockerLinkPath) == kDockerLinkTarget)
     unlink(kDockerLinkPath);
 }
 

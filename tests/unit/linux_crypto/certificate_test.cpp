@@ -52,7 +52,11 @@ TEST_CASE("calendar: known dates both ways") {
     CAPTURE(c.digits);
     const WallTime time{c.seconds * 1'000'000'000};
     CHECK(to_digits(time) == c.digits);
-    CHECK(to_wall_time(to_calendar(time)) == time);
+    const auto part = [&](size_t at, size_t size) {
+      return std::stoi(std::string(c.digits).substr(at, size));
+    };
+    CHECK(to_wall_time(
+              {part(0, 4), part(4, 2), part(6, 2), part(8, 2), part(10, 2), part(12, 2)}) == time);
   }
   CHECK(to_digits(WallTime{-5}) == "19700101000000");
   CHECK(to_digits(WallTime{INT64_MAX}) == "22001231235959");

@@ -1,8 +1,10 @@
 #pragma once
-// The request that loads an image archive, and its response.
+// Archives between a client and the daemon: loading images, and saving what the daemon sends.
 
+#include <string>
 #include <string_view>
 
+#include "core/base/result.h"
 #include "services/cli/console.h"
 #include "services/http/client.h"
 
@@ -17,5 +19,11 @@ http::ClientRequest load_request(bool quiet);
 // Prints the daemon's response, which has one JSON object per line. Errors: kIo if the response
 // reports an error; kInvalid if it is not JSON.
 Status print_load_response(const Console& console, std::string_view lines, bool quiet);
+
+// GETs `target`. Replaces `path` atomically and durably, because it may be on a USB stick that is
+// about to be unplugged; empty: standard output. Errors: those of EngineClient::request(); kInvalid;
+// kIo.
+Status download_archive(const std::string& endpoint, const std::string& target,
+                        const std::string& path);
 
 }  // namespace es::cli

@@ -1,8 +1,9 @@
 #pragma once
-// The devices of a node, for `device ls` and `node inspect --pretty`.
+// The devices and the floating address of a node, as text for people.
 
 #include <string>
 
+#include "services/cli/client/document.h"
 #include "services/json/json_fwd.h"
 
 namespace es::cli {
@@ -13,5 +14,9 @@ std::string usb_text(const json::Json& device);
 std::string device_list_text(const json::Json& device, const char* pointer);
 // Formats the member "Devices" of a node's description; empty if there are none.
 std::string device_lines(const json::Json& devices);
+
+// Returns one line with the address, its holder and any error. `floating`: Swarm.FloatingAddr of
+// /info.
+std::string floating_text(const Json& floating);
 
 }  // namespace es::cli

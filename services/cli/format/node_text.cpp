@@ -1,4 +1,4 @@
-#include "services/cli/format/device_text.h"
+#include "services/cli/format/node_text.h"
 
 #include "services/cli/client/document.h"
 #include "services/cli/format/inspect.h"
@@ -31,6 +31,18 @@ std::string device_lines(const Json& devices) {
     add("Used by", device_list_text(device, "/Tasks"));
   }
   return out;
+}
+
+std::string floating_text(const Json& floating) {
+  std::string text = text_at(floating, "/Addr");
+  const std::string name = text_at(floating, "/Holder");
+  const std::string ip = text_at(floating, "/HolderAddr");
+  const std::string error = text_at(floating, "/Error");
+  if (!ip.empty()) text += ", held by " + (name.empty() ? ip : name + " (" + ip + ")");
+  if (!error.empty()) return text + ": " + error;
+  if (!flag_at(floating, "/OnLAN"))
+    text += ": the holder is unknown, because this node has no link to that network";
+  return text;
 }
 
 }  // namespace es::cli

@@ -1,4 +1,5 @@
 #pragma once
+// What all documents of /edgeswarm/v1 have in common. docs/formats/api.md is made from this directory.
 
 #include <array>
 #include <cstdint>
@@ -6,6 +7,10 @@
 #include "core/base/fields.h"
 
 namespace es::schema {
+
+// Unlike Docker's documents, these have every member that is not optional (services/json/write.h).
+template <class Document>
+void writes_defaults(const Document&);
 
 // Docker's names for the local state of a node.
 enum class SwarmState : uint8_t { kInactive, kPending, kActive, kError, kLocked };
