@@ -38,8 +38,8 @@ std::string text_of(const Labels& labels) {
 }
 
 // The placeholders in one setting, or with `file_function`, in one file. All values are strings.
-// Nodes of different versions must agree on which templates are valid, so this accepts no more than
-// older versions do.
+// Nodes of different versions must agree on which templates are valid, so an extension of this
+// dialect needs a new feature level.
 class PlaceholderDialect final : public text_template::Dialect {
   using Call = text_template::Call;
   using Value = text_template::Value;
@@ -112,7 +112,7 @@ class PlaceholderDialect final : public text_template::Dialect {
       if (!is_first) ES_CHECK(call.evaluator().append(out, separator.text));
       ES_CHECK(call.evaluator().append(out, word.text));
     }
-    call.evaluator().scanner().skip_blanks();  // so " -}}" is refused here, as older versions do
+    call.evaluator().scanner().skip_blanks();  // so " -}}" is refused here
     return text_template::string_value(std::move(out));
   }
 

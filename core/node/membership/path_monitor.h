@@ -17,21 +17,22 @@
 
 namespace es::node {
 
-// From a change to the probe. Merges changes, and lets other nodes apply the same network state.
+// The delay between a network change and the next probe. It merges changes, and lets other nodes
+// apply the same network state.
 constexpr Duration kPathProbeDelay = milliseconds(250);
 // However often something changes, a path is probed at most once in this time.
 constexpr Duration kMinPathProbeInterval = seconds(2);
 // A task that starts on another node causes a probe if the last one is at least this old.
 constexpr Duration kPathProbeMaxAge = seconds(10);
-// Between the starts of the probes of a failed path. The first is kMinPathProbeInterval.
+// The longest interval between the probes of a failed path. The first is kMinPathProbeInterval.
 constexpr Duration kMaxPathProbeBackoff = seconds(16);
 // Probes in a row after which a path has failed. Each takes a second; together, they must outlast
 // the time in which gossip suspects a node that has lost its power.
 constexpr int kPathFailureThreshold = 4;
-// The same, if the other end already reports the failure.
+// Failed probes after which a path is down, if the peer also reports it as down.
 constexpr int kConfirmedPathFailureThreshold = 2;
-// The same, if gossip has never heard of the node. Must outlast kUnknownGracePeriod, after which
-// the leader names a node that is switched off as absent.
+// Failed probes after which a path is down, if gossip has never heard of the peer. They must outlast
+// kUnknownGracePeriod, after which the leader names a node that is switched off as absent.
 constexpr int kUnseenPathFailureThreshold = 10;
 // Behind NAT, a node dies and returns in gossip again and again. If it reports the dead path
 // itself, that path counts as dead until the node has been silent for this long.

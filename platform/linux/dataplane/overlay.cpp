@@ -312,9 +312,8 @@ void Overlay::open() {
   const uint32_t mtu = usable_mtu(device_mtu(*ip) - kVxlanOverheadBytes);
   const VxlanDevice tunnel{kOverlayDevice, vtep_of(here_), mtu, *ip};
   // An earlier daemon may have left the same device, with connections that go on.
-  const std::string marker =
-      ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) +
-      (here_.tunnel_secret == 0 ? "" : " " + std::to_string(tunnel.vtep.vni)) + "\n";
+  const std::string marker = ipv4_text(here_.address) + " " + here_.ip + " " + std::to_string(mtu) +
+                             " " + std::to_string(tunnel.vtep.vni) + "\n";
   if (os::read_small_file(marker_path_).value_or("") != marker) close();
   mtu_ = mtu;
   if (if_nametoindex(kOverlayDevice) == 0) {

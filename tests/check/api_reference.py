@@ -1,0 +1,104 @@
+#!/usr/bin/env python3
+"""Writes docs/formats/api.md from the routes of /edgeswarm/v1 and the field lists in services/schema.
+
+usage: api_reference.py
+
+The descriptions are the comments of the structs and of their members. test_api_reference.py fails if the page is out of date.
+"""
+import pathlib
+import re
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGE = ROOT / "docs/formats/api.md"
+ACCESS = {"kAnyNode": "any node", "kManager": "a manager", "kLinearizable": "a manager"}
+SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "WallTime": "time", "Labels": "object of strings",
+           "Duration": "nanoseconds"}
+INTRODUCTION = """# The API at /edgeswarm/v1
+
+<!-- tests/check/api_reference.py writes this page from the field lists in services/schema. -->
+
+The daemon serves these routes beside Docker's Engine API, on the same socket:
+
+    curl --unix-socket /run/edgeswarm/docker.sock http://localhost/edgeswarm/v1/overview
+
+A newer version may add members, so ignore those that you do not know. A member marked *optional* is absent if it has no
+value. In the objects about boards and their readings, members that are zero, false or empty are absent, too. Times are in
+RFC 3339 format. Routes without a document below take and return those of Docker, or a stream.
+
+## Errors
+
+An error has the members `message`, which is for people and may change, and `reason`. Scripts should use the HTTP status
+and the [reason](#reason). Docker's routes have this member, too. It is absent if the error has no reason of its own.
+"""
+
+
+def headers(*directories):
+    return [path.read_text() for directory in directories for path in sorted((ROOT / directory).glob("*.h"))]
+
+
+def prose(comments):
+    return " ".join(text.strip() for text in re.findall(r"//(.*)", comments or "")).replace("|", "\\|")
+
+
+def definitions(texts):
+    """The structs with a field list, and the enumerations with names: {name: (comment, body, text of the header)}."""
+    pattern = r"^((?://.*\n)*)(?:struct|enum class) (\w+)\b[^;{\n]*\{((?s:.*?))(?:^\};|(?<=\w)\s?\};$)"
+    return {found[2]: (prose(found[1]), found[3], text) for text in texts for found in re.finditer(pattern, text, re.M)}
+
+
+class Page:
+    def __init__(self):
+        self.own = definitions(headers("services/schema"))
+        self.known = definitions(headers("core/base", "core/model", "core/wire")) | self.own
+        self.pending = [name for name, (_, body, _) in self.own.items() if "fields()" in body] + ["Reason"]
+
+    def type_text(self, kind):
+        if wrapper := re.fullmatch(r"std::(optional|vector|map)<(?:std::string, )?(.*)>", kind):
+            return {"optional": "{}, optional", "vector": "list of {}", "map": "object of {}"}[wrapper[1]].format(self.type_text(wrapper[2]))
+        if re.fullmatch(r"u?int\d+_t", kind):
+            return "integer"
+        if kind.endswith("Id"):
+            return "ID"
+        if kind in SCALARS:
+            return SCALARS[kind]
+        name = kind.split("::")[-1]
+        if name not in self.pending:
+            self.pending.append(name)
+        return f"[{name}](#{name.lower()})"
+
+    def struct_rows(self, body):
+        yield "| member | type | meaning |\n|---|---|---|"
+        for name, member in re.findall(r'field\(\d+,\s*"(\w+)",\s*&\w+::(\w+)\)', body):
+            found = re.search(rf"((?:^  //.*\n)*)^  ([\w:<>, ]+) {member}(?: = [^;]*)?;( *//.*)?", body, re.M)
+            yield f"| `{name}` | {self.type_text(found[2])} | {prose(found[1] + (found[3] or ''))} |"
+
+    def enum_rows(self, name, body, text):
+        names = re.search(rf"enum_names\({name}\) \{{(.*?)\n\}}", text, re.S)[1]
+        rows = [(word, prose((re.search(rf"\b{value}\b[^,\n]*,( *//.*)", body) or ("", ""))[1]))
+                for value, word in re.findall(r'EnumName\{(?:\w+::)?(\w+),\s*"(.*?)"\}', names)]
+        if not any(meaning for _, meaning in rows):
+            yield "One of " + ", ".join(f'`"{word}"`' for word, _ in rows) + "."
+            return
+        yield "| value | meaning |\n|---|---|"
+        yield from (f"| `{word}` | {meaning} |" for word, meaning in rows)
+
+    def sections(self):
+        for name in self.pending:  # grows with each type that a member has
+            comment, body, text = self.known[name]
+            rows = self.struct_rows(body) if "fields()" in body else self.enum_rows(name, body, text)
+            yield f"### {name}\n\n" + (comment + "\n\n" if comment else "") + "\n".join(rows) + "\n"
+
+
+def route_table():
+    routes = [found for path in (ROOT / "services").rglob("*.cpp")
+              for found in re.findall(r'Route\{"(\w+)",\s*"/edgeswarm/v1(.*?)",\s*(?:api::)?Access::(\w+)', path.read_text())]
+    rows = [f"| `{method} {path.replace('{}', 'NAME')}` | {ACCESS[access]} |\n" for method, path, access in sorted(routes, key=lambda one: one[1::-1])]
+    return "## Routes\n\n| route | served by |\n|---|---|\n" + "".join(rows)
+
+
+def page_text():
+    return "\n".join([INTRODUCTION, route_table(), "## Documents\n", *Page().sections()])
+
+
+if __name__ == "__main__":
+    PAGE.write_text(page_text())
