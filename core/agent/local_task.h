@@ -50,7 +50,6 @@ struct TaskRecord {
     return field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status),
                       field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint));
   }
-  bool operator==(const TaskRecord&) const = default;
 };
 
 struct TaskDevices {

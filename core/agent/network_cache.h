@@ -28,7 +28,6 @@ struct NetworkRecord {
   wire::NetworkState state;
 
   static constexpr auto fields() { return field_list(field(1, "Fact", &NetworkRecord::state)); }
-  bool operator==(const NetworkRecord&) const = default;
 };
 
 class NetworkCache {

@@ -9,7 +9,7 @@
 #include "core/dispatcher/volume_assignments.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_devices.h"
-#include "core/state/bare_task.h"
+#include "core/state/change.h"
 
 namespace es::dispatcher {
 

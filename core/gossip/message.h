@@ -74,7 +74,6 @@ struct Rumour {
   static constexpr auto fields() {
     return field_list(field(1, "Record", &Rumour::record), field(2, "Reporter", &Rumour::reporter));
   }
-  bool operator==(const Rumour&) const = default;
 };
 
 // A direct probe (SWIM §3.1), or a challenge.
@@ -87,7 +86,6 @@ struct Ping {
     return field_list(field(1, "Sequence", &Ping::sequence), field(2, "Target", &Ping::target),
                       field(3, "Digest", &Ping::digest));
   }
-  bool operator==(const Ping&) const = default;
 };
 
 // Asks the receiver to probe `target` for the sender: SWIM's ping-req (§3.1).
@@ -101,7 +99,6 @@ struct PingRequest {
                       field(2, "Target", &PingRequest::target),
                       field(3, "Address", &PingRequest::address));
   }
-  bool operator==(const PingRequest&) const = default;
 };
 
 // The reply to a Ping, directly or through a relay.
@@ -115,7 +112,6 @@ struct Ack {
     return field_list(field(1, "Sequence", &Ack::sequence), field(2, "Node", &Ack::node),
                       field(3, "Digest", &Ack::digest), field(4, "Incarnation", &Ack::incarnation));
   }
-  bool operator==(const Ack&) const = default;
 };
 
 // A relay's reply that the target sent no ack. It shows that the requester's own link works
@@ -124,19 +120,16 @@ struct Nack {
   uint64_t sequence = 0;
 
   static constexpr auto fields() { return field_list(field(1, "Sequence", &Nack::sequence)); }
-  bool operator==(const Nack&) const = default;
 };
 
 // Requests the member table. The joiner's own record is among the rumours.
 struct Join {
   static constexpr auto fields() { return field_list(); }
-  bool operator==(const Join&) const = default;
 };
 
 // An empty body, for a packet that only carries rumours.
 struct Spread {
   static constexpr auto fields() { return field_list(); }
-  bool operator==(const Spread&) const = default;
 };
 
 using Body = std::variant<Ping, PingRequest, Ack, Nack, Join, Spread>;
@@ -154,7 +147,6 @@ struct Packet {
                       field(3, "Body", &Packet::body), field(4, "Rumours", &Packet::rumours),
                       field(5, "Start", &Packet::start), field(6, "Number", &Packet::number));
   }
-  bool operator==(const Packet&) const = default;
 };
 
 struct TableSync {
@@ -176,7 +168,6 @@ struct TableSync {
                       field(5, "Start", &TableSync::start), field(6, "Number", &TableSync::number),
                       field(7, "Sequence", &TableSync::sequence));
   }
-  bool operator==(const TableSync&) const = default;
 };
 
 // Errors of both: kCorrupt for bytes that no version writes. All values in the result are in range.

@@ -17,8 +17,6 @@ constexpr Duration kBackdating = hours(1);  // for programs that check the dates
 struct CertificateDates {
   WallTime not_before;
   WallTime not_after;
-
-  bool operator==(const CertificateDates&) const = default;
 };
 
 // The dates of a certificate that the leader issues at `now`. Limits `validity` to

@@ -20,8 +20,6 @@ struct ArpPacket {
   uint32_t sender_ip = 0;  // 0 in a probe (RFC 5227 §2.1.1)
   uint64_t target_mac = 0;
   uint32_t target_ip = 0;  // equals sender_ip in an announcement (RFC 5227 §2.3)
-
-  bool operator==(const ArpPacket&) const = default;
 };
 
 std::string encode_arp(const ArpPacket& packet);

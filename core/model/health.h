@@ -67,7 +67,6 @@ struct Health {
                       field(2, "FailingStreak", &Health::failing_streak),
                       field(3, "Log", &Health::log));
   }
-  bool operator==(const Health&) const = default;
 };
 
 }  // namespace es

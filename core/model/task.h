@@ -124,13 +124,14 @@ constexpr auto enum_names(TaskReason) {
 struct TaskStatus {
   WallTime timestamp;  // of the node that observed it
   TaskState state = TaskState::kNew;
+  TaskReason reason = TaskReason::kNone;
   std::string message;  // "started", "preparing"; a pending reason
   std::string err;      // why it failed, in one sentence
   ContainerStatus container;
   Restarts restarts = {};
-  TaskReason reason = TaskReason::kNone;
-  // The command that the scheduler recommends for a pending task; empty if it recommends none.
-  std::string advice = {};
+  // The command that the scheduler recommends for a pending task; empty if it recommends none. Few
+  // tasks have one, and an empty Shared is smaller than an empty string.
+  Shared<std::string> advice = {};
 
   static constexpr auto fields() {
     using T = TaskStatus;

@@ -31,7 +31,6 @@ struct CommandRequest {
     return field_list(field(1, "Request", &CommandRequest::request),
                       field(2, "Command", &CommandRequest::command));
   }
-  bool operator==(const CommandRequest&) const = default;
 };
 
 struct CommandReply {
@@ -51,7 +50,6 @@ struct CommandReply {
                       field(6, "NotLeader", &C::not_leader),
                       field(7, "ErrorReason", &C::error_reason));
   }
-  bool operator==(const CommandReply&) const = default;
 };
 
 // Returns the reply that fails `request` with `error`.
@@ -68,7 +66,6 @@ struct LeaderHello {
     return field_list(field(1, "Term", &LeaderHello::term),
                       field(2, "Leader", &LeaderHello::leader));
   }
-  bool operator==(const LeaderHello&) const = default;
 };
 
 // A manager that does not lead replies to a Register with this. An empty leader means that it knows
@@ -86,7 +83,6 @@ struct NotLeader {
 // The node is no longer a member. It stops its tasks and forgets the cluster.
 struct Removed {
   static constexpr auto fields() { return field_list(); }
-  bool operator==(const Removed&) const = default;
 };
 
 // A member leaves voluntarily.
@@ -97,7 +93,6 @@ struct Leaving {
   static constexpr auto fields() {
     return field_list(field(1, "NeverStarted", &Leaving::never_started));
   }
-  bool operator==(const Leaving&) const = default;
 };
 
 // Two boards claim to be this node. Each one replies with the incarnation of its own start
@@ -109,7 +104,6 @@ struct IdentityChallenge {
   static constexpr auto fields() {
     return field_list(field(1, "Question", &IdentityChallenge::nonce));
   }
-  bool operator==(const IdentityChallenge&) const = default;
 };
 
 // The reply to an IdentityChallenge. Clones of an only manager also send it to each other, with
@@ -127,7 +121,6 @@ struct IdentityReply {
                       field(2, "Incarnation", &IdentityReply::incarnation),
                       field(3, "Age", &IdentityReply::age), field(4, "Term", &IdentityReply::term));
   }
-  bool operator==(const IdentityReply&) const = default;
 };
 
 // Of two boards with one identity, the board with this incarnation is fenced. Sent to both.
@@ -139,7 +132,6 @@ struct FenceClone {
     return field_list(field(1, "Incarnation", &FenceClone::incarnation),
                       field(2, "Starts", &FenceClone::starts));
   }
-  bool operator==(const FenceClone&) const = default;
 };
 
 // The leader's tables have this state hash at this index (core/node/manager/state_hash_log.h).
@@ -154,7 +146,6 @@ struct StateHashCheck {
                       field(2, "Index", &StateHashCheck::index),
                       field(3, "History", &StateHashCheck::state_hash));
   }
-  bool operator==(const StateHashCheck&) const = default;
 };
 
 // Sent to the leader that has the sender's session: another board with the same identity claims to
@@ -165,7 +156,6 @@ struct IdentityConflict {
   static constexpr auto fields() {
     return field_list(field(1, "Address", &IdentityConflict::address));
   }
-  bool operator==(const IdentityConflict&) const = default;
 };
 
 // Add alternatives only at the end, because their numbers are their positions.

@@ -88,7 +88,7 @@ void enforce_on_service(Round& round, RestartSupervisor& restarts, ServiceId id)
 }
 
 TaskStatus status_to_record(const Task& task, TaskStatus seen) {
-  seen.advice.clear();  // only the scheduler may recommend a command
+  seen.advice = {};  // only the scheduler may recommend a command
   if (task.status.reason != TaskReason::kEvicted || is_terminal(task.status.state)) return seen;
   seen.message = kMessage;
   seen.err = kEvictionError;

@@ -12,8 +12,6 @@ namespace es::ports {
 struct LanLink {
   uint32_t own_ip = 0;     // of the interface; 0: none has a carrier, or it cannot be used
   std::string error = {};  // why it cannot be used; empty if there is none
-
-  bool operator==(const LanLink&) const = default;
 };
 
 class Lan {

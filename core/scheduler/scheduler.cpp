@@ -172,7 +172,7 @@ class Round {
   void mark_pending(const Task& task, const PendingReason& why) {
     const Ref<Task> current = draft_.task(task.id);
     if (!state::needs_node(*current) ||
-        (current->status.err == why.text && current->status.advice == why.advice))
+        (current->status.err == why.text && *current->status.advice == why.advice))
       return;
     Task waiting = *current;
     waiting.status.timestamp = wall_;

@@ -44,4 +44,13 @@ std::vector<std::vector<Action>> split(std::vector<Action> actions, size_t max_a
   return runs;
 }
 
+Task without_spec(const Task& task) {
+  Task bare;
+  for_each_field(bare, [&](const auto& one, auto& value) {
+    if constexpr (!std::is_same_v<std::remove_cvref_t<decltype(value)>, Shared<TaskSpec>>)
+      value = task.*(one.member);
+  });
+  return bare;
+}
+
 }  // namespace es::state

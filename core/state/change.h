@@ -13,6 +13,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/task.h"
 #include "core/state/objects.h"
 
 namespace es::state {
@@ -107,7 +108,6 @@ struct Change {
     return field_list(field(1, "ID", &Change::id), field(2, "StampedAt", &Change::stamped_at),
                       field(3, "Actions", &Change::actions));
   }
-  bool operator==(const Change&) const = default;
 };
 
 // Decodes the change in a log entry. `level`: the feature level of the manager that reads it.
@@ -119,5 +119,8 @@ Result<Change> read_change(std::string_view bytes, uint32_t level);
 std::vector<std::vector<Action>> split(std::vector<Action> actions,
                                        size_t max_actions = kMaxChangeActions,
                                        size_t max_bytes = kMaxChangeBytes);
+
+// Returns a copy of `task` with an empty spec.
+Task without_spec(const Task& task);
 
 }  // namespace es::state

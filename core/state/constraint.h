@@ -22,8 +22,6 @@ struct Constraint {
   std::string key;    // blanks trimmed
   bool equal = true;  // false: !=
   std::string value;  // blanks trimmed
-
-  bool operator==(const Constraint&) const = default;
 };
 
 // Parses "KEY==VALUE" or "KEY!=VALUE". Errors: kInvalid. The message contains the expression and

@@ -1,6 +1,6 @@
 #include "core/state/growth.h"
 
-#include "core/state/bare_task.h"
+#include "core/state/change.h"
 #include "core/wire/codec.h"
 
 namespace es::state {

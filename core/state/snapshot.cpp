@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "core/state/bare_task.h"
+#include "core/state/change.h"
 #include "core/state/tables.h"
 #include "core/wire/codec.h"
 
@@ -30,7 +30,6 @@ struct TaskLike {
   static constexpr auto fields() {
     return field_list(field(1, "Task", &TaskLike::task), field(2, "Like", &TaskLike::like));
   }
-  bool operator==(const TaskLike&) const = default;
 };
 
 // The first task with each spec, which is written in full. Versions of a service may share a spec,

@@ -36,7 +36,6 @@ struct ImageSearch {
                       field(6, "NeedsRoot", &I::needs_root), field(7, "Excluded", &I::excluded),
                       field(8, "Slow", &I::slow));
   }
-  bool operator==(const ImageSearch&) const = default;
 };
 
 // From the leader: asks whether the receiver has an image.
@@ -44,7 +43,6 @@ struct ImagePoll {
   ImageSearch search;
 
   static constexpr auto fields() { return field_list(field(1, "Search", &ImagePoll::search)); }
-  bool operator==(const ImagePoll&) const = default;
 };
 
 // A node has the image, or is fetching it.
@@ -125,7 +123,6 @@ struct BlobRequest {
                       field(5, "Omitted", &B::omitted), field(6, "RangeStart", &B::range_start),
                       field(7, "RangeBytes", &B::range_bytes), field(8, "Image", &B::image));
   }
-  bool operator==(const BlobRequest&) const = default;
 };
 
 struct BlobChunk {
@@ -147,7 +144,6 @@ struct BlobChunk {
                       field(5, "EntityTag", &B::entity_tag), field(6, "PartBytes", &B::part_bytes),
                       field(7, "WaitedUs", &B::waited_us), field(8, "Receivers", &B::receivers));
   }
-  bool operator==(const BlobChunk&) const = default;
 };
 
 }  // namespace es::wire

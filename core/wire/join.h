@@ -38,7 +38,6 @@ struct JoinRequest {
         field(7, "RemoteIP", &J::remote_ip), field(8, "FeatureLevel", &J::feature_level),
         field(9, "Incarnation", &J::incarnation));
   }
-  bool operator==(const JoinRequest&) const = default;
 };
 
 // Everything that a new member needs.
@@ -103,7 +102,6 @@ struct JoinReply {
         field(7, "OtherAuthorities", &J::other_ca_certificates),
         field(8, "UnlockKey", &J::unlock_key));
   }
-  bool operator==(const JoinReply&) const = default;
 };
 
 // A member asks for a certificate with the role that the leader says it has.
@@ -113,7 +111,6 @@ struct CertificateRequest {
   static constexpr auto fields() {
     return field_list(field(1, "SigningRequest", &CertificateRequest::signing_request));
   }
-  bool operator==(const CertificateRequest&) const = default;
 };
 
 struct CertificateReply {
@@ -126,7 +123,6 @@ struct CertificateReply {
                       field(2, "Certificate", &CertificateReply::certificate),
                       field(3, "Authorities", &CertificateReply::ca_certificates));
   }
-  bool operator==(const CertificateReply&) const = default;
 };
 
 }  // namespace es::wire

@@ -32,7 +32,6 @@ struct LogRequest {
                       field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::chunk_bytes),
                       field(9, "SavedOnly", &L::saved_only));
   }
-  bool operator==(const LogRequest&) const = default;
 };
 
 struct LogRecord {
@@ -62,7 +61,6 @@ struct LogBatch {
     return field_list(field(1, "Records", &L::records), field(2, "End", &L::end),
                       field(3, "Error", &L::error), field(4, "CaughtUp", &L::is_caught_up));
   }
-  bool operator==(const LogBatch&) const = default;
 };
 
 }  // namespace es::wire

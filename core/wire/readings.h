@@ -90,7 +90,6 @@ struct ReadingsRequest {
                       field(2, "WithTasks", &ReadingsRequest::with_tasks),
                       field(3, "Recursive", &ReadingsRequest::is_recursive));
   }
-  bool operator==(const ReadingsRequest&) const = default;
 };
 
 struct ReadingsReply {
@@ -103,7 +102,6 @@ struct ReadingsReply {
                       field(2, "Readings", &ReadingsReply::readings),
                       field(3, "Origin", &ReadingsReply::origin));
   }
-  bool operator==(const ReadingsReply&) const = default;
 };
 
 }  // namespace es::wire

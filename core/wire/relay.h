@@ -22,7 +22,6 @@ struct RelayRequest {
                       field(2, "Payload", &RelayRequest::payload),
                       field(3, "OnAllConnections", &RelayRequest::on_all_connections));
   }
-  bool operator==(const RelayRequest&) const = default;
 };
 
 // Follower to leader or worker: a member with this certificate sent the payload.
@@ -33,7 +32,6 @@ struct Relayed {
   static constexpr auto fields() {
     return field_list(field(1, "From", &Relayed::from), field(2, "Payload", &Relayed::payload));
   }
-  bool operator==(const Relayed&) const = default;
 };
 
 }  // namespace es::wire

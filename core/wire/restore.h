@@ -20,7 +20,6 @@ struct ClusterRestored {
     return field_list(field(1, "RestoredAt", &C::restored_at), field(2, "Managers", &C::managers),
                       field(3, "WantsReport", &C::wants_report));
   }
-  bool operator==(const ClusterRestored&) const = default;
 };
 
 // For the encoded SurvivorReport::tasks. With all IDs and volumes of a node, the message must stay
@@ -38,7 +37,6 @@ struct SurvivorReport {
     return field_list(field(1, "Tasks", &S::tasks), field(2, "OtherTasks", &S::other_tasks),
                       field(3, "Inventory", &S::inventory));
   }
-  bool operator==(const SurvivorReport&) const = default;
 };
 
 }  // namespace es::wire

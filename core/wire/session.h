@@ -35,7 +35,6 @@ struct Register {
         field(6, "ShuttingDown", &Register::is_shutting_down),
         field(7, "LostRaftID", &Register::lost_raft_id));
   }
-  bool operator==(const Register&) const = default;
 };
 
 // Bounds what each node is told about each manager. A board has two or three.
@@ -112,7 +111,6 @@ struct SessionInfo {
         field(24, "AbsentNodes", &S::absent_nodes),
         field(25, "FloatingAddr", &S::floating_address));
   }
-  bool operator==(const SessionInfo&) const = default;
 };
 
 // A volume that the node must rename to `new_name` as soon as no container uses it.
@@ -221,7 +219,6 @@ struct Assignments {
                       field(11, "Released", &A::released), field(12, "Images", &A::images),
                       field(15, "Devices", &A::devices));
   }
-  bool operator==(const Assignments&) const = default;
 };
 
 // Agent to leader: all assignments of the session up to this one have arrived; 0: the agent knows
@@ -306,7 +303,6 @@ struct StatusReport {
                       field(4, "Inventory", &S::inventory), field(5, "Images", &S::images),
                       field(6, "Devices", &S::devices));
   }
-  bool operator==(const StatusReport&) const = default;
 };
 
 // Leader to agent: the report with this sequence is committed.
@@ -318,7 +314,6 @@ struct StatusAck {
     return field_list(field(1, "Session", &StatusAck::session),
                       field(2, "Sequence", &StatusAck::sequence));
   }
-  bool operator==(const StatusAck&) const = default;
 };
 
 // Agent to leader, from time to time: asks whether messages were lost. The transport delivers at
@@ -333,7 +328,6 @@ struct SessionCheck {
                       field(2, "ReportSequence", &SessionCheck::report_sequence),
                       field(3, "AssignmentSequence", &SessionCheck::assignment_sequence));
   }
-  bool operator==(const SessionCheck&) const = default;
 };
 
 // Leader to agent: which assignments the agent must have by now, and whether its reports have
@@ -352,7 +346,6 @@ struct SessionState {
                       field(3, "ReportsMissing", &SessionState::reports_missing),
                       field(4, "CheckRequested", &SessionState::check_requested));
   }
-  bool operator==(const SessionState&) const = default;
 };
 
 }  // namespace es::wire

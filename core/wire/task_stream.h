@@ -40,7 +40,6 @@ struct TaskAccess {
     return field_list(field(1, "Task", &T::task), field(2, "Purpose", &T::purpose),
                       field(3, "Port", &T::port));
   }
-  bool operator==(const TaskAccess&) const = default;
 };
 
 // The stream carries the requests of the API that export or import this volume.
@@ -48,13 +47,11 @@ struct VolumeAccess {
   std::string volume;
 
   static constexpr auto fields() { return field_list(field(1, "Volume", &VolumeAccess::volume)); }
-  bool operator==(const VolumeAccess&) const = default;
 };
 
 // The stream carries the requests of the API that read the node's images and the labels of its volumes.
 struct BackupAccess {
   static constexpr auto fields() { return field_list(); }
-  bool operator==(const BackupAccess&) const = default;
 };
 
 // What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
@@ -80,7 +77,6 @@ struct StreamSegment {
                       field(5, "Error", &S::error), field(6, "Sequence", &S::sequence),
                       field(7, "More", &S::has_more));
   }
-  bool operator==(const StreamSegment&) const = default;
 };
 
 // From the manager to the node. `stream` is the manager's number for it.
@@ -94,7 +90,6 @@ struct StreamInput {
     return field_list(field(1, "Stream", &S::stream), field(2, "Segment", &S::segment),
                       field(3, "Open", &S::open));
   }
-  bool operator==(const StreamInput&) const = default;
 };
 
 // From the node to the manager.
@@ -106,7 +101,6 @@ struct StreamOutput {
     return field_list(field(1, "Stream", &StreamOutput::stream),
                       field(2, "Segment", &StreamOutput::segment));
   }
-  bool operator==(const StreamOutput&) const = default;
 };
 
 // A message of a stream that carries a pass to a mirror (docs/formats/volume-pass.md). Any node may
@@ -115,7 +109,6 @@ struct PassStream {
   std::variant<StreamInput, StreamOutput> message;
 
   static constexpr auto fields() { return field_list(field(1, "Message", &PassStream::message)); }
-  bool operator==(const PassStream&) const = default;
 };
 
 }  // namespace es::wire

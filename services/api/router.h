@@ -15,7 +15,6 @@
 namespace es::api {
 
 // The newest and the oldest supported version of Docker's API.
-constexpr int kApiMajor = 1;
 constexpr int kApiMinor = 47;
 constexpr int kMinApiMinor = 40;
 constexpr std::string_view kApiVersion = "1.47";

@@ -61,7 +61,6 @@ struct Manifest {
     return field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
                       field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base));
   }
-  bool operator==(const Manifest&) const = default;
 };
 
 struct Header {

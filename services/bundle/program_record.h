@@ -50,7 +50,6 @@ struct ProgramChange {
         field(9, "Bundle", &C::bundle), field(10, "Program", &C::program),
         field(11, "Series", &C::series), field(12, "SeriesRecord", &C::series_record));
   }
-  bool operator==(const ProgramChange&) const = default;
 };
 
 struct ProgramRecord {
@@ -67,7 +66,6 @@ struct ProgramRecord {
                       field(3, "Report", &R::report), field(4, "Bundle", &R::bundle),
                       field(5, "Program", &R::program));
   }
-  bool operator==(const ProgramRecord&) const = default;
 };
 
 }  // namespace es::bundle

@@ -33,7 +33,6 @@ struct ExecForm {
         field(8, "Tty", &E::has_terminal), field(9, "Detach", &E::is_detached),
         field(10, "Privileged", &E::is_privileged), field(11, "ConsoleSize", &E::size));
   }
-  bool operator==(const ExecForm&) const = default;
 };
 
 // Errors: kInvalid, kLimit, kUnsupported.

@@ -191,7 +191,7 @@ void Simulation::settle_a_dispute() {
   Board* const manager = cluster_.leader();
   if (manager == nullptr || manager->node()->membership().restored_at == WallTime{}) return;
   for (const auto& [id, task] : manager->node()->tables()->rows<Task>()) {
-    const auto words = split_nonempty(task->status.advice, ' ');
+    const auto words = split_nonempty(*task->status.advice, ' ');
     if (!state::needs_node(*task) || words.size() != 6 || words[2] != "release") continue;
     const orchestrator::ReleaseVolume command{std::string(words[3]), std::string(words[5])};
     return manager->command(command, [](const auto&) {});

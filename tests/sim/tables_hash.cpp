@@ -1,6 +1,6 @@
 #include "tests/sim/tables_hash.h"
 
-#include "core/state/bare_task.h"
+#include "core/state/change.h"
 #include "core/wire/codec.h"
 #include "tests/sim/fast_hash.h"
 

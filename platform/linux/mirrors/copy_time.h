@@ -26,7 +26,6 @@ struct CopyTime {
                       field(2, "SinceBoot", &CopyTime::since_boot),
                       field(3, "Wall", &CopyTime::wall));
   }
-  bool operator==(const CopyTime&) const = default;
 };
 
 }  // namespace es::mirrors

@@ -46,7 +46,6 @@ struct MirrorState {
     return field_list(field(1, "Origin", &M::origin), field(2, "Generation", &M::generation),
                       field(3, "CopiedAt", &M::copied_at));
   }
-  bool operator==(const MirrorState&) const = default;
 };
 
 // Errors of all functions: kIo.

@@ -31,7 +31,6 @@ struct Attributes {
                       field(3, "GID", &A::gid), field(4, "ModifiedAt", &A::modified_at),
                       field(5, "AccessedAt", &A::accessed_at), field(6, "Xattrs", &A::xattrs));
   }
-  bool operator==(const Attributes&) const = default;
 };
 
 // The type of a further name of a file. All other types are those of stat(2), such as S_IFREG.

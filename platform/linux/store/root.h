@@ -50,7 +50,6 @@ struct SnapshotRef {
                       field(4, "PlainBytes", &SnapshotRef::plain_bytes),
                       field(5, "LastLink", &SnapshotRef::last_tag));
   }
-  bool operator==(const SnapshotRef&) const = default;
 };
 
 struct Root {

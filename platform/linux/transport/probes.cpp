@@ -80,12 +80,6 @@ void send_arp_probe(int socket, const Interface& interface, const Mac& own) {
          sizeof broadcast);
 }
 
-;
-std::snprintf(text.data(), text.size(), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
-              mac[3], mac[4], mac[5]);
-return text.data();
-}
-
 }  // namespace
 
 Status try_to_bind(const SocketAddress& address, int type) {

@@ -76,7 +76,6 @@ struct ClusterSpecForm {
                       field(7, "TaskDefaults", &C::task_defaults),
                       field(8, "EncryptionConfig", &C::encryption));
   }
-  bool operator==(const ClusterSpecForm&) const = default;
 };
 
 // Go clients send 0 for settings that are not set.

@@ -23,7 +23,6 @@ struct RangeForm {
                       field(2, "Gateway", &RangeForm::gateway),
                       field(3, "IPRange", &RangeForm::ip_range));
   }
-  bool operator==(const RangeForm&) const = default;
 };
 
 struct IpamForm {
@@ -32,7 +31,6 @@ struct IpamForm {
   static constexpr auto fields() {
     return field_list(field(1, "Driver", &IpamForm::driver), field(2, "Config", &IpamForm::config));
   }
-  bool operator==(const IpamForm&) const = default;
 };
 
 struct NetworkForm {
@@ -54,7 +52,6 @@ struct NetworkForm {
                       field(7, "Internal", &N::internal), field(8, "Options", &N::options),
                       field(9, "EnableIPv6", &N::ipv6), field(10, "EnableIPv4", &N::ipv4));
   }
-  bool operator==(const NetworkForm&) const = default;
 };
 
 }  // namespace

@@ -111,7 +111,7 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
     const auto [member, reason] = classify_slot(slot, cluster);
     if (member == nullptr) continue;
     std::optional<schema::SlotCount>& counted = out.*member;
-    if (!counted) counted = {0, shortened(reason, kMaxReasonBytes), slot.newest->status.advice};
+    if (!counted) counted = {0, shortened(reason, kMaxReasonBytes), *slot.newest->status.advice};
     ++counted->count;
   }
 }

@@ -50,7 +50,6 @@ struct MountForm {
                       field(5, "BindOptions", &M::bind), field(6, "TmpfsOptions", &M::tmpfs),
                       field(7, "VolumeOptions", &M::volume));
   }
-  bool operator==(const MountForm&) const = default;
 };
 
 // Resources: generic resources are a list of objects with one member each.
@@ -80,7 +79,6 @@ struct ResourcesForm {
     return field_list(field(1, "NanoCPUs", &R::cpu_nano), field(2, "MemoryBytes", &R::memory_bytes),
                       field(3, "Pids", &R::pids), field(4, "GenericResources", &R::generic));
   }
-  bool operator==(const ResourcesForm&) const = default;
 };
 
 // Limits and reservations: an empty object differs from a missing one.
@@ -91,7 +89,6 @@ struct ResourceRequirementsForm {
     using R = ResourceRequirementsForm;
     return field_list(field(1, "Limits", &R::limits), field(2, "Reservations", &R::reservations));
   }
-  bool operator==(const ResourceRequirementsForm&) const = default;
 };
 
 // UpdateConfig: the ratio is a fraction, and missing members are zero, even the parallelism.
@@ -109,7 +106,6 @@ struct UpdateConfigForm {
         field(3, "FailureAction", &U::failure_action), field(4, "Monitor", &U::monitor),
         field(5, "MaxFailureRatio", &U::max_failure_ratio), field(6, "Order", &U::order));
   }
-  bool operator==(const UpdateConfigForm&) const = default;
 };
 
 }  // namespace es::api

@@ -22,7 +22,6 @@ constexpr const char* kTemplateDriver = "golang";
 struct DriverForm {
   std::string name;
   static constexpr auto fields() { return field_list(field(1, "Name", &DriverForm::name)); }
-  bool operator==(const DriverForm&) const = default;
 };
 struct FileForm {
   std::string name;
@@ -36,7 +35,6 @@ struct FileForm {
                       field(3, "Data", &F::data), field(4, "Driver", &F::driver),
                       field(5, "Templating", &F::templating));
   }
-  bool operator==(const FileForm&) const = default;
 };
 
 Result<FileSpec> read_file_spec(const Call& call, FileKind kind) {

@@ -39,7 +39,6 @@ struct InitForm {
         field(6, "DataPathPort", &I::data_port), field(7, "SubnetSize", &I::prefix_bits),
         field(8, "DefaultAddrPool", &I::pools), field(9, "AutoLockManagers", &I::auto_lock));
   }
-  bool operator==(const InitForm&) const = default;
 };
 
 struct JoinForm {
@@ -57,7 +56,6 @@ struct JoinForm {
                       field(4, "JoinToken", &J::token), field(5, "Availability", &J::availability),
                       field(6, "DataPathAddr", &J::data_path));
   }
-  bool operator==(const JoinForm&) const = default;
 };
 
 using orchestrator::CommandResult;

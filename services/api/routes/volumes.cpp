@@ -29,7 +29,6 @@ struct VolumeForm {
     return field_list(field(1, "Name", &V::name), field(2, "Driver", &V::driver),
                       field(3, "DriverOpts", &V::options), field(4, "Labels", &V::labels));
   }
-  bool operator==(const VolumeForm&) const = default;
 };
 
 // As with Docker, tasks that have ended count while they are in the history. So do those that wait

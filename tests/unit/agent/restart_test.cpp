@@ -12,7 +12,8 @@ TEST_CASE(
   Task once = task(2);
   once.spec.own().restart.condition = RestartCondition::kNone;
   // The job may have completed, but the record of this may be lost
-  const Task job = task(3, TaskState::kComplete);
+  Task job = task(3, TaskState::kComplete);
+  job.job_iteration = 0;
   TaskStatus running;
   running.state = TaskState::kRunning;
   agent.restore(Instant{0}, kWall, {{task(1), running}, {once, running}, {job, running}}, {});

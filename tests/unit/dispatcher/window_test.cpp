@@ -109,9 +109,11 @@ TEST_CASE("a task that is larger than a message or the window is sent alone") {
     f.apply(large_tasks(f, 3, bytes));
     Link link(f);
     link.open();
-    CHECK(link.in_flight.size() == 1);
+    REQUIRE(link.in_flight.size() == 2);
+    CHECK(link.in_flight.front().put.empty());  // the node's settings for images and devices
+    CHECK(link.in_flight.back().put.size() == 1);
     link.arrive_all();
-    CHECK(link.arrived == 3);
+    CHECK(link.arrived == 4);
     CHECK(link.is_complete);
     CHECK(link.assigned.size() == 3);
   }

@@ -29,6 +29,7 @@ class Bench final : private ports::Transport,
     cluster.gossip_keys = {std::string(16, 'k')};
     cluster.join_secrets = {std::string(16, 'm'), std::string(16, 'w')};
     cluster.next_raft_id = 2;
+    cluster.feature_level = kFeatureLevel;
     es::Node self;
     self.id = NodeId::draw(prng);
     self.spec.role = NodeRole::kManager;

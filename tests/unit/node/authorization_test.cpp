@@ -150,6 +150,7 @@ class Rig {
  private:
   static ports::Batch leaders_disk() {
     es::Cluster cluster;
+    cluster.feature_level = kFeatureLevel;
     cluster.id = kOwn;
     cluster.gossip_keys = {std::string(16, 'k')};
     cluster.next_raft_id = 4;

@@ -46,6 +46,7 @@ struct Lan {
 
   Lan() {
     es::Cluster cluster;
+    cluster.feature_level = kFeatureLevel;
     cluster.id = kCluster;
     cluster.gossip_keys = {std::string(16, 'k')};
     cluster.next_raft_id = 2;

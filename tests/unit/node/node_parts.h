@@ -37,6 +37,7 @@ struct NodeParts {
   }
   static ports::Loaded first_log() {
     es::Cluster cluster;
+    cluster.feature_level = kFeatureLevel;
     cluster.id = kCluster;
     cluster.gossip_keys = {std::string(16, 'k')};
     cluster.next_raft_id = 2;

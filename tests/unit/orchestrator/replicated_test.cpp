@@ -271,12 +271,13 @@ TEST_CASE("a removed node orphans its tasks, which are replaced") {
   CHECK(cluster.tables().cluster()->removed_nodes == std::vector<NodeId>{gone});
 }
 
-TEST_CASE("a node down for 24 hours orphans its tasks") {
+TEST_CASE("a node down for 24 hours orphans its tasks, if they have been replaced") {
   SmallCluster cluster;
   cluster.add_node("n1");
   cluster.create(spec_of("web"));
   cluster.run(seconds(1));
   const TaskId id = cluster.newest("web", 1).id;
+  cluster.add_node("n2");
   cluster.set_state("n1", NodeState::kDown);
   cluster.run(hours(23));
   CHECK(cluster.tables().task(id)->status.state == TaskState::kRunning);

@@ -72,8 +72,8 @@ struct RestoredTables {
   }
   // The hosts on which a new task of slot 1 may run, or why it waits.
   std::string placement() const {
-    const auto constraint = scheduler::volume_constraint_of(draft, task(99, 99));
-    std::string text = constraint.conflict;
+    const auto constraint = placement::volume_constraint_of(draft, task(99, 99));
+    std::string text = constraint.conflict.text;
     for (const auto& node : draft.nodes())
       text += constraint.allows(node->id) ? node->description.hostname : "";
     return text;

@@ -14,15 +14,11 @@
 
 namespace es::dataplane {
 
-constexpr size_t kWireGuardKeySize = 32;
-
 struct WireGuardPeer {
   std::string key;  // public
   uint32_t ip = 0;  // of its node
   uint16_t port = 0;
   std::set<IpAddress> addresses;  // its allowed IPs
-
-  bool operator==(const WireGuardPeer&) const = default;
 };
 
 class WireGuard {

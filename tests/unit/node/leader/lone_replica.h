@@ -23,6 +23,7 @@ constexpr TaskId kTask{{3, 1}};
 
 inline ports::Loaded first_disk() {
   Cluster cluster;
+  cluster.feature_level = kFeatureLevel;
   cluster.id = ClusterId{{9, 9}};
   cluster.next_raft_id = 2;
   cluster.join_secrets = {std::string(16, 'w'), std::string(16, 'm')};

@@ -136,10 +136,7 @@ TEST_CASE("a member below the oldest supported level gets no session until it is
   Cluster cluster(ClusterOptions{});
   form(cluster, 1, 1);
   Board& worker = cluster.board(1);
-  const auto runs_task = [&] {
-    const auto tasks = cluster.tables()->tasks_of_node(worker.id());
-    return !tasks.empty() && tasks.front()->status.state == TaskState::kRunning;
-  };
+  const auto runs_task = [&] { return !worker.runtime().running().empty(); };
   install(cluster, worker, kMinFeatureLevel - 1);
   ServiceSpec spec = service("app");
   spec.task.own().placement.constraints = {"node.role==worker"};
