@@ -76,7 +76,6 @@ struct Record {
                       field(5, "Offset", &R::offset), field(6, "Length", &R::length),
                       field(7, "Data", &R::data), field(8, "Attributes", &R::attributes));
   }
-  bool operator==(const Record&) const = default;
 };
 
 using RecordSink = std::function<Status(Record)>;
