@@ -18,8 +18,10 @@ bool may_restart(const state::Draft& draft, const state::Liveness& liveness, con
   if (!node.manager) return true;
   const auto managers = draft.managers();
   size_t others = 0;
+  // A manager that is being demoted may leave the Raft group during the restart.
   for (const auto& one : managers)
-    others += one->id != node.id && liveness.of(one->id) == NodeState::kReady;
+    others += one->id != node.id && one->spec.role == NodeRole::kManager &&
+              liveness.of(one->id) == NodeState::kReady;
   return managers.size() < kMinManagersForQuorum || others > managers.size() / 2;
 }
 

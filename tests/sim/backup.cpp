@@ -66,9 +66,11 @@ Status restore_backup(Cluster& cluster, const Backup& backup, const std::string&
     return std::ranges::all_of(saved.rows<es::Node>(),
                                [&](const auto& row) { return is_confirmed(row.first); });
   });
+  std::vector<const Board*> found;
   for (size_t i = 0; i < cluster.size(); ++i) {
-    if (!is_confirmed(cluster.board(i).id())) cluster.give_up_data_of(cluster.board(i));
+    if (is_confirmed(cluster.board(i).id())) found.push_back(&cluster.board(i));
   }
+  cluster.found_survivors(found);
   for (const auto& [from, volume] : backup.volumes)
     ES_CHECK(restore_one_volume(cluster, manager, from, volume));
   ES_CHECK(cluster.command(orchestrator::FinishRestore{}));

@@ -39,8 +39,10 @@ class Cluster {
   // Adds a board that restores these tables of a backup, and leads the cluster from now on.
   Board& add_restored(const std::string& name, NodeDescription description,
                       const state::Tables& saved);
-  // Tells the invariants that the operator has replaced the volumes of this board from a backup.
-  void give_up_data_of(const Board& board) { invariants_.give_up_data_of(board); }
+  // Tells the invariants which boards a restore has found. The data of the others comes from the backup.
+  void found_survivors(const std::vector<const Board*>& found) {
+    invariants_.found_survivors(found);
+  }
   ScriptedUpgrades& upgrades() { return upgrades_; }
   Board& board(size_t index) { return *boards_[index]; }
   // The newest board with that name, or null.

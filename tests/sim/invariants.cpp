@@ -66,6 +66,8 @@ void Invariants::check(Board& board) {
   if (std::string what = dependencies_.check(board); !what.empty())
     report_violation(std::move(what));
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
+  // A lost board that returns starts its old tasks until it hears of the restore (decision 0056).
+  if (board.is_up() && !is_current(board)) board.runtime().take_openings();
   if (std::string what = volumes_.check(board, events); !what.empty())
     report_violation(std::move(what));
   if (!is_current(board) || board.node()->replica() == nullptr) {

@@ -39,7 +39,7 @@ class Invariants {
   void check_floating_address(const std::vector<std::unique_ptr<Board>>& boards, World& world);
   // A restored cluster has a new Raft log, and its tasks are back in the state of the backup.
   void begin_restored_cluster(WallTime restored_at);
-  void give_up_data_of(const Board& board) { volumes_.forget(board); }
+  void found_survivors(const std::vector<const Board*>& found) { volumes_.restored(found); }
   // Whether the board is up, and has heard of the last restore.
   bool is_current(const Board& board) const {
     return board.is_up() && board.node()->membership().restored_at == restored_at_;

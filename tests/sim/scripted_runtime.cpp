@@ -120,9 +120,10 @@ void ScriptedRuntime::put_volume(Volume volume) {
   report_volumes();
 }
 
-bool ScriptedRuntime::has_open(const std::string& volume) const {
+bool ScriptedRuntime::has_open(const std::string& volume, const std::string& slot) const {
   return std::ranges::any_of(containers_, [&](const auto& one) {
-    return one.second.holds && one.second.volumes.contains(volume);
+    return one.second.holds && one.second.volumes.contains(volume) &&
+           (slot.empty() || one.second.slot == slot);
   });
 }
 

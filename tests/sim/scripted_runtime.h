@@ -96,7 +96,8 @@ class ScriptedRuntime final : public ports::Runtime {
   void create_volume(Volume volume);
   // Creates or replaces it, and keeps its time of creation.
   void put_volume(Volume volume);
-  bool has_open(const std::string& volume) const;
+  // `slot`: only its containers count; empty: all do.
+  bool has_open(const std::string& volume, const std::string& slot = {}) const;
   void remove_volume(const std::string& name);
   const std::map<std::string, Volume>& volumes() const { return volumes_; }
   std::vector<VolumeOpening> take_openings() { return std::exchange(openings_, {}); }

@@ -192,9 +192,13 @@ void Simulation::settle_a_dispute() {
   if (manager == nullptr || manager->node()->membership().restored_at == WallTime{}) return;
   for (const auto& [id, task] : manager->node()->tables()->rows<Task>()) {
     const auto words = split_nonempty(*task->status.advice, ' ');
-    if (!state::needs_node(*task) || words.size() != 6 || words[2] != "release") continue;
-    const orchestrator::ReleaseVolume command{std::string(words[3]), std::string(words[5])};
-    return manager->command(command, [](const auto&) {});
+    if (!state::needs_node(*task) || words.size() != 6) continue;
+    // The words are "edgeswarm volume release|promote NAME --node NODE".
+    const std::string name(words[3]);
+    const std::string node(words[5]);
+    if (words[2] == "promote")
+      return manager->command(orchestrator::PromoteVolume{name, node}, [](const auto&) {});
+    return manager->command(orchestrator::ReleaseVolume{name, node}, [](const auto&) {});
   }
 }
 

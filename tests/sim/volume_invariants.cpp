@@ -40,6 +40,17 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   return {};
 }
 
+void VolumeInvariants::restored(const std::vector<const Board*>& found) {
+  std::erase_if(uses_, [&](const auto& use) {
+    const auto& [slot, volume] = use.first;
+    const auto copies = std::ranges::count_if(owners_, [&](const auto& one) {
+      return one.second->runtime().volumes().contains(use.first.second);
+    });
+    return std::ranges::count(found, use.second.board) == 0 ||
+           (copies > 1 && !use.second.board->runtime().has_open(volume, slot));
+  });
+}
+
 std::string VolumeInvariants::check_move(const state::Tables& tables, const VolumeCopy& old) {
   for (const auto& copy : tables.copies_named(old.name)) {
     const Board* const from = owners_[old.node_id];

@@ -19,27 +19,29 @@ class VolumeInvariants {
   // empty: none.
   std::string check(Board& board, const std::vector<state::Event>& events);
 
-  // The slots whose data is on this board may begin again elsewhere.
-  void forget(const Board& board) {
-    std::erase_if(uses_, [&](const auto& use) { return use.second.board == &board; });
-  }
+  // Call it when a restore stops waiting for survivors. A slot may then begin again elsewhere if its
+  // board was not found. It may, too, if it does not run and several boards have a volume of that
+  // name, because only the lost tables knew which of them is the slot's.
+  void restored(const std::vector<const Board*>& found);
+);
+}
 
- private:
-  // The time of creation identifies a copy.
-  struct Use {
-    const Board* board = nullptr;
-    WallTime copy;
-  };
+private :
+    // The time of creation identifies a copy.
+    struct Use {
+  const Board* board = nullptr;
+  WallTime copy;
+};
 
-  std::string check_opening(const Board& board, const VolumeOpening& opening);
-  // `old`: a copy that a committed change has released after a move.
-  std::string check_move(const state::Tables& tables, const VolumeCopy& old);
+std::string check_opening(const Board& board, const VolumeOpening& opening);
+// `old`: a copy that a committed change has released after a move.
+std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
-  std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
-  std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
-  std::set<WallTime> released_;
-  std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
-  std::set<std::string> start_first_;                 // names of services
+std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
+std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
+std::set<WallTime> released_;
+std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
+std::set<std::string> start_first_;                 // names of services
 };
 
 }  // namespace es::sim

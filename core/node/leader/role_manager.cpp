@@ -126,9 +126,15 @@ bool RoleManager::keeps_quorum_without(raft::PeerId peer) const {
   if (raft::is_learner(raft.config(), peer)) return true;
   size_t staying = 0;
   size_t active = 0;
+  const Upgrade& upgrade = replica_.tables().cluster()->upgrade;
   for (const raft::PeerId voter : raft.config().voters) {
     if (voter == peer) continue;
     ++staying;
+    // The manager whose turn it is in an upgrade may restart at any moment.
+    const auto address = replica_.address_of(voter);
+    if (upgrade.state == UpgradeState::kRunning && address && address->node == upgrade.node &&
+        raft.config().voters.size() > 3)
+      continue;
     const auto status = raft.progress(voter);
     active += voter == raft.id() || (status && status->recent_active);
   }

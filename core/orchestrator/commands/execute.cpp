@@ -131,6 +131,10 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
   if (demotes && count_managers(draft) == 1)
     return precondition("attempting to demote the last manager of the swarm");
   const bool promotes = command.spec.role > before->spec.role;
+  // It may be an old manager that still leads its own group. The other nodes would trust it again.
+  if (promotes && before->is_unconfirmed)
+    return precondition("node " + before->description.hostname +
+                        " has not reported since the restore; promote it when it is ready");
   const size_t kept =
       promotes && draft.cluster() ? manager_policy_of(draft.cluster()->spec.labels).count : 0;
   if (kept > 0 && count_managers(draft) >= kept)

@@ -111,6 +111,15 @@ TEST_CASE("an upgrade waits while a restart would cost the quorum") {
   CHECK(rig.run() == "BCAx");
 }
 
+TEST_CASE("an upgrade does not count on a manager that is being demoted") {
+  UpgradeRig rig("ABCDE");
+  rig.liveness.set(rig.id('E'), NodeState::kDown);
+  REQUIRE(rig.start() == "");
+  CHECK(rig.advance() == "BA");
+  rig.edit('D', [](Node& node) { node.spec.role = NodeRole::kWorker; });
+  CHECK(rig.advance() == "B");
+}
+
 TEST_CASE("an upgrade waits for a node that goes down only if its trial has begun") {
   UpgradeRig rig("Axyz");
   REQUIRE(rig.start() == "");
