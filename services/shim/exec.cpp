@@ -1,5 +1,4 @@
-#include "services/shim/exec.h"
-
+#include "services/shim/modes.h"
 #include "services/shim/records.h"
 #include "services/shim/runtime_call.h"
 #include "services/shim/system_call.h"

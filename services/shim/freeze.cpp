@@ -1,5 +1,4 @@
-#include "services/shim/freeze.h"
-
+#include "services/shim/modes.h"
 #include "services/shim/system_call.h"
 #include "services/shim/text.h"
 

@@ -3,12 +3,10 @@
 // it. docs/formats/shim.md is its manual.
 
 #include "services/shim/bind_sources.h"
-#include "services/shim/exec.h"
-#include "services/shim/freeze.h"
 #include "services/shim/init.h"
 #include "services/shim/line_stream.h"
+#include "services/shim/modes.h"
 #include "services/shim/options.h"
-#include "services/shim/probe.h"
 #include "services/shim/records.h"
 #include "services/shim/runtime_call.h"
 #include "services/shim/segmented_log.h"

@@ -23,25 +23,23 @@ class VolumeInvariants {
   // board was not found. It may, too, if it does not run and several boards have a volume of that
   // name, because only the lost tables knew which of them is the slot's.
   void restored(const std::vector<const Board*>& found);
-);
-}
 
-private :
-    // The time of creation identifies a copy.
-    struct Use {
-  const Board* board = nullptr;
-  WallTime copy;
-};
+ private:
+  // The time of creation identifies a copy.
+  struct Use {
+    const Board* board = nullptr;
+    WallTime copy;
+  };
 
-std::string check_opening(const Board& board, const VolumeOpening& opening);
-// `old`: a copy that a committed change has released after a move.
-std::string check_move(const state::Tables& tables, const VolumeCopy& old);
+  std::string check_opening(const Board& board, const VolumeOpening& opening);
+  // `old`: a copy that a committed change has released after a move.
+  std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
-std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
-std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
-std::set<WallTime> released_;
-std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
-std::set<std::string> start_first_;                 // names of services
+  std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
+  std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
+  std::set<WallTime> released_;
+  std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
+  std::set<std::string> start_first_;                 // names of services
 };
 
 }  // namespace es::sim

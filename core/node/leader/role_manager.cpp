@@ -16,6 +16,15 @@ bool should_be_member(const Node& node) {
          node.certificate_role == NodeRole::kManager;
 }
 
+// Returns the Raft ID of the manager that an upgrade may restart at any moment; 0: there is none.
+raft::PeerId restarting_manager(const state::Tables& tables) {
+  const Upgrade& upgrade = tables.cluster()->upgrade;
+  const auto node = tables.node(upgrade.node);
+  if (!node || !node->manager) return 0;
+  const bool is_on_trial = node->description.upgrade.state == UpgradeState::kRunning;
+  return is_on_trial || !upgrade.source.empty() ? node->manager->raft_id : 0;
+}
+
 }  // namespace
 
 void RoleManager::appoint_managers(state::Draft& draft) const {
@@ -126,15 +135,11 @@ bool RoleManager::keeps_quorum_without(raft::PeerId peer) const {
   if (raft::is_learner(raft.config(), peer)) return true;
   size_t staying = 0;
   size_t active = 0;
-  const Upgrade& upgrade = replica_.tables().cluster()->upgrade;
+  const raft::PeerId restarting = restarting_manager(replica_.tables());
   for (const raft::PeerId voter : raft.config().voters) {
     if (voter == peer) continue;
     ++staying;
-    // The manager whose turn it is in an upgrade may restart at any moment.
-    const auto address = replica_.address_of(voter);
-    if (upgrade.state == UpgradeState::kRunning && address && address->node == upgrade.node &&
-        raft.config().voters.size() > 3)
-      continue;
+    if (voter == restarting) continue;
     const auto status = raft.progress(voter);
     active += voter == raft.id() || (status && status->recent_active);
   }

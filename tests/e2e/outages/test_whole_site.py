@@ -240,9 +240,16 @@ def test_dead_tunnel(lab):
     except Failed as error:
         pytest.fail(str(error))
     target = next(one.board for one in responders_at(manager, REPLICAS) if one.board != manager.name)
+    log_sizes = {board: board.log_size() for board in lab.boards.values()}
 
-    def is_avoided_or_reported():
-        answers = [lab.outside.fetch(manager.ip, 8080, timeout_s=1) for _ in range(REPLICAS)]
-        return all(answers) or any(kind not in LASTING_PROBLEMS for kind, _ in problems(manager))
+
+    def all_answer_after(duration_s):
+        """Sends traffic for that long, and returns whether its last round has reached every task."""
+        end, answers = time.monotonic() + duration_s, []
+        while time.monotonic() < end:
+            answers = [lab.outside.fetch(manager.ip, 8080, timeout_s=1) for _ in range(REPLICAS)]
+        return all(answers)
+    assert all_answer_after(20)  # the probes that the last change has caused end meanwhile
     with dropping(lab[target], f"udp dport {VXLAN}"):
-        wait_for("the dead path to be avoided or reported", is_avoided_or_reported, 20)
+        if not all_answer_after(20) and not any("data path has failed" in board.log_tail(99, size) for board, size in log_sizes.items()):
+            raise Failed("connections hang, and no node has noticed it")
