@@ -122,7 +122,7 @@ def ask_hostile_node(lab, answer, *args):
     """Runs a command against a stand-in for the daemon of a task's node, which responds with `answer`."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
-            body = b'[{"ID": "1", "Name": "web.1", "Local": true}]' if "running-tasks" in self.path else answer
+            body = b'[{"ID": "%s", "Name": "web.1", "Local": true}]' % (25 * b"1") if "running-tasks" in self.path else answer
             self.wfile.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
     path = os.path.join(lab.directory, "hostile.sock")
     with socketserver.UnixStreamServer(path, Handler) as server:
