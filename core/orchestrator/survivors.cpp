@@ -66,8 +66,8 @@ bool TaskAdoption::has_valid_addresses(const Task& reported) const {
   });
 }
 
-// A task of the backup whose address was given to another one has ended since. Returns false if
-// something else has one of the addresses.
+// A task of the backup whose address or host port was given to another one has ended since. Returns
+// false if something else has one of them.
 bool TaskAdoption::free_addresses(const Task& reported) {
   const auto has_one = [&](const auto& object) {
     bool is_found = false;
@@ -77,6 +77,10 @@ bool TaskAdoption::free_addresses(const Task& reported) {
     });
     return is_found;
   };
+  const auto is_reported_port = [&](const PublishedPort& held) {
+    return std::ranges::any_of(reported.host_ports,
+                               [&](const auto& one) { return key_of(one) == key_of(held); });
+  };
   for (const Ref<Node>& node : draft_.nodes()) {
     if (has_one(*node)) return false;
   }
@@ -85,7 +89,10 @@ bool TaskAdoption::free_addresses(const Task& reported) {
   }
   std::vector<TaskId> ended;
   for (const Ref<Task>& task : draft_.tasks()) {
-    if (!has_one(*task)) continue;
+    const bool has_port = task->node_id == node_.id && task->id != reported.id &&
+                          state::holds_reservation(*task) &&
+                          std::ranges::any_of(task->host_ports, is_reported_port);
+    if (!has_one(*task) && !has_port) continue;
     const Ref<Node> node = draft_.node(task->node_id);
     if (task->node_id == node_.id ? live_.contains(task->id) : node && !node->is_unconfirmed)
       return false;

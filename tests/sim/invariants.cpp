@@ -52,6 +52,8 @@ void Invariants::begin_restored_cluster(WallTime restored_at) {
   Invariants fresh;
   fresh.restored_at_ = restored_at;
   fresh.volumes_ = std::move(volumes_);
+  fresh.dependencies_ = std::move(dependencies_);
+  fresh.devices_ = std::move(devices_);
   fresh.violation_ = std::move(violation_);
   *this = std::move(fresh);
 }
@@ -67,8 +69,9 @@ void Invariants::check(Board& board) {
     report_violation(std::move(what));
   if (std::string what = devices_.check(board); !what.empty()) report_violation(std::move(what));
   // A lost board that returns starts its old tasks until it hears of the restore (decision 0056).
-  if (board.is_up() && !is_current(board)) board.runtime().take_openings();
-  if (std::string what = volumes_.check(board, events); !what.empty())
+  if (board.is_up() && !is_current(board))
+    board.runtime().take_openings();
+  else if (std::string what = volumes_.check(board, events); !what.empty())
     report_violation(std::move(what));
   if (!is_current(board) || board.node()->replica() == nullptr) {
     copies_.erase(board.index());

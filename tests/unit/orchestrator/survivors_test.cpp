@@ -140,6 +140,19 @@ TEST_CASE("a task from after the backup is adopted if it fits its service") {
   }
 }
 
+TEST_CASE("a task of the backup has ended if a surviving task has its host port") {
+  RestoredTables rig(false, 2);
+  rig.service.spec.endpoint.emplace().ports = {{"", PortProtocol::kTcp, 80, 0, PublishMode::kHost}};
+  rig.draft.put(rig.service);
+  Task newer = rig.task(2, 6, 2);
+  newer.host_ports.at(0).published = 32'768;
+  rig.stale.host_ports = newer.host_ports;
+  rig.draft.put(rig.stale);
+  record_survivor(rig.draft, rig.kOld, {{newer}, {rig.stale.id}, {}}, rig.prng);
+  CHECK(rig.should_run(newer));
+  CHECK_FALSE(rig.draft.task(rig.stale.id));
+}
+
 TEST_CASE("a task of the backup stays only if its node still has it") {
   for (const bool has_it : {true, false}) {
     RT restored(false);
