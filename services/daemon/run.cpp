@@ -1,13 +1,9 @@
 #include "services/daemon/run.h"
 
-#include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
-#include <cerrno>
 #include <csignal>
 #include <optional>
 #include <utility>
@@ -17,6 +13,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/systemd.h"
 #include "services/daemon/daemon.h"
+#include "services/daemon/host/memory_lock.h"
 #include "services/daemon/log_writer.h"
 #include "services/daemon/upgrade/successor.h"
 #include "services/daemon/upgrade/trial.h"
@@ -31,23 +28,6 @@ constexpr Duration kStopTimeout = seconds(5);
 // The soft RLIMIT_NOFILE. Shells and systemd set only 1,024, but each task and each published port
 // needs some.
 constexpr size_t kMaxDescriptors = 65'536;
-
-// Locks each page of this process from its first use, so unused pages cost nothing. Programs that
-// it starts do not inherit this (mlockall(2)). Errors: kIo without CAP_IPC_LOCK, unless
-// RLIMIT_MEMLOCK is unlimited.
-Status lock_memory() {
-  // Under a limit that applies, allocations would fail later. With a limit of 0, the call succeeds
-  // only if none does.
-  rlimit before{};
-  getrlimit(RLIMIT_MEMLOCK, &before);
-  const rlimit none{0, before.rlim_max};
-  if (before.rlim_cur != RLIM_INFINITY) setrlimit(RLIMIT_MEMLOCK, &none);
-  Status locked;
-  if (mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT) != 0)
-    locked = os::os_error("cannot lock the memory of the daemon (needs CAP_IPC_LOCK)");
-  setrlimit(RLIMIT_MEMLOCK, &before);
-  return locked;
-}
 
 // Set while the daemon stops in order to start again. Global, for the handler of the alarm.
 std::atomic<const Successor*> next_daemon = nullptr;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "core/model/image_reference.h"
+#include "platform/linux/layers/delta_archive.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "services/images/image_config.h"
@@ -361,6 +362,17 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
   return invalid(
       "this is not an image archive: it has neither manifest.json (docker save) nor index.json "
       "(OCI)");
+}
+
+Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
+                                       const Platform& node, const layers::ArchiveLimits& limits) {
+  ES_TRY(layers::TemporaryDirectory directory, store.make_temporary());
+  ES_TRY(layers::ArchiveContents contents,
+         layers::read_whole_or_delta_archive(archive, store, limits,
+                                             [&] { return directory.add_directory(); }));
+  ES_TRY(std::vector<PlannedImage> images, plan_images(contents, node));
+  ES_CHECK(store.sync());
+  return UnpackedArchive{std::move(directory), std::move(contents), std::move(images)};
 }
 
 }  // namespace es::images

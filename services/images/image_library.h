@@ -9,8 +9,8 @@
 #include "core/base/result.h"
 #include "core/ports/images.h"
 #include "platform/linux/layers/layer_store.h"
+#include "services/images/archive_plan.h"
 #include "services/images/image_index.h"
-#include "services/images/unpacked_archive.h"
 
 namespace es::images {
 

@@ -54,7 +54,8 @@ class Page:
 
     def type_text(self, kind):
         if wrapper := re.fullmatch(r"std::(optional|vector|map)<(?:std::string, )?(.*)>", kind):
-            return {"optional": "{}, optional", "vector": "list of {}", "map": "object of {}"}[wrapper[1]].format(self.type_text(wrapper[2]))
+            texts = {"optional": "{}, optional", "vector": "list of {}", "map": "object of {}"}
+            return texts[wrapper[1]].format(self.type_text(wrapper[2]))
         if re.fullmatch(r"u?int\d+_t", kind):
             return "integer"
         if kind.endswith("Id"):
@@ -92,7 +93,8 @@ class Page:
 def route_table():
     routes = [found for path in (ROOT / "services").rglob("*.cpp")
               for found in re.findall(r'Route\{"(\w+)",\s*"/edgeswarm/v1(.*?)",\s*(?:api::)?Access::(\w+)', path.read_text())]
-    rows = [f"| `{method} {path.replace('{}', 'NAME')}` | {ACCESS[access]} |\n" for method, path, access in sorted(routes, key=lambda one: one[1::-1])]
+    rows = [f"| `{method} {path.replace('{}', 'NAME')}` | {ACCESS[access]} |\n"
+            for method, path, access in sorted(routes, key=lambda one: one[1::-1])]
     return "## Routes\n\n| route | served by |\n|---|---|\n" + "".join(rows)
 
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "core/model/image_reference.h"
 #include "platform/linux/os/file.h"
+#include "services/images/reference.h"
 #include "services/json/time_text.h"
 
 namespace es::cli {
@@ -127,6 +129,20 @@ Result<std::string> time_parameter(const std::string& text, WallTime now) {
   }
   if (json::parse_timestamp(text).ok()) return text;
   return invalid("must be a time such as 2026-11-20T13:00:00Z, or a duration such as 42m");
+}
+
+ImageName split_image_name(const std::string& text) {
+  const size_t slash = text.rfind('/');
+  const size_t colon = text.find(':', slash == std::string::npos ? 0 : slash);
+  if (colon == std::string::npos) return {text, ""};
+  return {text.substr(0, colon), text.substr(colon + 1)};
+}
+
+Result<std::string> parse_image(const std::string& text) {
+  if (!ImageReference::parse(text))
+    return invalid(
+        "invalid reference format: must be NAME, NAME:TAG or NAME@DIGEST, with NAME in lower case");
+  return images::familiar_reference(text);
 }
 
 }  // namespace es::cli

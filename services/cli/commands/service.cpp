@@ -3,7 +3,6 @@
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/args/image_name.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/change.h"

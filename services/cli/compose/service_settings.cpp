@@ -1,7 +1,6 @@
 // ServiceBuilder: keys that describe the service itself.
 
 #include "core/base/text.h"
-#include "services/cli/args/image_name.h"
 #include "services/cli/args/values.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"

@@ -9,7 +9,7 @@
 #include "core/model/placeholders.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/args/image_name.h"
+#include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/compose/dotenv.h"
 #include "services/cli/compose/keys.h"

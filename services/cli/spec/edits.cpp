@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "services/cli/args/image_name.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"

@@ -1,10 +1,9 @@
 """Layers reach all nodes if their source dies, if the link is slow, and during a rolling upgrade."""
-import os
 
 import pytest
 
 from lib.archives import archive_of_layers, busybox_layer, random_layer
-from lib.releases import MAX_DAEMON_MIB, peak_mib, release_layer, roll_out, text_files
+from lib.releases import MAX_DAEMON_MIB, peak_mib, roll_out
 from lib.scripted_registry import ScriptedRegistry
 from lib.slow_link import expect_no_failover, log_sizes, shape
 from lib.waiting import wait_for
@@ -98,5 +97,3 @@ def test_slow_link(lab):
     roll_out(leader.es, "slow", "slow:1", len(lab.boards))
     expect_no_failover(sizes)
     shape(lab, "1gbit")
-
-

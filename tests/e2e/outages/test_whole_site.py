@@ -66,7 +66,8 @@ def command(lab, rng, *words):
 @contextlib.contextmanager
 def dropping(board, rule):
     """The board drops the incoming packets that match the rule of nftables."""
-    board.machine.run("nft", "-f", "-", input=f"table inet fault {{ chain in {{ type filter hook input priority -400; {rule} drop; }}; }}\n")
+    chain = f"chain in {{ type filter hook input priority -400; {rule} drop; }}"
+    board.machine.run("nft", "-f", "-", input=f"table inet fault {{ {chain}; }}\n")
     try:
         yield
     finally:
@@ -167,7 +168,8 @@ def play(lab, planned, rng):
 def heal(lab):
     assert [name for name, board in lab.boards.items() if not board.is_running] == [], "expected no daemon to end by itself"
     for name in lab.boards:
-        wait_for(f"{name} to be active", lambda: lab.manager().es("node", "update", "--availability", "active", name), RECOVERY_TIMEOUT_S, 1)
+        wait_for(f"{name} to be active", lambda: lab.manager().es("node", "update", "--availability", "active", name),
+                 RECOVERY_TIMEOUT_S, 1)
 
 
 def holders(lab):
@@ -224,7 +226,8 @@ def test_database_without_managers(lab):
     """The only task of a service keeps its traffic while its board has lost nothing but the control plane."""
     (name,) = wait_for("one database", lambda: database_boards(lab), RECOVERY_TIMEOUT_S)
     client = next(board for board in lab.boards.values() if board.name != name)
-    with dropping(lab[name], f"meta l4proto {{ tcp, udp }} th dport . th sport {{ {CONTROL} . 0-65535, 0-65535 . {CONTROL}, {GOSSIP} . 0-65535 }}"):
+    ports = f"{CONTROL} . 0-65535, 0-65535 . {CONTROL}, {GOSSIP} . 0-65535"
+    with dropping(lab[name], f"meta l4proto {{ tcp, udp }} th dport . th sport {{ {ports} }}"):
         end = time.monotonic() + 25  # twice the time after which the leader gives a node up
         while time.monotonic() < end:
             query(client, "SELECT 1")
@@ -241,7 +244,6 @@ def test_dead_tunnel(lab):
         pytest.fail(str(error))
     target = next(one.board for one in responders_at(manager, REPLICAS) if one.board != manager.name)
     log_sizes = {board: board.log_size() for board in lab.boards.values()}
-
 
     def all_answer_after(duration_s):
         """Sends traffic for that long, and returns whether its last round has reached every task."""

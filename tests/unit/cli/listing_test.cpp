@@ -1,15 +1,14 @@
 // Tables, templates and human-readable values.
 
-#include "services/cli/format/listing.h"
-
 #include <algorithm>
 #include <sstream>
 
 #include "core/base/closest_match.h"
 #include "core/base/printable.h"
 #include "doctest/doctest.h"
-#include "services/cli/args/image_name.h"
+#include "services/cli/args/values.h"
 #include "services/cli/format/human.h"
+#include "services/cli/format/listing.h"
 #include "services/cli/format/table.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"

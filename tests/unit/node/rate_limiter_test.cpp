@@ -51,6 +51,7 @@ TEST_CASE(
   Flood flood;
   const uint64_t before = flood.index();
   wire::Register registration;
+  registration.feature_level = kFeatureLevel;
   registration.description = description("w1");
   registration.address = flood.lan.at(flood.lan.worker).address;
   registration.incarnation = flood.manager().tables()->node(kWorkerNode)->incarnation;
@@ -67,6 +68,7 @@ TEST_CASE(
 TEST_CASE("a node gets a new session with all its tasks at a limited rate, however often it asks") {
   Flood flood;
   wire::Register registration;
+  registration.feature_level = kFeatureLevel;
   registration.description = description("w1");
   registration.address = flood.lan.at(flood.lan.worker).address;
   registration.incarnation = flood.manager().tables()->node(kWorkerNode)->incarnation;

@@ -31,6 +31,7 @@ TEST_CASE(
   request.description.hostname = "joiner";
   request.description.platform = {"arm64", "linux", "v8"};
   request.remote_ip = "10.0.0.3";
+  request.feature_level = kFeatureLevel;
   const auto ask = [&] {
     ++request.request;
     alone.in_step([&](Step& step) { issuer.join(step, kSelf, request); });

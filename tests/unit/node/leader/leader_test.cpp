@@ -103,7 +103,10 @@ TEST_CASE(
 
 TEST_CASE("a report after a missing one is ignored, because its acknowledgement would cover both") {
   LoneLeader alone;
-  alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
+  alone.in_step([&](Step& step) {
+    alone.leader->register_node(step, kWorker,
+                                {.description = {}, .address = {}, .feature_level = kFeatureLevel});
+  });
   alone.complete_writes();
   const auto sessions = alone.take<wire::SessionInfo>();
   REQUIRE(!sessions.empty());
@@ -125,7 +128,10 @@ TEST_CASE(
   for (const bool unsent : {false, true}) {
     CAPTURE(unsent);
     LoneLeader alone;
-    alone.in_step([&](Step& step) { alone.leader->register_node(step, kWorker, {}); });
+    alone.in_step([&](Step& step) {
+      alone.leader->register_node(
+          step, kWorker, {.description = {}, .address = {}, .feature_level = kFeatureLevel});
+    });
     alone.complete_writes();
     const auto sessions = alone.take<wire::SessionInfo>();
     REQUIRE_FALSE(sessions.empty());

@@ -139,6 +139,7 @@ TEST_CASE("a member below the oldest supported level gets no session until it is
   const auto runs_task = [&] { return !worker.runtime().running().empty(); };
   install(cluster, worker, kMinFeatureLevel - 1);
   ServiceSpec spec = service("app");
+  spec.mode.replicated = ReplicatedMode{1};
   spec.task.own().placement.constraints = {"node.role==worker"};
   REQUIRE(cluster.command(orchestrator::CreateService{spec}).ok());
   CHECK_FALSE(cluster.run_until(seconds(30), runs_task));
