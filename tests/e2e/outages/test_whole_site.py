@@ -19,25 +19,28 @@ import pytest
 
 from lib.backups import inspect, key_flags
 from lib.lan import PREFIX
-from lib.outages import RESPONDER, responders_at, start_web, tasks_by_board
+from lib.outages import RESPONDER, power_off_site, responders_at, start_web, tasks_by_board
 from lib.outside import Outside
 from lib.postgresql import VOLUME, RowWriter, check_integrity, query, start_database
 from lib.programs import shell
-from lib.status import problems
+from lib.status import problems, status
 from lib.unauthenticated_peer import CONTROL, GOSSIP
 from lib.waiting import Failed, wait_for
 
 SEED = int(os.environ.get("ES_SITE_SEED") or random.SystemRandom().randrange(1 << 32))
-ROUNDS = int(os.environ.get("ES_SITE_ROUNDS", "3"))
+ROUNDS = int(os.environ.get("ES_SITE_ROUNDS", "6"))
 ROUND_S = 30  # faults begin within this time
 FAULT_DURATIONS_S = (1, 4, 10, 20)
 RECOVERY_TIMEOUT_S = 120
 MANAGERS, WORKERS = ("m1", "m2", "m3"), ("w1",)
 REPLICAS = 3
 FLOATING_ADDRESS = f"{PREFIX}.50"
-VXLAN = 4789
 # `status` keeps these until a person acts. Each is the honest result of a command that a fault has interrupted.
 LASTING_PROBLEMS = ("move-failed", "update-paused")
+
+
+class SecondWriter(Exception):
+    """Two copies of a volume are in use."""
 
 
 @pytest.fixture(scope="module")
@@ -233,25 +236,20 @@ def test_database_without_managers(lab):
             query(client, "SELECT 1")
 
 
-@pytest.mark.xfail(strict=True, raises=Failed, reason="a tunnel that dies while nothing changes is not probed (issue 57)")
-def test_dead_tunnel(lab):
-    """With traffic, a dead data path is avoided or reported within 20 s."""
-    manager = lab.manager()
-    manager.es("service", "rm", "tick")  # each of its runs is a change
-    try:
-        wait_for("a clean status", lambda: is_quiet(lab) and serves(lab), RECOVERY_TIMEOUT_S, 1)
-    except Failed as error:
-        pytest.fail(str(error))
-    target = next(one.board for one in responders_at(manager, REPLICAS) if one.board != manager.name)
-    log_sizes = {board: board.log_size() for board in lab.boards.values()}
-
-    def all_answer_after(duration_s):
-        """Sends traffic for that long, and returns whether its last round has reached every task."""
-        end, answers = time.monotonic() + duration_s, []
-        while time.monotonic() < end:
-            answers = [lab.outside.fetch(manager.ip, 8080, timeout_s=1) for _ in range(REPLICAS)]
-        return all(answers)
-    assert all_answer_after(20)  # the probes that the last change has caused end meanwhile
-    with dropping(lab[target], f"udp dport {VXLAN}"):
-        if not all_answer_after(20) and not any("data path has failed" in board.log_tail(99, size) for board, size in log_sizes.items()):
-            raise Failed("connections hang, and no node has noticed it")
+@pytest.mark.xfail(strict=True, raises=SecondWriter, reason="a board that boots alone opens a volume that was promoted (issue 56)")
+def test_old_owner_boots_first(lab):
+    """After a promotion and a power cut of the site, the old owner does not serve its old database while it is alone."""
+    def mirrored_owner():
+        (volume,) = [one for one in status(lab.manager())["Volumes"] if one["Name"] == VOLUME]
+        return volume.get("MirrorComplete") and "MovingTo" not in volume and serves(lab) and lab[volume["Node"]]
+    owner = wait_for("a complete mirror", mirrored_owner, RECOVERY_TIMEOUT_S, 1)
+    owner.power_off()
+    wait_for("the promotion", lambda: lab.manager().call("volume", "promote", VOLUME).returncode == 0, RECOVERY_TIMEOUT_S, 1)
+    wait_for("the database on its new board", lambda: query(lab.manager(), "SELECT 1"), RECOVERY_TIMEOUT_S, 1)
+    power_off_site(lab)
+    owner.power_on()
+    end = time.monotonic() + 40  # below the minute after which a board that is alone may start
+    while time.monotonic() < end:
+        with contextlib.suppress(Failed):
+            query(owner, "SELECT 1")
+            raise SecondWriter(f"{owner.name} serves the old database")
