@@ -2,6 +2,7 @@
 #include <sys/timex.h>
 #include <unistd.h>
 
+#include "core/base/amount.h"
 #include "core/base/text.h"
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/board/linux_board.h"

@@ -12,6 +12,7 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/seccomp_cache.h"
 #include "platform/linux/runtime/task_records.h"
+#include "tests/unit/skip.h"
 
 namespace es::runtime {
 

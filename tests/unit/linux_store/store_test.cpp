@@ -2,13 +2,13 @@
 // are refused.
 
 #include <doctest.h>
-
 #include <unistd.h>
-#include <algorithm>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 
+#include "core/model/feature_level.h"
 #include "tests/unit/linux_store/fixture.h"
 
 namespace es::store {
