@@ -332,16 +332,16 @@ void Invariants::check_queues(const Board& board) {
                        ", more than " + std::to_string(bound));
   };
   within("writes that wait", node.writes().waiting(), node::kMaxWaitingWrites + kPromisedWrites);
-  const size_t snapshot_bytes = node.writes().holds_snapshot() ? node::kMaxSnapshotBytes : 0;
+  const bool holds_snapshot = node.writes().holds_snapshot();
+  const size_t snapshot_bytes = holds_snapshot ? node::kMaxSnapshotBytes : 0;
   within("bytes that wait to be written", node.writes().waiting_bytes(),
          node::kMaxWaitingWriteBytes + node::kMaxWriteBytesInFlight + snapshot_bytes);
   within("writes under way", board.disk().waiting(), node::kMaxWritesInFlight + kPromisedWrites);
   within("members in gossip", node.gossip().members().size(), gossip::kMaxMembers);
   // A follower cannot compact while its disk writes a snapshot, and the leader may compact
   // meanwhile. Then only the limit of Raft::has_room_for() applies.
-  const size_t max_log_bytes = node.writes().holds_snapshot()
-                                   ? 2 * (node::kMaxLogBytes + node::kMaxEntryBytes)
-                                   : node::kMaxLogBytes;
+  const size_t max_log_bytes =
+      holds_snapshot ? 2 * (node::kMaxLogBytes + node::kMaxEntryBytes) : node::kMaxLogBytes;
   if (node.replica() != nullptr)
     within("bytes of the log", node.replica()->raft().log().bytes(), max_log_bytes);
 }
