@@ -53,7 +53,6 @@ void Invariants::begin_restored_cluster(WallTime restored_at) {
   fresh.restored_at_ = restored_at;
   fresh.volumes_ = std::move(volumes_);
   fresh.dependencies_ = std::move(dependencies_);
-  fresh.devices_ = std::move(devices_);
   fresh.violation_ = std::move(violation_);
   *this = std::move(fresh);
 }
@@ -396,6 +395,9 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     const bool is_discovering =
         board->is_up() && now - without_leader_at_[board.get()] < kMaxLivenessLag;
     if (is_discovering && now - board->changed_at() < kMaxLivenessLag + node::kIsolationTimeout)
+      continue;
+    // A survivor that has joined after the backup trusts the new manager only after that time, too.
+    if (restored_at_ != WallTime{} && board->is_up() && (is_discovering || !is_current(*board)))
       continue;
     const NodeState reported = leader->node()->liveness(board->id());
     const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
