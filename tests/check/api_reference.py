@@ -23,7 +23,7 @@ The daemon serves these routes beside Docker's Engine API, on the same socket:
 
 A newer version may add members, so ignore those that you do not know. A member marked *optional* is absent if it has no
 value. In the objects about boards and their readings, members that are zero, false or empty are absent, too. Times are in
-RFC 3339 format. Routes without a document below take and return those of Docker, or a stream.
+RFC 3339 format. Not every route has a field list yet, so the bodies of some are not described here.
 
 ## Errors
 
