@@ -120,6 +120,9 @@ class Agent {
   // A restart of the daemon forgets the request.
   void request_restart(TaskId task) { controller_.request_restart(task); }
 
+  // Kills the task's container, if it has one. The task fails with `reason`.
+  void evict(TaskId task, const std::string& reason) { controller_.evict(task, reason); }
+
   // Does everything that is due. Returns when to call it again.
   Instant tick(Instant now, WallTime wall);
 

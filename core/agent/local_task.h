@@ -79,6 +79,7 @@ struct LocalTask {
   bool is_adopted = false;           // an earlier daemon has started its container
   bool is_stopped_by_shutdown = false;
   bool is_restart_requested = false;  // for its present container
+  std::string eviction_reason;        // why its present container is being killed; empty: it is not
   // The timers of core/agent/local_restart.h
   Instant waiting_since = kNever;
   Instant stable_at = kNever;

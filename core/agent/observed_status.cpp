@@ -39,6 +39,9 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
     update_status(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
   } else if (!wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "shutdown");
+  } else if (!local.eviction_reason.empty() && exit.exit_code != 0) {
+    update_status(wall, local, TaskState::kFailed, "started",
+                  "task: evicted: " + local.eviction_reason, TaskReason::kNodePressure);
   } else if (local.is_stopped_by_shutdown) {
     update_status(wall, local, TaskState::kFailed, "started",
                   "task: ended when the node shut down");

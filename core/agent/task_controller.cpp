@@ -376,6 +376,14 @@ void TaskController::request_restart(TaskId id) {
     known->second.is_restart_requested = true;
 }
 
+void TaskController::evict(TaskId id, const std::string& reason) {
+  const auto known = tasks_.assigned.find(id);
+  if (known == tasks_.assigned.end() || !owns_process(known->second.container)) return;
+  known->second.eviction_reason = reason;
+  log_decision("evicting a task", known->second.task, reason);
+  effects_.emplace_back(KillContainer{id});
+}
+
 void TaskController::on_exited(WallTime wall, LocalTask& local,
                                const ports::ContainerExited& exit) {
   health_.stop(local.task.id);
@@ -386,6 +394,7 @@ void TaskController::on_exited(WallTime wall, LocalTask& local,
   if (is_terminal(local.status.state)) return;
   if (interrupt_for_shutdown(wall, local)) return;
   record_exit(wall, local, exit, was_stopped, is_restart);
+  local.eviction_reason = {};
   save(local);
 }
 

@@ -64,7 +64,8 @@ class TaskController {
   // Takes the next step towards the desired state of the task.
   void reconcile(WallTime wall, LocalTask& local);
 
-  // The Agent describes these five events.
+  // The Agent describes these six events.
+  void evict(TaskId id, const std::string& reason);
   void preparing(Instant now, TaskId id, const std::string& message);
   void prepared(WallTime wall, TaskId id, Result<Prepared> outcome);
   void container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event);

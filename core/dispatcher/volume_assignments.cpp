@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/state/volume_bindings.h"
+
 namespace es::dispatcher {
 
 wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node) {
@@ -16,8 +18,8 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
     if (copy->state == CopyState::kReleased) {
       const bool has_moved =
           std::ranges::count(all.incoming, demoted_id(*copy), &wire::IncomingMirror::id) > 0;
-      all.volumes.push_back(
-          {copy->name, set_aside_name(*copy), has_moved ? demoted_id(*copy) : VolumeMirrorId()});
+      all.volumes.push_back({copy->name, state::unused_set_aside_name(tables, *copy),
+                             has_moved ? demoted_id(*copy) : VolumeMirrorId()});
       continue;
     }
     if (!copy->promoted_from.empty()) {

@@ -139,6 +139,10 @@ class Driver final : public ports::Transport::Listener,
   void execute(node::SendSync& effect);
   void execute(node::Persist& effect);
   void execute(node::ReopenStore& effect);
+  void execute(node::CheckDisk&) { handle(node::DiskChecked{ports_.store.completed_writes()}); }
+  void execute(node::ExtendTimeouts& effect) {
+    ports_.transport.set_extra_timeout(effect.node, effect.by);
+  }
   void execute(node::CompleteCommand& effect);
   void execute(node::CompleteRead& effect);
   void execute(node::SignCertificate& effect);

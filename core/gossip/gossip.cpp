@@ -47,7 +47,7 @@ Instant Gossip::next_deadline() const {
   if (!active()) return std::max(next, now_);
 
   for (const NodeId node : table_.suspects())
-    next = earlier(next, table_.find(node)->suspicion->deadline());
+    next = earlier(next, suspicion_deadline(*table_.find(node)));
   for (const Probe& probe : probes_) next = earlier(next, probe.deadline);
   const bool is_alone = table_.live_count() == 0;
   if (!is_alone) next = earlier(next, probe_due());
@@ -71,7 +71,11 @@ void Gossip::advance_clock(Instant now) {
 }
 
 void Gossip::postpone_all(Duration by) {
-  for (Probe& probe : probes_) probe.deadline = probe.deadline + by;
+  for (Probe& probe : probes_) {
+    probe.deadline = probe.deadline + by;
+    probe.sent_at = probe.sent_at + by;
+  }
+  overdue_probes_.clear();  // their acks have waited for this node, not for the link
   for (Relay& relay : relays_) relay.deadline = relay.deadline + by;
   for (const NodeId node : table_.suspects()) table_.find(node)->suspicion->postpone(by);
 }

@@ -20,6 +20,7 @@
 // - Challenges also protect message numbers. A forged message in a member's name can cost a
 //   datagram, but has no effect after the member's next ack.
 // - A late ack shows congestion. It lowers the local health, and rumours are paced: see RumourPacer.
+// - A member whose acks are late gets longer timeouts: see round_trip.cpp.
 // - A node that was paused (by a stalled SD card, or as a virtual machine) notices this because its
 //   own call comes late. It then moves its deadlines instead of declaring other nodes dead.
 
@@ -57,6 +58,9 @@ constexpr size_t kMaxTableRequests = 8;
 // MB, and is far above what one call produces.
 constexpr size_t kMaxDatagramsOut = 4'096;
 
+// Probes whose direct ack is late, and may still come. Covers Timing::max_round_trip.
+constexpr size_t kMaxOverdueProbes = 32;
+
 struct Datagram {
   SocketAddress to;
   std::string bytes;  // at most kMaxDatagramBytes, not encrypted yet
@@ -74,6 +78,7 @@ struct Output {
   std::vector<SyncTo> syncs;
   // Each accepted change of another member's state, incarnation or address, in order.
   std::vector<MemberRecord> events;
+  std::vector<NodeId> extra_timeouts;  // the members whose Member::extra_timeout has changed
 };
 
 struct Counters {
@@ -156,6 +161,7 @@ class Gossip {
     SocketAddress address;      // of a challenge
     uint32_t nacks_due = 0;     // ping-reqs sent
     uint32_t nacks = 0;
+    Instant sent_at = {};
   };
   // A probe on behalf of another node.
   struct Relay {
@@ -191,6 +197,13 @@ class Gossip {
   void run_relay_timeouts(Instant now);
   Instant draw_next_probe(Instant now);
   Instant draw_initial_contact(Instant now);
+
+  // round_trip.cpp
+  void record_overdue(const Probe& probe);
+  void measure_round_trip(Instant now, NodeId sender, uint64_t sequence);
+  static Instant suspicion_deadline(const Member& member) {
+    return member.suspicion->deadline() + member.extra_timeout;
+  }
 
   // receive.cpp
   void handle(Instant now, const SocketAddress& from, NodeId sender, const Ping& ping);
@@ -245,6 +258,7 @@ class Gossip {
   LocalHealth health_;
   RumourPacer pacer_;
   std::vector<Probe> probes_;
+  std::deque<Probe> overdue_probes_;  // the oldest first
   std::vector<Relay> relays_;
   std::deque<TableRequest> table_requests_;
   std::vector<SocketAddress> seeds_;

@@ -24,6 +24,8 @@ struct Member {
   bool has_acked = false;              // has ever acked a probe by this node
   Instant steady_from{0};              // see Gossip::is_steady()
   SocketAddress acked_from = {};       // source of its last direct ack of a probe; empty: none
+  Duration extra_timeout = {};         // see round_trip.cpp; 0 on a link without a long queue
+  Instant extra_timeout_at = {};
 };
 
 class MemberTable {

@@ -31,6 +31,11 @@ struct Timing {
   // How long a relay waits before it sends a nack; below indirect_timeout, so that the nack arrives
   // in time.
   Duration relay_timeout = milliseconds(150);
+  // A later ack says nothing about the link. This covers a queue of 3 s in each direction.
+  Duration max_round_trip = seconds(7);
+  // How long the longest round trip to a member extends its timeouts, unless it stays silent. Must
+  // span the time in which a congested link drains and fills again.
+  Duration round_trip_ttl = seconds(15);
   // From suspicion to death: max when one node suspects, min when several do (Lifeguard §IV-B). A
   // node that stalls for at most min + both probe timeouts is never declared dead.
   Duration min_suspicion_timeout = milliseconds(1'200);

@@ -84,8 +84,9 @@ void Gossip::send_probe(Instant now, Member& member) {
   record_contact(now, member);
   ++counters_.probes;
   const uint64_t sequence = draw_sequence();
-  const Instant deadline = now + health_.scale(options_.timing.probe_timeout);
-  probes_.push_back({sequence, member.record.node, deadline, false, false, {}, 0, 0});
+  const Instant deadline =
+      now + std::max(health_.scale(options_.timing.probe_timeout), member.extra_timeout / 2);
+  probes_.push_back({sequence, member.record.node, deadline, false, false, {}, 0, 0, now});
   send(member.record.address, member.record.node, Ping{sequence, member.record.node, digest()});
 }
 
@@ -189,6 +190,7 @@ void Gossip::run_probe_timeouts(Instant now) {
 // SWIM §3.1: k members probe for this node, so that one bad link does not cause a suspicion.
 void Gossip::send_indirect_probes(Instant now, Probe& probe) {
   record_missed_ack(now, probe.target);
+  record_overdue(probe);
   probe.indirect = true;
   probe.deadline = now + health_.scale(options_.timing.indirect_timeout);
   const Member* member = table_.find(probe.target);

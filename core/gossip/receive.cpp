@@ -138,6 +138,7 @@ void Gossip::handle(Instant now, const SocketAddress& from, NodeId sender, const
   const auto relay = std::find_if(relays_.begin(), relays_.end(), [&](const Relay& one) {
     return one.sequence == ack.sequence && one.target == sender;
   });
+  if (ack.node.empty()) measure_round_trip(now, sender, ack.sequence);
   const bool is_relayed = relay != relays_.end();
   if (is_relayed) {
     send(relay->requester, NodeId{}, Ack{relay->requester_sequence, sender, 0, 0});

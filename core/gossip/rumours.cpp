@@ -66,6 +66,7 @@ bool Gossip::may_confirm(const Rumour& rumour) const {
 bool Gossip::is_expected_death(Instant now, const Member& member,
                                const MemberRecord& record) const {
   if (!member.suspicion || record.incarnation != member.record.incarnation) return false;
+  if (now - member.since < member.extra_timeout) return false;  // the other node may not know it
   return member.suspicion->reported_by(self_.node) ||
          now - member.since >= options_.timing.min_suspicion_timeout / 2;
 }
@@ -134,7 +135,7 @@ void Gossip::run_suspicions(Instant now) {
   const std::vector<NodeId> suspects(table_.suspects().begin(), table_.suspects().end());
   for (const NodeId node : suspects) {
     Member& member = *table_.find(node);
-    if (member.suspicion->deadline() > now) continue;
+    if (suspicion_deadline(member) > now) continue;
     MemberRecord record = member.record;
     record.state = MemberState::kDead;
     update_member(now, member, {std::move(record), self_.node});

@@ -110,6 +110,7 @@ enum class TaskReason : uint8_t {
   kRestartRequested = 3,  // `docker restart` has ended it
   kNodeShutdown = 4,      // its container was stopped for a reboot
   kVolume = 5,            // it is pending because of where its volumes are
+  kNodePressure = 6,      // its node has ended it for lack of memory or disk space
 };
 constexpr auto enum_names(TaskReason) {
   using enum TaskReason;
@@ -118,7 +119,8 @@ constexpr auto enum_names(TaskReason) {
                     EnumName{kEvicted, "evicted"},
                     EnumName{kRestartRequested, "restart-requested"},
                     EnumName{kNodeShutdown, "node-shutdown"},
-                    EnumName{kVolume, "volume"}};
+                    EnumName{kVolume, "volume"},
+                    EnumName{kNodePressure, "node-pressure"}};
 }
 
 struct TaskStatus {

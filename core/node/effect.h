@@ -49,6 +49,13 @@ struct Persist {
 };
 // Check whether a failed disk works again. Result: StoreReopened.
 struct ReopenStore {};
+// Ask the device whether it makes progress. Result: DiskChecked.
+struct CheckDisk {};
+// See ports::Transport::set_extra_timeout().
+struct ExtendTimeouts {
+  NodeId node;
+  Duration by;
+};
 // The result of a ClientCommand.
 struct CompleteCommand {
   uint64_t request = 0;
@@ -129,7 +136,7 @@ using Effect =
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
                  agent::CopyImage, WatchArp, BroadcastArp, AssignAddress, agent::WatchDevices,
-                 agent::KillContainer, agent::MirrorRequest>;
+                 agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -74,6 +74,11 @@ struct Persisted {
   Status status;
 };
 
+// The result of CheckDisk; see ports::Store::completed_writes().
+struct DiskChecked {
+  uint64_t completed_writes = 0;
+};
+
 // The disk works again and contains this data, or it still fails.
 struct StoreReopened {
   Result<ports::Loaded> loaded;
@@ -100,6 +105,12 @@ struct ContainerChanged {
 // A client is about to stop the task's container, and wants a new task (`docker restart`).
 struct RestartRequested {
   TaskId task;
+};
+
+// The board lacks memory or disk space, and this task must end at once. `reason` is for people.
+struct EvictionRequested {
+  TaskId task;
+  std::string reason;
 };
 
 // A client of the local API.
@@ -212,7 +223,7 @@ using EventBody =
                  AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
                  ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
                  RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived,
-                 DevicesScanned, MirrorsChanged, PassChanged>;
+                 DevicesScanned, MirrorsChanged, PassChanged, EvictionRequested, DiskChecked>;
 
 struct Event {
   Instant now;

@@ -45,6 +45,7 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
       [&](const DevicesScanned& event) { agent.set_devices(event.scan); },
       [&](const ImageCopied& event) { agent.image_copied(step.now, event.status); },
       [&](const RestartRequested& event) { agent.request_restart(event.task); },
+      [&](const EvictionRequested& event) { agent.evict(event.task, event.reason); },
   };
 }
 
@@ -74,6 +75,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
+          [&](const DiskChecked& event) { disk_.checked(step.now, event.completed_writes); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },

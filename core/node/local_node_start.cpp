@@ -67,6 +67,7 @@ ports::Batch LocalNode::first_manager(const Cluster& cluster, const es::Node& se
   membership.managers = {{self.id, self.manager->raft_id, self.address}};
   membership.gossip_keys = cluster.gossip_keys;
   membership.time_floor = wall;
+  membership.feature_level = kFeatureLevel;
   membership.advertise = std::move(advertise);
   membership.listen = std::move(listen);
   membership.data_path = std::move(data_path);

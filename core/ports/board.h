@@ -23,6 +23,7 @@ struct HostInfo {
   bool detects_throttling = false;
   // The file with the kernel command line, if a change of it enables the memory controller
   std::string boot_file_to_fix;
+  std::string cmdline_file;  // that file in any case; empty if the board has none
 };
 
 class Board {

@@ -90,6 +90,10 @@ class Store {
   // (the queue is full; nothing was written, and the same batch may be written again).
   virtual void write(Batch batch, std::function<void(Status)> done) = 0;
 
+  // Returns a counter of the writes of all programs that the device has completed. It never changes
+  // if the device does not tell. Does not block.
+  virtual uint64_t completed_writes() const { return 0; }
+
   // After a final error: checks whether the medium works again, opens it and reads the durable
   // data, as load() does. Calls `done` after the completions of all earlier writes. After a
   // success, write() works again. Errors: kIo while the medium still fails, kCorrupt.

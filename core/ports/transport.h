@@ -11,6 +11,7 @@
 
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/base/time.h"
 #include "core/model/address.h"
 #include "core/model/peer_identity.h"
 
@@ -56,6 +57,9 @@ class Transport {
   }
   // Replies to an unauthenticated peer. No effect if its connection is closed.
   virtual void reply(uint64_t connection, std::string bytes) = 0;
+  // The link to the node is slow: its connections wait this much longer before they count as lost.
+  // 0 ends that.
+  virtual void set_extra_timeout(NodeId, Duration) {}
   // Closes every connection with the node.
   virtual void disconnect(NodeId node) = 0;
   // Closes all connections and accepts no new ones.

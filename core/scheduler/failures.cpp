@@ -21,8 +21,10 @@ void FailureTracker::observe(const state::Draft& draft, Instant now) {
       if (!altered.before || has_failed(*altered.before)) return;
       std::deque<Instant>& times =
           by_key_[{altered.after->service_id, altered.after->spec_version, altered.after->node_id}];
-      times.push_back(now);
-      if (times.size() > kMaxCountedFailures) times.pop_front();
+      // A node that was too small for the task once will be so again.
+      const bool is_evicted = altered.after->status.reason == TaskReason::kNodePressure;
+      times.insert(times.end(), is_evicted ? kFailureThreshold : 1, now);
+      while (times.size() > kMaxCountedFailures) times.pop_front();
     }
   });
 }

@@ -44,4 +44,20 @@ std::string hostname_of(const Draft& draft, NodeId node);
 // The present name of the copy's node, or its last one.
 const std::string& hostname_of(const Draft& draft, const VolumeCopy& copy);
 
+// Returns set_aside_name(copy), unless its node has a volume of that name. That happens if a restore
+// has brought back the record of a copy that was released before. `State`: Tables or Draft.
+template <class State>
+std::string unused_set_aside_name(const State& state, const VolumeCopy& copy) {
+  const auto is_taken = [&](const std::string& name) {
+    for (const auto& other : state.copies_named(name)) {
+      if (other->node_id == copy.node_id) return true;
+    }
+    return false;
+  };
+  std::string name = set_aside_name(copy);
+  for (int number = 2; is_taken(name); ++number)
+    name = set_aside_name(copy) + "-" + std::to_string(number);
+  return name;
+}
+
 }  // namespace es::state

@@ -66,6 +66,7 @@ struct Membership {
   std::string initial_ip;
   std::string floating_address = {};  // as last sent by the leader
   WallTime restored_at = {};          // see Cluster::restored_at
+  uint32_t feature_level = 0;         // the cluster's, as last sent by the leader; 0: unknown
 
   static constexpr auto fields() {
     using M = Membership;
@@ -77,7 +78,8 @@ struct Membership {
         field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
         field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
         field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip),
-        field(26, "FloatingAddr", &M::floating_address), field(30, "RestoredAt", &M::restored_at));
+        field(26, "FloatingAddr", &M::floating_address), field(30, "RestoredAt", &M::restored_at),
+        field(31, "FeatureLevel", &M::feature_level));
   }
   bool operator==(const Membership&) const = default;
 };

@@ -3,6 +3,8 @@
 // the time, so they are fetched on demand and never enter the Raft log. The node's step function
 // never sees these messages (core/driver/envelope.h).
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,6 +22,7 @@ namespace es::wire {
 constexpr size_t kMaxTaskReadings = 1'000;
 constexpr size_t kMaxMirrorReadings = 40;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
+constexpr size_t kMaxIncidents = 8;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
 struct TaskReadings {
@@ -50,6 +53,70 @@ struct MirrorReadings {
   bool operator==(const MirrorReadings&) const = default;
 };
 
+// How much of the time programs have waited for a resource (PSI).
+struct Pressure {
+  int64_t some_percent = 0;     // at least one has waited, in the last 10 s
+  int64_t lasting_percent = 0;  // the same, in the last minute
+  int64_t full_percent = 0;     // all have waited, in the last 10 s
+  int64_t total_ns = 0;         // at least one has waited, since the boot
+
+  static constexpr auto fields() {
+    using P = Pressure;
+    return field_list(
+        field(1, "SomeAvg10", &P::some_percent), field(2, "SomeAvg60", &P::lasting_percent),
+        field(3, "FullAvg10", &P::full_percent), field(4, "SomeNanoseconds", &P::total_ns));
+  }
+  bool operator==(const Pressure&) const = default;
+};
+
+struct DiskReadings {
+  int64_t total_bytes = 0;
+  int64_t available_bytes = 0;
+  std::string holder;  // "volume db" or "task web.1", which holds most; only if space is low
+  int64_t holder_bytes = 0;
+  int64_t saturated_ns = 0;  // for how long the device has been busy all the time
+  std::string writer;        // the task that has written most in that time; may be empty
+  int64_t writer_bytes = 0;
+
+  // A tenth of the disk, but large disks do not need that much.
+  int64_t low_bytes() const { return std::min<int64_t>(total_bytes / 10, 1'000'000'000); }
+  bool is_low() const { return available_bytes < low_bytes(); }
+
+  static constexpr auto fields() {
+    using D = DiskReadings;
+    return field_list(field(1, "TotalBytes", &D::total_bytes),
+                      field(2, "AvailableBytes", &D::available_bytes),
+                      field(3, "Holder", &D::holder), field(4, "HolderBytes", &D::holder_bytes),
+                      field(5, "SaturatedNanoseconds", &D::saturated_ns),
+                      field(6, "Writer", &D::writer), field(7, "WriterBytes", &D::writer_bytes));
+  }
+  bool operator==(const DiskReadings&) const = default;
+};
+
+enum class IncidentKind : uint8_t {
+  kEviction,  // the node has ended the task, for lack of memory or disk space
+  kOomKill,   // the kernel has killed one of its processes
+};
+constexpr auto enum_names(IncidentKind) {
+  using enum IncidentKind;
+  return std::array{EnumName{kEviction, "eviction"}, EnumName{kOomKill, "oom-kill"}};
+}
+
+// Something that has happened to a task within the last hour.
+struct Incident {
+  IncidentKind kind = IncidentKind::kEviction;
+  std::string task;    // "web.1"
+  std::string reason;  // a sentence without a full stop
+  int64_t age_ns = 0;
+
+  static constexpr auto fields() {
+    using I = Incident;
+    return field_list(field(1, "Kind", &I::kind), field(2, "Task", &I::task),
+                      field(3, "Reason", &I::reason), field(4, "AgeNanoseconds", &I::age_ns));
+  }
+  bool operator==(const Incident&) const = default;
+};
+
 // Times are counters: the use of the processors is the ratio of their changes between two readings.
 struct NodeReadings {
   BoardReadings board;
@@ -63,17 +130,31 @@ struct NodeReadings {
   std::vector<TaskReadings> tasks;  // those that run, if the request asked for them
   std::string error;  // why the node is out of service, as with a failing disk; empty: it is not
   std::vector<MirrorReadings> mirrors = {};
+  // What a task could still get: without the cached files that reservations protect.
+  std::optional<int64_t> memory_spare_bytes = {};
+  std::optional<Pressure> memory_pressure = {};
+  std::optional<Pressure> cpu_pressure = {};
+  std::optional<Pressure> io_pressure = {};
+  std::optional<DiskReadings> data_disk = {};     // only in a cluster
+  std::optional<DiskReadings> volumes_disk = {};  // only if the volumes have a disk of their own
+  std::vector<Incident> incidents = {};           // the newest first
 
   static constexpr auto fields() {
     using R = NodeReadings;
-    return field_list(field(1, "Board", &R::board), field(2, "CPUBusyNanoseconds", &R::cpu_busy_ns),
-                      field(3, "CPUTotalNanoseconds", &R::cpu_total_ns),
-                      field(4, "MemoryTotalBytes", &R::memory_total_bytes),
-                      field(5, "MemoryAvailableBytes", &R::memory_available_bytes),
-                      field(6, "DiskTotalBytes", &R::disk_total_bytes),
-                      field(7, "DiskAvailableBytes", &R::disk_available_bytes),
-                      field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks),
-                      field(10, "Error", &R::error), field(11, "Mirrors", &R::mirrors));
+    return field_list(
+        field(1, "Board", &R::board), field(2, "CPUBusyNanoseconds", &R::cpu_busy_ns),
+        field(3, "CPUTotalNanoseconds", &R::cpu_total_ns),
+        field(4, "MemoryTotalBytes", &R::memory_total_bytes),
+        field(5, "MemoryAvailableBytes", &R::memory_available_bytes),
+        field(6, "DiskTotalBytes", &R::disk_total_bytes),
+        field(7, "DiskAvailableBytes", &R::disk_available_bytes),
+        field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks),
+        field(10, "Error", &R::error), field(11, "Mirrors", &R::mirrors),
+        field(12, "MemorySpareBytes", &R::memory_spare_bytes),
+        field(13, "MemoryPressure", &R::memory_pressure),
+        field(14, "CPUPressure", &R::cpu_pressure), field(15, "IOPressure", &R::io_pressure),
+        field(16, "DataDisk", &R::data_disk), field(17, "VolumesDisk", &R::volumes_disk),
+        field(18, "Incidents", &R::incidents));
   }
   bool operator==(const NodeReadings&) const = default;
 };

@@ -99,6 +99,7 @@ struct SessionInfo {
   // may still count as running, because they have time to boot, but should get no traffic.
   std::vector<NodeId> absent_nodes = {};
   std::string floating_address = {};  // the cluster's label
+  uint32_t feature_level = 0;         // the cluster's; 0 from a leader below level 10
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -108,8 +109,8 @@ struct SessionInfo {
         field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
         field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
         field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash),
-        field(24, "AbsentNodes", &S::absent_nodes),
-        field(25, "FloatingAddr", &S::floating_address));
+        field(24, "AbsentNodes", &S::absent_nodes), field(25, "FloatingAddr", &S::floating_address),
+        field(26, "FeatureLevel", &S::feature_level));
   }
 };
 

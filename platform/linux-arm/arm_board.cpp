@@ -130,6 +130,10 @@ ports::HostInfo ArmBoard::host_info() const {
   info.detects_throttling =
       firmware_ != nullptr ||
       (description_.model.starts_with("Raspberry Pi") && machine_.has(temperature_file_));
+  // Since Debian 12, a file at the old place only says that it has moved.
+  for (const char* file : {"/boot/cmdline.txt", "/boot/firmware/cmdline.txt"}) {
+    if (machine_.has(file)) info.cmdline_file = machine_.root + file;
+  }
   if (info.memory_controller) return info;
   const std::string line = machine_.text("/proc/cmdline");
   if (cmdline_has(line, "cgroup_enable=memory")) {
@@ -142,10 +146,7 @@ ports::HostInfo ArmBoard::host_info() const {
                         "has none or ignores the option; update the kernel";
     return info;
   }
-  // Since Debian 12, a file at the old place only says that it has moved.
-  for (const char* file : {"/boot/cmdline.txt", "/boot/firmware/cmdline.txt"}) {
-    if (machine_.has(file)) info.boot_file_to_fix = machine_.root + file;
-  }
+  info.boot_file_to_fix = info.cmdline_file;
   info.memory_controller_remedy =
       "Add cgroup_enable=memory to the " +
       (info.boot_file_to_fix.empty() ? "kernel command line" : "line in " + info.boot_file_to_fix) +

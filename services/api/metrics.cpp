@@ -33,6 +33,14 @@ void add_machine_metrics(const wire::NodeReadings& readings, MetricList& all) {
             readings.disk_total_bytes);
   all.gauge("edgeswarm_disk_available_bytes", "Free space in the file system of the data directory",
             readings.disk_available_bytes);
+  for (const auto& [resource, pressure] : {std::pair{"cpu", readings.cpu_pressure},
+                                           {"io", readings.io_pressure},
+                                           {"memory", readings.memory_pressure}}) {
+    if (!pressure) continue;
+    all.counter("edgeswarm_node_pressure_waiting_seconds_total",
+                "Time in which a program waited for the resource (PSI)",
+                in_seconds(pressure->total_ns), {{"resource", resource}});
+  }
 }
 
 void add_task_metrics(const std::vector<Task>& tasks,

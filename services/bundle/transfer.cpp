@@ -9,6 +9,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::bundle {
 
@@ -86,11 +87,12 @@ Status Transfer::write_copy(const Header& header, const std::string& text,
   ES_CHECK(os::remove_file(path));
   ES_TRY(const os::FileHandle file, os::create_file(path, text, 0600));
   ES_CHECK(write(kMore));
+  os::WritePacer pacer;
   for (const Part& part : header.manifest.parts) {
     for (uint64_t rest = part.size_bytes; rest > 0;) {
       ES_TRY(const std::string chunk,
              read_some(static_cast<size_t>(std::min<uint64_t>(rest, kTransferChunkBytes))));
-      if (!os::write_all(file.get(), chunk)) return os::os_error("cannot write " + path);
+      if (!pacer.write(file.get(), chunk).ok()) return os::os_error("cannot write " + path);
       rest -= chunk.size();
     }
   }

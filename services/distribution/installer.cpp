@@ -165,6 +165,7 @@ Status Installer::fetch_exclusively(Installation& installation, const images::La
 Status Installer::fetch(Installation& installation, const images::LayerBlob& blob) {
   const Request& request = installation.request;
   layers::LayerLimits limits;
+  limits.objects = images_.store().objects_for_new_layers();
   limits.reclaim_space = [&] {
     return request.job.call<void>([this](const auto& done) { images_.evict_oldest(done); }).ok();
   };

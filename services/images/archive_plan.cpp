@@ -367,8 +367,10 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
 Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
                                        const Platform& node, const layers::ArchiveLimits& limits) {
   ES_TRY(layers::TemporaryDirectory directory, store.make_temporary());
+  layers::ArchiveLimits options = limits;
+  options.layer.objects = store.objects_for_new_layers();
   ES_TRY(layers::ArchiveContents contents,
-         layers::read_whole_or_delta_archive(archive, store, limits,
+         layers::read_whole_or_delta_archive(archive, store, options,
                                              [&] { return directory.add_directory(); }));
   ES_TRY(std::vector<PlannedImage> images, plan_images(contents, node));
   ES_CHECK(store.sync());

@@ -5,7 +5,6 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "platform/linux/board/health_conditions.h"
-#include "services/status/resource_use.h"
 
 namespace es::status {
 
@@ -13,11 +12,12 @@ namespace {
 
 using namespace schema;
 
-constexpr int64_t kHotMillicelsius = 80'000;  // a Raspberry Pi begins to throttle here
-// A disk is short of space if less than both is free: large disks do not need a tenth.
-constexpr double kMinFreeDiskRatio = 0.1;
-constexpr int64_t kMinFreeDiskBytes = 1'000'000'000;
-constexpr double kMinFreeMemoryRatio = 0.05;
+constexpr int64_t kHotMillicelsius = 80'000;      // a Raspberry Pi begins to throttle here
+constexpr Duration kMinSaturation = seconds(30);  // the deployment of an image may take this long
+constexpr int64_t kMemoryPressurePercent = 10;    // of the last minute, and of the last 10 s
+// Memory is low below a twentieth. On a small board, that is too close to the point at which a task
+// is ended, so it is a twelfth there.
+constexpr int64_t kAmpleMemoryBytes = 64 << 20;
 // Kubernetes has the same deadline for the progress of a deployment.
 constexpr int64_t kMaxUpdateIdleSeconds = 600;
 
@@ -177,18 +177,62 @@ void check_hardware(const NodeOverview& node, const Findings& found) {
   found.warn("card-worn", board::card_condition(node.board), kInspect);
 }
 
-void check_capacity(const NodeOverview& node, const Findings& found) {
-  const auto only = [](const Use& use) {
-    return "only " + human_size(static_cast<uint64_t>(use.available_bytes()));
-  };
-  if (const auto disk = disk_use(node);
-      disk && 1 - disk->ratio() < kMinFreeDiskRatio && disk->available_bytes() < kMinFreeDiskBytes)
-    found.warn("disk-low", only(*disk) + " of its disk are free",
-               "on {}: edgeswarm system df; edgeswarm image prune");
-  if (const auto memory = memory_use(node); memory && 1 - memory->ratio() < kMinFreeMemoryRatio)
-    found.warn("memory-low",
-               only(*memory) + " of its memory are available, so the kernel may kill tasks",
+std::string size_text(int64_t bytes) { return human_size(static_cast<uint64_t>(bytes)); }
+
+// `name`: "its disk", or "the disk of its volumes".
+void check_disk(const wire::DiskReadings& disk, const std::string& name, const Findings& found) {
+  if (disk.is_low())
+    found.warn(
+        "disk-low",
+        "only " + size_text(disk.available_bytes) + " of " + name + " are free" +
+            (disk.holder.empty() ? ""
+                                 : "; " + disk.holder + " holds " + size_text(disk.holder_bytes)),
+        "on {}: edgeswarm system df; edgeswarm image prune");
+  if (disk.saturated_ns >= kMinSaturation.ns)
+    found.warn("disk-saturated",
+               name + " has been busy all the time for " + age_text(Duration{disk.saturated_ns}) +
+                   ", so changes are slow" +
+                   (disk.writer.empty() ? ""
+                                        : "; task " + disk.writer + " writes most (" +
+                                              size_text(disk.writer_bytes) + ")"),
                "edgeswarm node ps {}");
+}
+
+void check_memory(const wire::NodeReadings& now, const Findings& found) {
+  const wire::Pressure pressure = now.memory_pressure.value_or(wire::Pressure());
+  const int64_t total_bytes = now.memory_total_bytes.value_or(0);
+  const int64_t spare_bytes =
+      now.memory_spare_bytes.value_or(now.memory_available_bytes.value_or(total_bytes));
+  if (std::min(pressure.lasting_percent, pressure.some_percent) >= kMemoryPressurePercent)
+    found.warn("memory-pressure",
+               "its programs have waited for memory " + std::to_string(pressure.lasting_percent) +
+                   " % of the last minute; " + size_text(spare_bytes) + " are available",
+               "on {}: edgeswarm stats --no-stream");
+  else if (spare_bytes < std::min(total_bytes / 12, kAmpleMemoryBytes) ||
+           spare_bytes < total_bytes / 20)
+    found.warn("memory-low",
+               "only " + size_text(spare_bytes) +
+                   " of its memory are available, so a task above its reservation may be ended",
+               "edgeswarm node ps {}");
+}
+
+void check_capacity(const wire::NodeReadings& now, const Findings& found) {
+  wire::DiskReadings disk;  // a node outside a cluster, or below level 10, reports only the sizes
+  disk.total_bytes = now.disk_total_bytes.value_or(0);
+  disk.available_bytes = now.disk_available_bytes.value_or(disk.total_bytes);
+  check_disk(now.data_disk.value_or(disk), "its disk", found);
+  if (now.volumes_disk) check_disk(*now.volumes_disk, "the disk of its volumes", found);
+  check_memory(now, found);
+  for (const wire::Incident& one : now.incidents) {
+    const std::string when = " " + age_text(Duration{one.age_ns}) + " ago: ";
+    const std::string command =
+        "edgeswarm service ps --no-trunc " + std::string(cut_at(one.task, '.').first);
+    if (one.kind == wire::IncidentKind::kEviction)
+      found.warn("task-evicted", "it ended task " + one.task + when + one.reason, command);
+    else
+      found.warn("oom-kill", "the kernel killed a process of task " + one.task + when + one.reason,
+                 command);
+  }
 }
 
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
@@ -203,9 +247,11 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
                     ", so it is not published there",
                 "on {}: sudo ss -tulpn");
   check_hardware(node, found);
-  check_capacity(node, found);
+  if (node.readings) check_capacity(*node.readings, found);
   if (!node.has_memory_controller)
-    found.warn("kernel", "the memory controller is off, so memory limits have no effect",
+    found.warn("kernel",
+               "the memory controller is off, so memory limits have no effect, and reservations "
+               "are not guaranteed",
                "on {}: sudo edgeswarm doctor --fix");
   if (!node.has_task_networks)
     found.warn("kernel", "its kernel cannot give tasks a network of their own", kDoctor);

@@ -34,7 +34,7 @@ class DockerEngines:
     def __enter__(self):
         for number, machine in self.machines.items():
             home = f"{self.directory}/{number}"
-            os.mkdir(home)
+            os.makedirs(home, exist_ok=True)
             with open(f"{home}/log", "w", encoding="utf-8") as log:
                 self.processes.append(machine.start(
                     *self.environment, "dockerd", "--data-root", f"{home}/data", "--exec-root", f"{home}/run",

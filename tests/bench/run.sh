@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# usage: ./dev bench create|exec|failover|grow|idle|images|move|network|per_byte|pull|status|store [COUNT]
+# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|move|network|per_byte|pull|status|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
 # idle 30) or of nodes (default: images and status 100).
 # The build is build/x86_64, or the binary in $EDGESWARM. Results are only reliable on an idle machine;
 # therefore, the output includes the load.
+#   card       time, bytes written and the longest fsync of a deploy and an update on a model of an SD
+#              card, compared with Docker Swarm
 #   create     time until 1 and 50 tasks of a new service run; the same number of `crun run` alone
 #   exec       time of `exec true` in a task of the same node and of another, compared with Docker
 #   failover   time until a write succeeds after the leader was killed, and until tasks run on
@@ -15,6 +17,8 @@
 #              etcd and serf; size of the binary; time from start until the API responds
 #   images     time and bytes of a pull, a roll-out and an update on five nodes, compared with Docker
 #              Swarm; time until a small image runs on COUNT nodes
+#   memory     requests to a task within its reservation beside each kind of offender, for COUNT seconds
+#              each (default 120), on a virtual board with 512 MB
 #   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
 #              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
 #   network    throughput and connections between tasks, compared with those between nodes, also of
@@ -29,9 +33,10 @@ set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
-  create | exec | failover | grow | idle | images | move | network | per_byte | pull | status | store) ;;
+  memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
+  card | create | exec | failover | grow | idle | images | move | network | per_byte | pull | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose create, exec, failover, grow, idle, images, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup

@@ -99,6 +99,36 @@ Status ClusterScenario::slow(Line& line) {
   return {};
 }
 
+// Fills the queue of the board's router in one direction, until `heal`.
+Status ClusterScenario::queue(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_TRY(const auto out, line.option("out"));
+  ES_TRY(const auto in, line.option("in"));
+  if (out.has_value() == in.has_value()) return invalid("'queue' needs either out= or in=");
+  ES_TRY(const Duration length, parse_duration(out ? *out : *in));
+  world_.fill_queue(*board, out.has_value(), length);
+  return line.finish();
+}
+
+// Checks every 100 ms that the leader has this state for the node.
+Status ClusterScenario::watch(Line& line) {
+  ES_CHECK(line.word("node"));
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_TRY(const auto state, line.option("state"));
+  ES_TRY(const auto length, line.option("for"));
+  if (!state || !length) return invalid("'watch' needs state= and for=");
+  ES_TRY(const Duration duration, parse_duration(*length));
+  for (Duration passed; passed < duration; passed = passed + milliseconds(100)) {
+    world_.run(milliseconds(100));
+    const sim::Board* const leader = world_.cluster().leader();
+    if (leader == nullptr || to_string(leader->node().liveness(board->id())) != *state)
+      return invalid(name + " is not " + *state + " after " + std::to_string(passed.ms()) + " ms");
+  }
+  return line.finish();
+}
+
 // Drops large packets to and from each other board, until `heal`.
 Status ClusterScenario::black_hole(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
@@ -208,9 +238,12 @@ Status ClusterScenario::disk(Line& line) {
   ES_TRY(sim::Board * board, world_.board(name));
   sim::Disk& disk = board->disk();
   const auto word = line.optional_word();
-  if (word && *word != "full" && *word != "free")
-    return invalid("'" + *word + "' is neither full nor free");
-  if (word) disk.set_refusing(*word == "full");
+  if (word && *word != "full" && *word != "free" && *word != "busy")
+    return invalid("'" + *word + "' is none of full, free and busy");
+  if (word == "busy")
+    disk.set_busy();
+  else if (word)
+    disk.set_refusing(*word == "full");
   ES_TRY(const auto hangs, line.option("hangs"));
   if (hangs) {
     ES_TRY(const Duration time, parse_duration(*hangs));

@@ -53,6 +53,8 @@ Status ClusterScenario::run(Line& line) {
       Handler{"reboot", &ClusterScenario::reboot},
       Handler{"cut", &ClusterScenario::cut},
       Handler{"slow", &ClusterScenario::slow},
+      Handler{"queue", &ClusterScenario::queue},
+      Handler{"watch", &ClusterScenario::watch},
       Handler{"black-hole", &ClusterScenario::black_hole},
       Handler{"heal", &ClusterScenario::heal},
       Handler{"readdress", &ClusterScenario::readdress},

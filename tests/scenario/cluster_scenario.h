@@ -49,6 +49,8 @@ class ClusterScenario {
   Status reboot(Line& line);
   Status cut(Line& line);
   Status slow(Line& line);
+  Status queue(Line& line);
+  Status watch(Line& line);
   Status black_hole(Line& line);
   Status heal(Line& line);
   Status readdress(Line& line);

@@ -288,6 +288,14 @@ void ClusterWorld::slow(const sim::Board& board, uint64_t bytes_per_second) {
   }
 }
 
+void ClusterWorld::fill_queue(const sim::Board& board, bool is_outgoing, Duration length) {
+  for (size_t other = 0; other < cluster_.size(); ++other) {
+    if (other == board.index()) continue;
+    cluster_.world().network.fill_queue(is_outgoing ? board.index() : other,
+                                        is_outgoing ? other : board.index(), length);
+  }
+}
+
 void ClusterWorld::limit_packets(const sim::Board& board, size_t max_bytes) {
   for (size_t other = 0; other < cluster_.size(); ++other) {
     if (other == board.index()) continue;

@@ -76,6 +76,7 @@ class ClusterWorld {
   // Drops all packets between the two boards.
   void cut(const sim::Board& a, const sim::Board& b);
   void slow(const sim::Board& board, uint64_t bytes_per_second);
+  void fill_queue(const sim::Board& board, bool is_outgoing, Duration length);
   void limit_packets(const sim::Board& board, size_t max_bytes);
   // `to`: null for the LAN.
   void set_data_path(const sim::Board& from, const sim::Board* to, PathState state) {

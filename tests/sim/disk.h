@@ -40,6 +40,12 @@ class Disk final : public ports::Store {
   // --- faults
   // How long each write takes from now on.
   void set_sync_time(Duration time) { sync_time_ = time; }
+  // Other programs write, too: the device completes requests unless it stalls.
+  void set_busy() { is_busy_ = true; }
+  uint64_t completed_writes() const override {
+    return is_busy_ && schedule_.now() >= stalled_until_ ? static_cast<uint64_t>(schedule_.now().ns)
+                                                         : 0;
+  }
   // How many writes the store's queue holds from now on.
   void set_max_queue(size_t writes) { max_queue_ = writes; }
   // The disk does nothing for `time`.
@@ -81,6 +87,7 @@ class Disk final : public ports::Store {
   std::deque<Write> waiting_;
   Instant busy_until_{0};
   Instant stalled_until_{0};
+  bool is_busy_ = false;
   size_t max_queue_;
   bool refusing_ = false;
   bool failed_ = false;      // a write failed, and the store was not reopened since

@@ -175,8 +175,11 @@ void FaultInjector::inject_network(const Fault& fault) {
       });
     default:
       return for_each_other(fault.board, [&](size_t b) {
-        network.slow(fault.board, b, milliseconds(static_cast<int64_t>(fault.amount)));
-        network.slow(b, fault.board, milliseconds(static_cast<int64_t>(fault.amount)));
+        const Duration delay = milliseconds(static_cast<int64_t>(fault.amount));
+        if (fault.amount % 4 == 0) return network.fill_queue(fault.board, b, delay);
+        if (fault.amount % 4 == 1) return network.fill_queue(b, fault.board, delay);
+        network.slow(fault.board, b, delay);
+        network.slow(b, fault.board, delay);
       });
   }
 }

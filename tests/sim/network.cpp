@@ -139,7 +139,7 @@ void Network::transmit(Board from, Board to, Channel channel, Message message) {
     leaves = std::max(leaves, flow.busy_until) + nanoseconds(static_cast<int64_t>(takes_ns));
     flow.busy_until = leaves;
   }
-  flow.last_arrival = std::max(flow.last_arrival, leaves + draw_delay() + way.delay);
+  flow.last_arrival = std::max(flow.last_arrival, leaves + draw_delay() + delay_of(way));
   flow.on_wire.push_back(std::move(message));
   schedule_.at(flow.last_arrival,
                [this, from, to, channel, epoch = flow.epoch] { arrive(from, to, channel, epoch); });
@@ -172,7 +172,7 @@ void Network::send_datagram(Board from, Board to, std::function<void()> deliver,
   if (!passes(from, to) || prng_.below(1'000) < options_.datagram_loss_per_mille) return;
   const auto carry = [&](std::function<void()> what) {
     const Wire& way = wire(from, to);
-    Duration delay = draw_delay() + way.delay;
+    Duration delay = draw_delay() + delay_of(way);
     if (options_.datagram_late_per_mille > 0 &&
         prng_.below(1'000) < options_.datagram_late_per_mille) {
       const auto range = static_cast<uint64_t>(options_.max_late.ns);
@@ -288,6 +288,12 @@ void Network::cut(Board from, Board to) {
 void Network::slow(Board from, Board to, Duration delay) {
   changed_at_ = schedule_.now();
   wire(from, to).delay = delay;
+  wire(from, to).filling_since.reset();
+}
+
+void Network::fill_queue(Board from, Board to, Duration length) {
+  slow(from, to, length);
+  wire(from, to).filling_since = schedule_.now();
 }
 
 void Network::limit_packets(Board from, Board to, size_t max_bytes) {

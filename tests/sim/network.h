@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -68,6 +69,8 @@ class Network {
   void clog(Board from, Board to, uint64_t bytes_per_second);
   // Adds `delay` to everything in this direction.
   void slow(Board from, Board to, Duration delay);
+  // Like slow(), but the delay grows by half of the time that passes, as under TCP's slow start.
+  void fill_queue(Board from, Board to, Duration length);
   // Silently drops larger packets in this direction; 0: none. Connections react as in the product.
   void limit_packets(Board from, Board to, size_t max_bytes);
   void heal();
@@ -122,6 +125,7 @@ class Network {
   struct Wire {
     bool cut = false;
     Duration delay;
+    std::optional<Instant> filling_since;  // see fill_queue()
     uint64_t bytes_per_second = 0;
     size_t max_packet_bytes = 0;
     Flow flows[2];
@@ -143,6 +147,10 @@ class Network {
   bool fits(Board from, Board to, size_t packet_bytes);
   void shrink_segments(Board from, Board to, Channel channel);
   Duration draw_delay();
+  Duration delay_of(const Wire& way) const {
+    return way.filling_since ? std::min(way.delay, (schedule_.now() - *way.filling_since) / 2)
+                             : way.delay;
+  }
   Status dial(Board from, Board to, Channel channel);
   void transmit(Board from, Board to, Channel channel, Message message);
   void arrive(Board from, Board to, Channel channel, uint64_t epoch);

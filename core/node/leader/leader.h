@@ -79,8 +79,11 @@ class Leader {
   // Probes the session of a node that gossip begins to report dead.
   void set_gossip_state(Step& step, NodeId node, GossipState state);
   void set_link(const LinkState& link) { liveness_.set_link(link); }
-  // Transfers leadership, if the other managers can go on without this one.
-  void hand_over(Step& step, const char* reason) { roles_.hand_over(step, reason); }
+  void set_extra_timeout(NodeId node, Duration extra) { liveness_.set_extra_timeout(node, extra); }
+  // See RoleManager::hand_over().
+  void hand_over(Step& step, const char* reason, raft::Index min_match = 0) {
+    roles_.hand_over(step, reason, min_match);
+  }
 
   uint64_t term() const { return term_; }
   // Returns true if this member of Raft has replied within kPeerActivityTimeout.

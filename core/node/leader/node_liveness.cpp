@@ -37,8 +37,9 @@ NodeState state_without_session(const LivenessInfo& info, Instant now) {
 NodeState compute_state(const LivenessInfo& info, Instant now) {
   if (info.has_left || info.is_shutting_down) return NodeState::kDown;
   if (!info.last_contact) return state_without_session(info, now);
-  if (now >= *info.last_contact + kSessionTimeout) return NodeState::kDown;
-  const bool late = now >= *info.last_contact + kSessionLateTimeout;
+  const Instant heard_at = *info.last_contact + info.extra_timeout;
+  if (now >= heard_at + kSessionTimeout) return NodeState::kDown;
+  const bool late = now >= heard_at + kSessionLateTimeout;
   if (!gossip_reports_dead(info)) return late ? NodeState::kDisconnected : NodeState::kReady;
   // "Left" may come from another node: a node that really leaves announces this on its session.
   // "Dead" counts only while the probe of the session is not answered.
@@ -56,8 +57,8 @@ Instant next_transition(const LivenessInfo& info, Instant now) {
   if (gossip_reports_dead(info)) consider(info.gossip_since + kDownGracePeriod);
   if (info.last_contact) {
     if (gossip_reports_dead(info)) consider(info.gossip_since + kSessionProbeTimeout);
-    consider(*info.last_contact + kSessionLateTimeout);
-    consider(*info.last_contact + kSessionTimeout);
+    consider(*info.last_contact + info.extra_timeout + kSessionLateTimeout);
+    consider(*info.last_contact + info.extra_timeout + kSessionTimeout);
     if (!is_alive(info))
       consider(std::max(info.session_since, info.gossip_since) + kGossipConfirmationTimeout);
     return next;
@@ -150,6 +151,11 @@ void NodeLiveness::set_gossip_state(NodeId node, GossipState state, Instant sinc
   info.gossip = state;
   info.gossip_since = since;
   dirty_ = true;
+}
+
+void NodeLiveness::set_extra_timeout(NodeId node, Duration extra) {
+  if (const auto known = nodes_.find(node); known != nodes_.end())
+    dirty_ = std::exchange(known->second.extra_timeout, extra) != extra || dirty_;
 }
 
 void NodeLiveness::record_contact(Instant now, NodeId node) {

@@ -89,6 +89,7 @@ struct LivenessInfo {
   bool has_left = false;                // and has sent nothing since
   bool is_stalled = false;              // a connection made no progress since the last message
   bool is_shutting_down = false;        // according to its last registration
+  Duration extra_timeout = {};          // for its session, because its link is slow
 };
 
 // The link of the leader itself.
@@ -116,6 +117,8 @@ class NodeLiveness {
   void admit(Instant now, NodeId node);
   void forget(NodeId node);
   void set_gossip_state(NodeId node, GossipState state, Instant since);
+  // As in gossip::Member. No effect for an unknown node.
+  void set_extra_timeout(NodeId node, Duration extra);
   // A message arrived on the node's session.
   void record_contact(Instant now, NodeId node);
   // The node announced on its session that it leaves.

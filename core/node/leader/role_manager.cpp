@@ -181,12 +181,13 @@ std::optional<raft::MemberChange> RoleManager::next_removal(
 // Chooses an active voter that has all committed entries. Any other one would make everybody wait
 // for its log, or could not win.
 void RoleManager::transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
-                                      const char* reason) {
+                                      const char* reason, raft::Index min_match) {
   raft::Raft& raft = replica_.raft();
   for (const raft::PeerId other : raft.config().voters) {
     const auto status = raft.progress(other);
     if (std::find(unwanted.begin(), unwanted.end(), other) != unwanted.end()) continue;
-    if (!status || !status->recent_active || !status->caught_up || !raft.transfer(other).ok())
+    if (!status || !status->recent_active || !status->caught_up || status->match < min_match ||
+        !raft.transfer(other).ok())
       continue;
     if (!std::exchange(transfer_logged_, true))
       step.log("leader").info("transferring leadership", {{"reason", reason}});
@@ -195,14 +196,14 @@ void RoleManager::transfer_leadership(Step& step, const std::vector<raft::PeerId
 }
 
 // This node cannot be counted on to vote, so the other voters must be a quorum.
-void RoleManager::hand_over(Step& step, const char* reason) {
+void RoleManager::hand_over(Step& step, const char* reason, raft::Index min_match) {
   const raft::Raft& raft = replica_.raft();
   const auto& voters = raft.config().voters;
   const auto others = std::count_if(voters.begin(), voters.end(), [&](raft::PeerId voter) {
     return voter != raft.id() && is_active(step.now, voter);
   });
   if (static_cast<size_t>(others) < raft::quorum_of(voters.size())) return;
-  transfer_leadership(step, {}, reason);
+  transfer_leadership(step, {}, reason, min_match);
 }
 
 }  // namespace es::node

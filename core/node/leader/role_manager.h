@@ -37,8 +37,8 @@ class RoleManager {
   // Proposes the next change of the members, if one is due and safe. Returns true if it did.
   bool change_members(Step& step);
   // Transfers leadership to an active voter that has all committed entries, if the other active
-  // voters are a quorum. `reason` is for the log.
-  void hand_over(Step& step, const char* reason);
+  // voters are a quorum. The voter must have stored the entry `min_match`. `reason` is for the log.
+  void hand_over(Step& step, const char* reason, raft::Index min_match = 0);
 
  private:
   std::optional<raft::MemberChange> next_change(Step& step);
@@ -46,7 +46,7 @@ class RoleManager {
                                                  const std::vector<raft::PeerId>& unwanted);
   bool keeps_quorum_without(raft::PeerId peer) const;
   void transfer_leadership(Step& step, const std::vector<raft::PeerId>& unwanted,
-                           const char* reason);
+                           const char* reason, raft::Index min_match = 0);
 
   Replica& replica_;
   std::map<raft::PeerId, Instant> last_active_;

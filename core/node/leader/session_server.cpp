@@ -220,6 +220,7 @@ wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) con
   const auto cluster = replica_.tables().cluster();
   info.gossip_keys = cluster->gossip_keys;
   info.time_floor = cluster->time_floor;
+  info.feature_level = cluster->feature_level;
   info.removed_nodes = cluster->removed_nodes;
   info.absent_nodes = liveness_.absent_nodes();
   info.floating_address = floating_address_in(cluster->spec.labels);

@@ -238,7 +238,10 @@ std::vector<NodeId> Manager::advance(Step& step, const LeaderLink& link) {
     forwarder_.read_results(step.now, output.reads);
     // While too much waits for the disk, the leader starts nothing. The next completed write wakes
     // it.
-    if (leader_ && disk_.hangs())
+    if (leader_ && disk_.is_overloaded())
+      leader_->hand_over(step, "another manager has a faster disk",
+                         replica_->raft().log().durable_index() + 1);
+    else if (leader_ && disk_.hangs())
       leader_->hand_over(step, "the disk of this node is not responding");
     if (leader_ && is_shutting_down_) leader_->hand_over(step, "this node shuts down");
     if (leader_ && !replica_->is_backed_up()) leader_->advance(step);
@@ -271,8 +274,10 @@ void Manager::update_leader(Step& step) {
   liveness.set_link(link_);
   liveness.set_startup(first_leader_at_, step.now);
   for (const auto& [id, node] : replica_->tables().rows<es::Node>()) liveness.admit(step.now, id);
-  for (const auto& [id, member] : gossip_.members())
+  for (const auto& [id, member] : gossip_.members()) {
     liveness.set_gossip_state(id, gossip_state_of(member.record), member.since);
+    liveness.set_extra_timeout(id, member.extra_timeout);
+  }
   step.log("manager").info("this node now leads the cluster",
                            {{"term", raft.term()}, {"reason", "it won the election"}});
   leader_ = std::make_unique<Leader>(step, *replica_, std::move(liveness), options_.gossip_port);

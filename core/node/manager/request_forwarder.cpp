@@ -50,6 +50,7 @@ void RequestForwarder::enqueue(Step& step,
   waiting.what = std::move(what);
   waiting.leader_deadline = step.now + kLeaderWaitTimeout;
   waiting.deadline = step.now + kRequestTimeout;
+  waiting.busy_deadline = step.now + kBusyRequestTimeout;
   if (waiting_.size() == kMaxWaitingRequests) {
     if (const auto* command = std::get_if<PendingCommand>(&waiting.what))
       command_bytes_ -= command->bytes;
@@ -131,8 +132,16 @@ std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::begin_
   return waiting_.begin();
 }
 
+void RequestForwarder::extend_deadline(Instant now, Waiting& waiting) const {
+  if (now >= waiting.deadline && std::holds_alternative<PendingCommand>(waiting.what))
+    waiting.deadline = std::max(waiting.deadline, earlier(log_busy_until_, waiting.busy_deadline));
+}
+
 void RequestForwarder::advance(Step& step, Replica& replica,
                                const std::optional<Error>& service_error) {
+  if (replica.raft().log().last_index() > replica.applied_index() && replica.leader() &&
+      !service_error)
+    log_busy_until_ = step.now + kLeaderWaitTimeout;
   for (auto entry = begin_scan(step.now, replica); entry != waiting_.end();) {
     Waiting& waiting = entry->second;
     if (waiting.ready_at_index && replica.applied_index() >= *waiting.ready_at_index) {
@@ -141,6 +150,7 @@ void RequestForwarder::advance(Step& step, Replica& replica,
       continue;
     }
     if (!waiting.ready_at_index) forward(step, replica, entry->first, waiting);
+    extend_deadline(step.now, waiting);
     const bool leaderless =
         waiting.sent_to.empty() && step.now >= std::max(waiting.leader_deadline, waiting.retry_at);
     const bool is_read = std::holds_alternative<PendingRead>(waiting.what);

@@ -21,6 +21,10 @@ constexpr Duration kLeaderWaitTimeout = seconds(3);
 // joiner waits 5 s longer, so that it never asks two managers at once.
 constexpr Duration kRequestTimeout = seconds(15);
 
+// While the log has entries that the managers' disks have not stored yet, a command waits up to this
+// long instead. Equal to kBusyDiskTimeout.
+constexpr Duration kBusyRequestTimeout = seconds(60);
+
 // Delay before a refused read is retried. The leader has too many reads or no longer leads, and
 // neither changes within a round trip.
 constexpr Duration kReadRetryDelay = milliseconds(50);
@@ -84,6 +88,7 @@ class RequestForwarder {
     std::variant<PendingCommand, PendingRead, PendingJoin> what;
     Instant leader_deadline;  // must be sent by then
     Instant deadline;
+    Instant busy_deadline;   // `deadline` can move up to here
     NodeId sent_to;          // empty: not sent
     uint64_t sent_term = 0;  // when it was last sent
     NodeId rejected_by;      // the leader of that term, if it has stopped leading
@@ -94,6 +99,7 @@ class RequestForwarder {
     std::optional<orchestrator::CommandResult> result;
   };
 
+  void extend_deadline(Instant now, Waiting& waiting) const;
   void retry_later(Waiting& waiting, Instant at);
   void enqueue(Step& step, std::variant<PendingCommand, PendingRead, PendingJoin> what);
   std::map<uint64_t, Waiting>::iterator begin_scan(Instant now, const Replica& replica);
@@ -107,6 +113,7 @@ class RequestForwarder {
   std::map<uint64_t, Waiting> waiting_;  // key: this forwarder's own request number
   size_t command_bytes_ = 0;             // of waiting commands
   uint64_t last_request_;
+  Instant log_busy_until_{0};  // a little after the last time that the log had uncommitted entries
 
   // What advance() saw at its last call. While this stays the same, it looks only at new requests.
   uint64_t seen_request_ = 0;

@@ -49,6 +49,7 @@ wire::Membership LocalMembership::update(Step& step, const wire::SessionInfo& in
     std::erase(record_.removed_nodes, record_.node);  // only a Removed message says that
   }
   record_.floating_address = info.floating_address;
+  record_.feature_level = info.feature_level;
   if (record_.gossip_keys != info.gossip_keys) {
     record_.gossip_keys = info.gossip_keys;
     step.out.add(UseGossipKeys{info.gossip_keys});
@@ -59,7 +60,8 @@ wire::Membership LocalMembership::update(Step& step, const wire::SessionInfo& in
   if (record_.gossip_keys != before.gossip_keys || !same_nodes(record_.managers, before.managers) ||
       record_.removed_nodes != before.removed_nodes ||
       record_.former_managers != before.former_managers ||
-      record_.floating_address != before.floating_address)
+      record_.floating_address != before.floating_address ||
+      record_.feature_level != before.feature_level)
     save(step.now);
   return before;
 }

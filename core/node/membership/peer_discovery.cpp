@@ -127,6 +127,14 @@ void PeerDiscovery::pump_gossip(Step& step) {
   for (gossip::SyncTo& sync : output.syncs)
     step.out.add(SendSync{std::move(sync.to), std::move(sync.bytes)});
   for (const gossip::MemberRecord& member : output.events) member_changed(step, member);
+  for (const NodeId node : output.extra_timeouts) {
+    const auto member = gossip_.members().find(node);
+    const Duration extra =
+        member == gossip_.members().end() ? Duration{} : member->second.extra_timeout;
+    step.out.add(ExtendTimeouts{node, extra});
+    session_.set_extra_timeout(node, extra);
+    if (Leader* const leader = manager_.leader()) leader->set_extra_timeout(node, extra);
+  }
 }
 
 void PeerDiscovery::member_changed(Step& step, const gossip::MemberRecord& member) {

@@ -39,6 +39,7 @@ class AgentSession {
   void receive(Step& step, NodeId from, const wire::SessionState& state);
 
   void set_managers(std::vector<wire::ManagerAddress> all) { link_.set_managers(std::move(all)); }
+  void set_extra_timeout(NodeId node, Duration extra) { link_.set_extra_timeout(node, extra); }
   // A manager says that `leader` leads in `term`.
   void follow_hint(Step& step, uint64_t term, const wire::ManagerAddress& leader);
   void send_register(Step& step, const wire::ManagerAddress& to) const;

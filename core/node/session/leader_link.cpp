@@ -48,11 +48,24 @@ bool LeaderLink::check_due(Instant now) {
 }
 
 bool LeaderLink::close_if_timed_out(Instant now) {
-  if (session_ == 0 || now < reply_deadline_) return false;
+  if (session_ == 0 || now < extended_reply_deadline()) return false;
   close(now);
   leader_.reset();
   next_ask_ = now;
   return true;
+}
+
+void LeaderLink::set_extra_timeout(NodeId node, Duration extra) {
+  if (extra == Duration{})
+    extra_timeouts_.erase(node);
+  else
+    extra_timeouts_[node] = extra;
+}
+
+Instant LeaderLink::extended_reply_deadline() const {
+  if (reply_deadline_ == kNever) return kNever;
+  const auto extra = extra_timeouts_.find(session_leader());
+  return extra == extra_timeouts_.end() ? reply_deadline_ : reply_deadline_ + extra->second;
 }
 
 bool LeaderLink::lost(Instant now, NodeId node) {

@@ -3,6 +3,7 @@
 // registration. A new leader contacts its agents itself, so an agent has to search only if it
 // missed that message.
 
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -57,6 +58,9 @@ class LeaderLink {
   void set_managers(std::vector<wire::ManagerAddress> managers) { managers_ = std::move(managers); }
   const std::vector<wire::ManagerAddress>& managers() const { return managers_; }
 
+  // The link to this node is slow, so its replies may take this much longer; 0: it is not.
+  void set_extra_timeout(NodeId node, Duration extra);
+
   // A manager names the leader. This only changes which manager is asked next: it sets no term and
   // ends no session. Returns true if the hint is new.
   bool hinted(Instant now, uint64_t term, const wire::ManagerAddress& leader);
@@ -91,7 +95,7 @@ class LeaderLink {
   std::optional<wire::ManagerAddress> next_to_ask(Instant now);
   Instant next_deadline() const {
     if (session_ == 0) return next_ask_;
-    return earlier(hint_ ? next_ask_ : kNever, earlier(next_check_, reply_deadline_));
+    return earlier(hint_ ? next_ask_ : kNever, earlier(next_check_, extended_reply_deadline()));
   }
 
   uint64_t session() const { return session_; }
@@ -106,6 +110,7 @@ class LeaderLink {
  private:
   bool is_older(uint64_t session, NodeId from) const;
   void close(Instant now);
+  Instant extended_reply_deadline() const;
 
   std::vector<wire::ManagerAddress> managers_;
   size_t next_manager_ = 0;
@@ -122,6 +127,7 @@ class LeaderLink {
   Backoff backoff_{kMinRegisterBackoff, kMaxRegisterBackoff};
   Instant next_check_ = kNever;
   Instant reply_deadline_ = kNever;
+  std::map<NodeId, Duration> extra_timeouts_;  // only of slow members
 };
 
 }  // namespace es::node

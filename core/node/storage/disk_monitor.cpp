@@ -1,10 +1,14 @@
 #include "core/node/storage/disk_monitor.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace es::node {
 
 std::vector<WriteQueue::Completion> DiskMonitor::write_done(Step& step, uint64_t id,
                                                             const Status& status) {
-  const bool is_late = writes_.oldest_write_age(step.now) >= kDiskTimeout;
+  const bool is_late = writes_.oldest_write_age(step.now) >=
+                       (has_progress(step.now) ? kBusyDiskTimeout : kDiskTimeout);
   auto completions = writes_.done(step.now, id, status);
   if (writes_.is_suspended() && !has_failed()) {
     backoff_.reset();
@@ -37,10 +41,41 @@ void DiskMonitor::reopened(Step& step, const Status& status) {
   state_ = Failed{status.error(), step.now + backoff_.next()};
 }
 
+// The first check for a write only finds the value to compare with.
+void DiskMonitor::checked(Instant now, uint64_t completed_writes) {
+  const bool is_recent = now < checked_at_ + kDiskTimeout;
+  if (std::exchange(completed_writes_, completed_writes) != completed_writes && is_recent)
+    progress_until_ = now + kDiskTimeout;
+  checked_at_ = now;
+}
+
+Instant DiskMonitor::check_due() const {
+  return std::max(writes_.overdue_at(kDiskCheckInterval), next_check_);
+}
+
 void DiskMonitor::detect_hang(Step& step) {
-  if (hangs() || writes_.oldest_write_age(step.now) < kDiskTimeout) return;
-  state_ = Hanging{};  // a failed disk has no write in flight
-  step.log("disk").warn("the data disk has not finished a write", {{"timeout", kDiskTimeout}});
+  if (step.now >= check_due()) {
+    next_check_ = step.now + kDiskCheckInterval;
+    step.out.add(CheckDisk{});
+  }
+  const Duration age = writes_.oldest_write_age(step.now);
+  const bool is_busy = has_progress(step.now);
+  if (age < (is_busy ? kBusyDiskTimeout : kDiskTimeout)) {
+    // A card may pause for some seconds to collect its garbage.
+    if (!hangs() || !is_busy || is_overloaded()) return;
+    state_ = Working{};
+    return step.log("disk").info("the data disk is responding again");
+  }
+  if (hangs()) return;
+  state_ = Hanging{is_busy};  // a failed disk has no write in flight
+  step.log("disk").warn("the data disk has not finished a write",
+                        {{"timeout", is_busy ? kBusyDiskTimeout : kDiskTimeout}});
+}
+
+Instant DiskMonitor::hang_deadline() const {
+  if (hangs()) return check_due();
+  return std::min({check_due(), writes_.overdue_at(kBusyDiskTimeout),
+                   std::max(writes_.overdue_at(kDiskTimeout), progress_until_)});
 }
 
 void DiskMonitor::advance(Step& step) {
@@ -58,6 +93,7 @@ Instant DiskMonitor::next_deadline() const {
 
 std::optional<std::string> DiskMonitor::error() const {
   if (const auto* failed = std::get_if<Failed>(&state_)) return failed->error.message;
+  if (is_overloaded()) return "the data disk is so busy that a write takes more than a minute";
   if (hangs()) return "the data disk is not responding";
   return std::nullopt;
 }

@@ -36,9 +36,9 @@ constexpr size_t kMaxWaitingWriteBytes = 4u << 20;
 // stay far below kDiskTimeout.
 constexpr Duration kWriteRetryDelay = milliseconds(50);
 
-// If a write takes this long, a leader transfers leadership. Otherwise, it would keep leading but
-// start nothing new, because the other managers commit without it. Healthy cards sometimes stall
-// for a second or two; one whose syncs take five is of no use.
+// If a write waits and the device completes nothing for this long, a leader transfers leadership.
+// Otherwise, it would keep leading but start nothing new, because the other managers commit without
+// it. Healthy cards sometimes stall for a second or two.
 constexpr Duration kDiskTimeout = seconds(4);
 
 struct WriteCounters {

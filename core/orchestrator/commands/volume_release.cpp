@@ -113,7 +113,7 @@ void warn_about_release(const state::Draft& draft, const state::Liveness& livene
     return;
   }
   warnings.push_back("the copy on " + hostname + " is kept there as volume " +
-                     set_aside_name(copy));
+                     state::unused_set_aside_name(draft, copy));
   if (liveness.of(copy.node_id) == NodeState::kReady) return;
   warnings.push_back(hostname +
                      " is cut off and cannot know of the release: it may run its task "

@@ -1,1 +1,1 @@
-es_module(linux_cgroup DEPS base linux_os)
+es_module(linux_cgroup DEPS base wire linux_os)

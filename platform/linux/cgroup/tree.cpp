@@ -1,8 +1,10 @@
 #include "platform/linux/cgroup/tree.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <set>
 
@@ -97,6 +99,7 @@ Status Tree::prepare(int64_t cpu_count) {
   cpu_count_ = cpu_count;
   if (host_.layout == Layout::kNone) return {};
   ES_CHECK(unified() ? prepare_v2() : prepare_v1());
+  set_memory_ceiling(0);  // that of a daemon that has crashed
   return host_.has("cpu") ? set_cpu_weight("", cpu_count * kNanoPerCpu) : Status();
 }
 
@@ -245,6 +248,42 @@ Usage Tree::usage(const std::string& name) const {
   used.read_bytes = sum_after(disks, unified() ? " rbytes=" : " Read ");
   used.written_bytes = sum_after(disks, unified() ? " wbytes=" : " Write ");
   return used;
+}
+
+Memory Tree::memory(const std::string& name) const {
+  const std::string files = control_file("memory", name, "");
+  if (files.empty()) return {};
+  Counters stat = read_counters(files + "memory.stat");
+  const std::string prefix = unified() ? "" : "total_";
+  Memory memory;
+  memory.charged_bytes =
+      read_number(files + (unified() ? "memory.current" : "memory.usage_in_bytes"));
+  memory.cached_bytes = stat[prefix + "active_file"] + stat[prefix + "inactive_file"];
+  // v1 does not say how much of the kernel's memory is a cache, so none of that counts there.
+  memory.used_bytes =
+      unified() ? std::max<int64_t>(
+                      memory.charged_bytes - memory.cached_bytes - stat["slab_reclaimable"], 0)
+                : stat["total_rss"] + stat["total_shmem"];
+  memory.swapped_bytes =
+      unified() ? read_number(files + "memory.swap.current") : stat["total_swap"];
+  memory.oom_kills = read_counters(oom_events_file(name))["oom_kill"];
+  return memory;
+}
+
+// Without O_NONBLOCK (Linux 6.16), the write reclaims what is above the new ceiling. That is little,
+// because the ceiling follows the free memory.
+bool Tree::set_memory_ceiling(int64_t bytes) const {
+  if (!unified() || !host_.has("memory")) return false;
+  const auto file = os::open_file(control_file("memory", "", "memory.high"), O_WRONLY | O_NONBLOCK);
+  return file.ok() && os::write_all(file->get(), bytes == 0 ? "max" : std::to_string(bytes));
+}
+
+os::FileHandle Tree::open_memory_events() const {
+  if (!unified() || !host_.has("memory")) return {};
+  auto file = os::open_file(oom_events_file(""), O_RDONLY);
+  // Only a read ends the last event.
+  if (!file.ok() || !os::read_rest(file->get(), "", os::kSmallFileBytes).ok()) return {};
+  return std::move(*file);
 }
 
 std::vector<int> Tree::processes(const std::string& name) const {

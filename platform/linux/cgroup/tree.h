@@ -10,6 +10,7 @@
 
 #include "core/base/result.h"
 #include "platform/linux/cgroup/host.h"
+#include "platform/linux/os/file_handle.h"
 
 namespace es::cgroup {
 
@@ -32,6 +33,15 @@ struct Usage {
   int64_t max_pids = 0;
   int64_t read_bytes = 0;
   int64_t written_bytes = 0;
+};
+
+// The memory of a cgroup and those below it. 0: unknown.
+struct Memory {
+  int64_t charged_bytes = 0;  // all of it; a limit applies to this
+  int64_t cached_bytes = 0;   // files that the kernel can drop
+  int64_t used_bytes = 0;     // what it cannot reclaim: heap, files in memory, and its own
+  int64_t swapped_bytes = 0;
+  int64_t oom_kills = 0;
 };
 
 class Tree {
@@ -62,6 +72,14 @@ class Tree {
   void update_parents() const;
 
   Usage usage(const std::string& name) const;
+  // An empty `name` stands for all tasks.
+  Memory memory(const std::string& name) const;
+  // Above the ceiling, the kernel reclaims memory from the tasks and throttles them, but kills none
+  // (memory.high). 0 removes it. Returns false if there is no such thing, as in v1.
+  bool set_memory_ceiling(int64_t bytes) const;
+  // Returns a file that has POLLPRI from the next time at which the tasks reach the ceiling or a
+  // limit, or one is killed; empty in v1.
+  os::FileHandle open_memory_events() const;
   std::vector<int> processes(const std::string& name) const;
 
   // The file that freezes the cgroup: cgroup.freeze or freezer.state. Empty if there is no freezer.

@@ -10,6 +10,7 @@
 #include "core/base/big_endian.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/crypto/sha256.h"
+#include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -31,14 +32,16 @@ bool exists(const std::string& path) {
   return lstat(path.c_str(), &info) == 0 || errno != ENOENT;
 }
 
-// Removes everything in the directory, except the names for which `keep` returns true.
-Status remove_except(const std::string& directory,
-                     const std::function<bool(const std::string&)>& keep) {
+// Calls `remove` with the path of everything in the directory for whose name `keep` returns false.
+Status remove_except(
+    const std::string& directory, const std::function<bool(const std::string&)>& keep,
+    const std::function<Status(const std::string&)>& remove = [](const std::string& path) {
+      return os::remove_tree(path);
+    }) {
   os::DirectoryReader names(directory);
   if (!names) return os::os_error("cannot read " + directory);
   while (const dirent* entry = names.next()) {
-    const std::string name = entry->d_name;
-    if (!keep(name)) ES_CHECK(os::remove_tree(names.descriptor(), name));
+    if (!keep(entry->d_name)) ES_CHECK(remove(directory + "/" + entry->d_name));
   }
   return {};
 }
@@ -54,8 +57,19 @@ Result<LayerStore> LayerStore::open(std::string dir) {
   for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {
     ES_CHECK(os::make_directories(store.dir_ + name, 0700));
   }
-  ES_CHECK(remove_except(store.dir_ + "/temporary", [](const std::string&) { return false; }));
+  ES_CHECK(remove_except(
+      store.dir_ + "/temporary", [](const std::string&) { return false; },
+      [&](const std::string& path) {
+        return TemporaryDirectory::remove(path, store.objects_dir());
+      }));
   return store;
+}
+
+// Every Linux since 4.19 has metacopy; its configuration only sets the default.
+std::string LayerStore::objects_for_new_layers() const {
+  const bool lacks_metacopy =
+      os::exists("/sys/module/overlay") && !os::exists("/sys/module/overlay/parameters/metacopy");
+  return shared_->uses_objects && !lacks_metacopy ? objects_dir() : std::string();
 }
 
 Status LayerStore::sync() const {
@@ -70,7 +84,8 @@ std::string LayerStore::layer_name(std::string_view diff_id) {
 }
 
 bool LayerStore::has_layer(std::string_view diff_id) const {
-  return exists(layers_dir() + "/" + layer_name(diff_id));
+  const std::string layer = layers_dir() + "/" + layer_name(diff_id);
+  return exists(layer) && form_of(layer) != LayerForm::kDamaged;
 }
 
 Status LayerStore::add_layer(const UnpackedLayer& layer) {
@@ -170,9 +185,12 @@ Status LayerStore::keep_only(const std::set<std::string>& diff_ids,
     return diff_ids.contains(std::string(kAlgorithm) + name.substr(0, name.size() - suffix_bytes));
   }));
   ES_TRY(const std::string mounts, os::read_file("/proc/self/mounts", kMaxMountsBytes));
-  return remove_except(layers_dir(), [&](const std::string& name) {
-    return layers.contains(name) || mounts.find(name) != mounts.npos;
-  });
+  return remove_except(
+      layers_dir(),
+      [&](const std::string& name) {
+        return layers.contains(name) || mounts.find(name) != mounts.npos;
+      },
+      [&](const std::string& path) { return remove_layer(objects_dir(), path); });
 }
 
 }  // namespace es::layers

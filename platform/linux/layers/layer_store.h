@@ -3,6 +3,7 @@
 //
 //   layers/<20 hex digits>/   an unpacked layer, named by its diff ID. The names are short, so that
 //                             many layers fit into one mount
+//   objects/                  the contents of the layers' files (object_store.h)
 //   blobs/sha256/<64 digits>  configurations, manifests and indexes
 //   recipes/<64 digits>       tar-split metadata (tar_split.h); named by diff IDs
 //   recipes/<64 digits>.chunks  the hashes of a layer's chunks (chunk_index.h); may be missing
@@ -11,6 +12,7 @@
 // A layer or blob with its final name is always complete, because it is synced before it is
 // renamed. Use it from one thread at a time, unless noted otherwise.
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -26,6 +28,9 @@
 
 namespace es::layers {
 
+// An older version would mount stubs as files of zeros.
+constexpr uint32_t kObjectsFeatureLevel = 10;
+
 // Returns "sha256:" and the SHA-256 of `bytes` in hexadecimal.
 std::string digest_of(std::string_view bytes);
 
@@ -38,8 +43,13 @@ class LayerStore {
 
   // Creates a directory in temporary/. This and sync() may be called from any thread. Errors: kIo.
   Result<TemporaryDirectory> make_temporary() const {
-    return TemporaryDirectory::make(dir_ + "/temporary");
+    return TemporaryDirectory::make(dir_ + "/temporary", objects_dir());
   }
+  // Decides the form of new layers; at first, it is the plain one. This and the next function may be
+  // called from any thread.
+  void use_objects(bool is_allowed) const { shared_->uses_objects = is_allowed; }
+  // Returns the value for LayerLimits::objects.
+  std::string objects_for_new_layers() const;
   // Makes everything durable that was written until now. Errors: kIo.
   Status sync() const;
 
@@ -78,16 +88,18 @@ class LayerStore {
 
  private:
   explicit LayerStore(std::string dir) : dir_(std::move(dir)) {}
+  std::string objects_dir() const { return dir_ + "/objects"; }
   std::string blob_path(std::string_view digest) const;
   std::string tar_split_path(std::string_view diff_id) const;
 
-  struct SharedIndex {
-    std::mutex mutex;
+  struct SharedState {
+    std::atomic<bool> uses_objects = false;
+    std::mutex mutex;  // of `index`
     std::weak_ptr<const ChunkIndex> index;
   };
 
   std::string dir_;
-  std::shared_ptr<SharedIndex> shared_ = std::make_shared<SharedIndex>();
+  std::shared_ptr<SharedState> shared_ = std::make_shared<SharedState>();
 };
 
 }  // namespace es::layers

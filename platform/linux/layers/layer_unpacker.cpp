@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "platform/linux/layers/decompressor.h"
+#include "platform/linux/layers/object_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tar_reader.h"
 #include "platform/linux/os/file.h"
@@ -26,8 +27,9 @@ constexpr std::string_view kOpaque = ".wh..wh..opq";
 // Free space is checked once per this many bytes, which each check requires in addition to
 // LayerLimits::min_free_bytes.
 constexpr uint64_t kFreeCheckIntervalBytes = 16 << 20;
-constexpr uint64_t kEntryBytes = 4 << 10;           // even an empty directory takes a block
-constexpr size_t kMaxXattrBytes = 64 * 1024;        // XATTR_SIZE_MAX
+constexpr uint64_t kEntryBytes = 4 << 10;  // even an empty directory takes a block
+constexpr uint64_t kMinFreeInodes = 4 * kFreeCheckIntervalBytes / kEntryBytes;  // a file takes two
+constexpr size_t kMaxXattrBytes = 64 * 1024;                                    // XATTR_SIZE_MAX
 constexpr size_t kMaxDirectoryTimeBytes = 4 << 20;  // memory for some 40,000 directories
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
@@ -41,6 +43,13 @@ bool is_kept_xattr(const std::string& key) {
   return key == "security.capability" || key.starts_with("user.") ||
          key.starts_with("system.posix_acl_") ||
          (key.starts_with("trusted.") && !key.starts_with("trusted.overlay."));
+}
+
+// An entry there could change the files of other images.
+Status check_not_reserved(std::string_view path) {
+  if (path.starts_with(kWhiteout)) path.remove_prefix(kWhiteout.size());
+  if (path.substr(0, path.find('/')) != kObjectsDirectory) return {};
+  return invalid("the name /" + std::string(kObjectsDirectory) + " is reserved for edgeswarm");
 }
 
 bool is_whiteout_node(const struct stat& info) {
@@ -68,6 +77,7 @@ class Unpacker {
   Unpacker(RootedDir root, const LayerLimits& limits, TarSplitWriter* tar_split)
       : root_(std::move(root)), limits_(limits), tar_split_(tar_split) {}
 
+  Status open_objects();
   Status entry(const TarEntry& entry, TarReader& tar);
   LayerStats stats() const { return stats_; }
   // Call this before writing that many bytes.
@@ -81,6 +91,7 @@ class Unpacker {
   Status make(const TarEntry& entry, const RootedDir::Location& location, TarReader& tar);
   Status make_directory(const RootedDir::Location& location);
   Status make_file(const RootedDir::Location& location, uint64_t size, TarReader& tar);
+  Status make_stub(const RootedDir::Location& location, uint64_t size, TarReader& tar);
   Status make_hard_link(const TarEntry& entry, const RootedDir::Location& location);
   Status set_metadata(const TarEntry& entry, const RootedDir::Location& location);
   Status account_bytes(uint64_t bytes);
@@ -88,6 +99,8 @@ class Unpacker {
   RootedDir root_;
   const LayerLimits& limits_;
   TarSplitWriter* tar_split_;  // may be null
+  os::WritePacer pacer_;
+  std::optional<ObjectWriter> objects_;
   LayerStats stats_;
   std::vector<std::pair<std::string, timespec>> directory_times_;
   size_t directory_time_bytes_ = 0;                     // of directory_times_
@@ -107,6 +120,12 @@ Error with_entry_path(const TarEntry& entry, Error error) {
   return error;
 }
 
+Status Unpacker::open_objects() {
+  if (limits_.objects.empty()) return {};
+  ES_TRY(objects_, ObjectWriter::open(limits_.objects, root_, pacer_));
+  return {};
+}
+
 Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
   if (++stats_.entries > limits_.max_entries) {
     return Error{Errc::kLimit,
@@ -115,6 +134,10 @@ Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
   ES_CHECK(ensure_free_space(kEntryBytes));
   ES_TRY(const std::string cleaned, RootedDir::clean(entry.path));
   const std::string path = root_.with_real_parents(cleaned);
+  ES_CHECK(check_not_reserved(path));
+  using enum os::WritePacer::Change;
+  ES_CHECK(pacer_.changed(root_.descriptor(),
+                          entry.kind == TarEntry::Kind::kDirectory ? kDirectory : kFile));
   const std::string name = path.substr(path.rfind('/') + 1);
   const bool overlay_whiteout = entry.kind == TarEntry::Kind::kCharacterDevice &&
                                 entry.device_major == 0 && entry.device_minor == 0;
@@ -176,7 +199,9 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
   ES_CHECK(os::remove_tree(location.parent.get(), location.name));  // a later entry replaces it
   switch (entry.kind) {
     case TarEntry::Kind::kFile:
-      ES_CHECK(make_file(location, entry.size, tar));
+      ES_CHECK(objects_ && entry.size > 0 && entry.offset != 0  // a sparse file keeps its holes
+                   ? make_stub(location, entry.size, tar)
+                   : make_file(location, entry.size, tar));
       break;
     case TarEntry::Kind::kSymlink:
       if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
@@ -229,12 +254,14 @@ Status Unpacker::make_file(const RootedDir::Location& location, uint64_t size, T
       return invalid("chunks of a file overlap or lie too far apart");
     end = chunk.offset + chunk.bytes.size();
     ES_CHECK(account_bytes(chunk.bytes.size()));
+    ES_CHECK(ensure_free_space(chunk.bytes.size()));
     for (std::string_view rest = chunk.bytes; !rest.empty();) {
       const auto where = static_cast<off_t>(end - rest.size());
       const ssize_t written = pwrite(file.get(), rest.data(), rest.size(), where);
       if (written < 0) return os::os_error("cannot write");
       rest.remove_prefix(static_cast<size_t>(written));
     }
+    ES_CHECK(pacer_.wrote(file.get(), chunk.bytes.size()));
   }
   if (end >= size) return {};
   if (size > limits_.max_bytes)
@@ -243,10 +270,22 @@ Status Unpacker::make_file(const RootedDir::Location& location, uint64_t size, T
   return os::os_error("cannot create the hole at the end of a file");
 }
 
+Status Unpacker::make_stub(const RootedDir::Location& location, uint64_t size, TarReader& tar) {
+  const auto next = [&]() -> Result<std::string_view> {
+    ES_TRY(const TarReader::Chunk chunk, tar.content());
+    ES_CHECK(account_bytes(chunk.bytes.size()));
+    return chunk.bytes;
+  };
+  return objects_->write_file(
+      location, {size, next, [&](uint64_t bytes) { return ensure_free_space(bytes); }});
+}
+
 Status Unpacker::make_hard_link(const TarEntry& entry, const RootedDir::Location& location) {
   ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
   if (target_path.empty()) return invalid("a hard link to the root");
-  ES_TRY(const RootedDir::Location target, root_.locate(root_.with_real_parents(target_path)));
+  const std::string real_path = root_.with_real_parents(target_path);
+  ES_CHECK(check_not_reserved(real_path));
+  ES_TRY(const RootedDir::Location target, root_.locate(real_path));
   struct stat info{};
   if (fstatat(target.parent.get(), target.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0 ||
       is_whiteout_node(info)) {
@@ -295,7 +334,7 @@ Status Unpacker::account_bytes(uint64_t bytes) {
     return Error{Errc::kLimit, "the layer unpacks to more than " +
                                    std::to_string(limits_.max_bytes >> 20) + " MiB"};
   }
-  return ensure_free_space(bytes);
+  return {};
 }
 
 Status Unpacker::ensure_free_space(uint64_t bytes) {
@@ -306,7 +345,10 @@ Status Unpacker::ensure_free_space(uint64_t bytes) {
     struct statvfs disk{};
     if (fstatvfs(root_.descriptor(), &disk) != 0)
       return os::os_error("cannot measure the free space");
-    if (uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckIntervalBytes)
+    const bool has_inodes =
+        disk.f_files == 0 || disk.f_favail >= std::min<uint64_t>(kMinFreeInodes, disk.f_files / 16);
+    if (has_inodes &&
+        uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckIntervalBytes)
       return {};
   } while (limits_.reclaim_space && limits_.reclaim_space());
   return Error{Errc::kLimit,
@@ -320,6 +362,7 @@ Result<LayerStats> unpack_layer(ByteSource& source, const std::string& directory
                                 const LayerLimits& limits, TarSplitWriter* tar_split) {
   ES_TRY(RootedDir root, RootedDir::open(directory));
   Unpacker unpacker(std::move(root), limits, tar_split);
+  ES_CHECK(unpacker.open_objects());
   if (tar_split != nullptr)
     tar_split->before_write = [&](uint64_t bytes) { return unpacker.ensure_free_space(bytes); };
   TarReader tar(source);

@@ -24,6 +24,9 @@ struct LayerLimits {
   uint64_t min_free_bytes = 64 << 20;  // stays free for the store and the system
   // Called when the disk is too full. Returns true if it has removed something.
   std::function<bool()> reclaim_space = {};
+  // The object store (object_store.h), on the layer's file system; empty: the layer gets ordinary
+  // files.
+  std::string objects = {};
 };
 
 struct LayerStats {

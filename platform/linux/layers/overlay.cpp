@@ -7,9 +7,11 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <set>
 
+#include "platform/linux/layers/object_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -23,8 +25,10 @@ namespace {
 
 constexpr size_t kMaxOptionBytes = 4095;       // mount(2): a page, including the final zero
 constexpr const char* kInitLayer = "../init";  // relative to the other layers
-constexpr size_t kMaxImageIdBytes = 256;       // a SHA-256 digest has 71
-constexpr long kOverlayMagic = 0x794c7630;     // OVERLAYFS_SUPER_MAGIC
+constexpr const char* kObjectsLayer = "../objects";
+constexpr const char* kMaskLayer = "../mask";
+constexpr size_t kMaxImageIdBytes = 256;    // a SHA-256 digest has 71
+constexpr long kOverlayMagic = 0x794c7630;  // OVERLAYFS_SUPER_MAGIC
 
 bool is_mounted(const std::string& rootfs) {
   struct statfs info{};
@@ -58,6 +62,16 @@ Status make_init_layer(const std::string& directory) {
     return os::os_error("cannot create " + directory + "/etc/mtab");
   ES_CHECK(os::create_file(last, "", 0755));
   return {};
+}
+
+// The highest layer hides the objects from the container. A redirect still finds them, because it
+// is looked up only in the layers below its stub. Linux 6.5 has data-only layers for this.
+Status make_mask_layer(const std::string& directory) {
+  const std::string whiteout = directory + "/" + std::string(kObjectsDirectory);
+  if (os::exists(whiteout)) return {};
+  ES_CHECK(os::make_directories(directory, 0755));
+  if (mknod(whiteout.c_str(), S_IFCHR, 0) == 0) return {};
+  return os::os_error("cannot create " + whiteout);
 }
 
 // Resolves links as the container does. Leaves out the paths that do not exist.
@@ -112,7 +126,13 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
     ES_CHECK(os::make_directories(task_dir + name, 0755));
 
   ES_CHECK(make_init_layer(layers_dir_ + "/" + kInitLayer));
-  const std::string lower = lower_option(layer_names);
+  std::string lower = lower_option(layer_names);
+  if (std::ranges::any_of(layer_names, [&](const std::string& name) {
+        return form_of(layers_dir_ + "/" + name) == LayerForm::kStubs;
+      })) {
+    ES_CHECK(make_mask_layer(layers_dir_ + "/" + kMaskLayer));
+    lower = kMaskLayer + (":" + lower) + ":" + kObjectsLayer + ",metacopy=on";
+  }
   // Passes the upper directories by descriptor, because mount(2) would interpret some characters in
   // the path of the data directory.
   const os::FileHandle upper(

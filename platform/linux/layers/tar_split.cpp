@@ -7,6 +7,7 @@
 
 #include "core/base/big_endian.h"
 #include "core/wire/image_exchange.h"
+#include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
@@ -94,9 +95,14 @@ void TarSplitReader::seek(uint64_t position) {
 os::FileHandle TarSplitReader::open_file(const std::string& path) const {
   const os::FileHandle found = os::open_inside(directory_.get(), path, O_PATH, os::Links::kRefused);
   struct stat info{};
-  if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode)) return {};
+  if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode) || info.st_size == 0)
+    return {};
   const std::string same_file = "/proc/self/fd/" + std::to_string(found.get());
-  return os::FileHandle(::open(same_file.c_str(), O_RDONLY | O_NOATIME | O_CLOEXEC));
+  constexpr int kFlags = O_RDONLY | O_NOATIME | O_CLOEXEC;
+  os::FileHandle file(::open(same_file.c_str(), kFlags));
+  const std::string object = object_of(file.get());
+  if (object.empty()) return file;
+  return os::FileHandle(openat(directory_.get(), object.c_str(), kFlags));
 }
 
 Result<std::unique_ptr<LayerArchive>> LayerArchive::open(const std::string& directory,

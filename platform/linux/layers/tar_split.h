@@ -60,7 +60,7 @@ class TarSplitReader {
   // Of the next step, in bytes.
   uint64_t position() const { return position_; }
   void seek(uint64_t position);
-  // Returns an empty handle unless `path` is a regular file inside the layer.
+  // Returns an empty handle unless `path` is a regular file inside the layer, and has content.
   os::FileHandle open_file(const std::string& path) const;
 
  private:

@@ -11,8 +11,11 @@ namespace es::layers {
 
 class TemporaryDirectory {
  public:
-  // Creates a directory with a new name in `parent`. Errors: kIo.
-  static Result<TemporaryDirectory> make(const std::string& parent);
+  // Creates a directory with a new name in `parent`. `objects`: the object store of the layers that
+  // it will hold. Errors: kIo.
+  static Result<TemporaryDirectory> make(const std::string& parent, std::string objects);
+  // Removes such a directory, which an earlier daemon may have left. Errors: kIo.
+  static Status remove(const std::string& path, const std::string& objects);
 
   TemporaryDirectory(TemporaryDirectory&& other) noexcept;
   TemporaryDirectory& operator=(TemporaryDirectory&& other) = delete;
@@ -23,9 +26,11 @@ class TemporaryDirectory {
   Result<std::string> add_directory();
 
  private:
-  explicit TemporaryDirectory(std::string path) : path_(std::move(path)) {}
+  TemporaryDirectory(std::string path, std::string objects)
+      : path_(std::move(path)), objects_(std::move(objects)) {}
 
   std::string path_;  // empty: moved away
+  std::string objects_;
   uint64_t directories_ = 0;
 };
 

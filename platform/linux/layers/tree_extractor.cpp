@@ -8,6 +8,7 @@
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::layers {
 
@@ -49,11 +50,12 @@ Status extract_file(const RootedDir::Location& location, const TarEntry& entry, 
   const os::FileHandle file(openat(location.parent.get(), location.name.c_str(),
                                    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   ES_CHECK(check_call(static_cast<bool>(file)));
+  os::WritePacer pacer;
   for (;;) {
     ES_TRY(const TarReader::Chunk chunk, tar.content());
     if (chunk.bytes.empty()) break;
     ES_CHECK(check_call(lseek(file.get(), static_cast<off_t>(chunk.offset), SEEK_SET) >= 0 &&
-                        os::write_all(file.get(), chunk.bytes)));
+                        pacer.write(file.get(), chunk.bytes).ok()));
   }
   // The file may end with a hole.
   ES_CHECK(check_call(ftruncate(file.get(), static_cast<off_t>(entry.size)) == 0));

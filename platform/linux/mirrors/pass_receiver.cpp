@@ -117,8 +117,8 @@ class PassReceiver {
           journal_,
           os::create_file(mirror_.pending_path() + "/" + std::to_string(journal_files_), {}, 0600));
     }
-    return os::write_all(journal_.get(), framed) ? Status()
-                                                 : os::os_error("cannot write a journal");
+    return pacer_.write(journal_.get(), framed).ok() ? Status()
+                                                     : os::os_error("cannot write a journal");
   }
 
   Status sync() {
@@ -156,6 +156,7 @@ class PassReceiver {
   const os::Cancellation& cancellation_;
   TreeWriter writer_{root_};
   DiskSpace space_{root_.descriptor()};
+  os::WritePacer pacer_;  // of the journal
   os::FileHandle journal_;
   size_t journal_files_ = 0;
   DiskSpace::Need replay_need_;

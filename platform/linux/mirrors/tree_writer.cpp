@@ -16,8 +16,6 @@ namespace es::mirrors {
 
 namespace {
 
-// Write-back begins after so much, so that little is left for the final sync.
-constexpr uint64_t kMaxDirtyBytes = 4 << 20;
 constexpr uint64_t kDiskBlockBytes = 4096;
 
 // A failure of the disk may pass; all others would repeat.
@@ -42,6 +40,9 @@ Status TreeWriter::apply(const Record& change) {
     status = set_attributes(change);
   else
     status = create(change);
+  using enum os::WritePacer::Change;
+  if (status.ok() && change.kind == Record::kCreate)
+    status = pacer_.changed(root_.descriptor(), change.type == S_IFDIR ? kDirectory : kFile);
   return status.ok() ? status : about_file(change.path, status.error());
 }
 
@@ -83,7 +84,6 @@ Status TreeWriter::change_content(const Record& change) {
     ES_TRY(const Node node, Node::open(root_, change.path));
     ES_TRY(file_, node.reopen(O_WRONLY));
     file_path_ = change.path;
-    dirty_bytes_ = 0;
   }
   const auto offset = static_cast<off_t>(change.offset);
   const auto length = static_cast<off_t>(change.length);
@@ -100,11 +100,7 @@ Status TreeWriter::change_content(const Record& change) {
     ES_CHECK(check_call(size > 0, "cannot write it"));
     at += static_cast<size_t>(size);
   }
-  if ((dirty_bytes_ += change.length) < kMaxDirtyBytes) return {};
-  dirty_bytes_ = 0;
-  return check_call(
-      sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) == 0,
-      "cannot write it");
+  return check_call(pacer_.wrote(file_.get(), change.data.size()).ok(), "cannot write it");
 }
 
 // The owner comes first: a change of it clears set-user-ID bits and file capabilities.

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "platform/linux/mirrors/tree_reader.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::mirrors {
 
@@ -28,7 +29,7 @@ class TreeWriter {
   const layers::RootedDir& root_;
   std::string file_path_;
   os::FileHandle file_;
-  uint64_t dirty_bytes_ = 0;  // of file_
+  os::WritePacer pacer_;
   Status refused_attribute_;
 };
 

@@ -8,6 +8,7 @@
 
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::os {
 
@@ -33,7 +34,8 @@ Status write_file_atomically(const std::string& path, std::string_view bytes, un
   const std::string scratch = path + ".new";
   // Never write into a file, or through a link, that another process made.
   if (unlink(scratch.c_str()) != 0 && errno != ENOENT) return os_error("cannot replace " + scratch);
-  ES_TRY(const FileHandle file, create_file(scratch, bytes, mode));
+  ES_TRY(const FileHandle file, create_file(scratch, {}, mode));
+  if (!WritePacer().write(file.get(), bytes).ok()) return os_error("cannot write " + scratch);
   if (fsync(file.get()) != 0) return os_error("cannot sync " + scratch);
   return rename_durably(scratch, path);
 }

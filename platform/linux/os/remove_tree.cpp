@@ -9,6 +9,7 @@
 
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::os {
 
@@ -27,12 +28,13 @@ Result<std::string> move_up(int from, const std::string& name, int top, uint64_t
 // Empties `top` (".") or a directory in it. Moves subdirectories that are not empty up into `top`,
 // and adds their names to `pending`.
 Status empty_directory(int top, const std::string& directory, uint64_t& next_number,
-                       std::deque<std::string>& pending) {
+                       std::deque<std::string>& pending, WritePacer& pacer) {
   DirectoryReader names(
       FileHandle(openat(top, directory.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
   if (!names) return os_error("cannot open " + directory);
   while (const dirent* entry = names.next()) {
     std::string name = entry->d_name;
+    (void)pacer.changed(top, WritePacer::Change::kRemoval);  // a full disk must not stop a removal
     if (unlinkat(names.descriptor(), name.c_str(), 0) == 0) continue;
     if (errno != EISDIR && errno != EPERM) return os_error("cannot remove " + name);
     if (unlinkat(names.descriptor(), name.c_str(), AT_REMOVEDIR) == 0) continue;
@@ -55,9 +57,10 @@ Status remove_tree(int parent, const std::string& name) {
   if (!top) return os_error("cannot open " + name);
   uint64_t next_number = 0;
   std::deque<std::string> directories;
-  ES_CHECK(empty_directory(top.get(), ".", next_number, directories));
+  WritePacer pacer;
+  ES_CHECK(empty_directory(top.get(), ".", next_number, directories, pacer));
   for (; !directories.empty(); directories.pop_front()) {
-    ES_CHECK(empty_directory(top.get(), directories.front(), next_number, directories));
+    ES_CHECK(empty_directory(top.get(), directories.front(), next_number, directories, pacer));
     if (unlinkat(top.get(), directories.front().c_str(), AT_REMOVEDIR) != 0)
       return os_error("cannot remove " + directories.front());
   }

@@ -180,12 +180,21 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
           SeccompCache()};
 }
 
+// A negative score needs the privilege with which the daemon has lowered its own.
+static int64_t default_oom_score_adj(const ports::ContainerConfig& config) {
+  const auto own = leading_number<int64_t>(host_file("/proc/self/oom_score_adj"));
+  return cgroup::oom_score_adj(config.resources.reservations.memory_bytes,
+                               int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE),
+                               std::min<int64_t>(own + 100, 1));
+}
+
 Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& directory,
                             const ports::ContainerConfig& config, const StopRecord& stop,
                             std::string network_namespace) {
   ES_CHECK(directory.create(config.log_storage));
   BundleInfo info = bundle_info_of(context, directory);
   info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
+  info.default_oom_score_adj = default_oom_score_adj(config);
   info.network_namespace = std::move(network_namespace);
   ES_CHECK(resolve_permissions(context, config, info));
   ES_CHECK(check_sources(config));

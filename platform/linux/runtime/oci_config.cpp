@@ -88,7 +88,8 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   out.end_object();
   write_rlimits(out, config.ulimits, info.default_ulimits);
   // Always set, because the shim has inherited the daemon's score.
-  out.member("oomScoreAdj", config.oom_score_adj);
+  out.member("oomScoreAdj",
+             config.oom_score_adj != 0 ? config.oom_score_adj : info.default_oom_score_adj);
   out.member("noNewPrivileges", config.settings.no_new_privileges);
   if (!config.settings.apparmor_profile.empty())
     out.member("apparmorProfile", config.settings.apparmor_profile);

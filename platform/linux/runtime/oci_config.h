@@ -32,6 +32,7 @@ struct BundleInfo {
   std::string seccomp_program;      // compiled, in base64; empty: the OCI runtime compiles it
   bool recursive_read_only = true;  // see has_recursive_read_only()
   int64_t max_default_pids = 4096;
+  int64_t default_oom_score_adj = 0;
   std::vector<Ulimit> default_ulimits;
   Labels default_network_sysctls;  // for a network namespace of the container's own
 };

@@ -25,6 +25,7 @@
 #include "core/base/log.h"
 #include "core/ports/store.h"
 #include "platform/linux/crypto/aead.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/store/directory_disk.h"
 #include "platform/linux/store/geometry.h"
 
@@ -73,6 +74,9 @@ class SqliteStore final : public ports::Store {
   // Pre: load() succeeded.
   void write(ports::Batch batch, std::function<void(Status)> done) override;
   void reopen(std::function<void(Result<ports::Loaded>)> done) override;
+  uint64_t completed_writes() const override {
+    return os::read_block_counters(counters_file_).value_or(os::BlockCounters()).completed_writes;
+  }
 
   StoreCounters counters() const;
 
@@ -95,6 +99,9 @@ class SqliteStore final : public ports::Store {
   void complete(Group group, const Status& status);
 
   StoreOptions options_;
+  // The store's own directory may not exist yet.
+  const std::string counters_file_ =
+      os::block_counters_file(options_.dir.substr(0, options_.dir.rfind('/')));
   // After load(), only thread_ uses these.
   DirectoryDisk directory_;
   Disk& disk_;

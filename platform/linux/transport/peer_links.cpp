@@ -99,7 +99,25 @@ Result<ConnectionId> PeerLinks::connection_for(const Key& key, Link& link) {
                                 .last_used = loop_.now(),
                                 .begun = loop_.now(),
                                 .segment_size = size};
+  apply_extra_timeout(key.first, link.sending);
   return link.sending;
+}
+
+void PeerLinks::set_extra_timeout(NodeId node, Duration extra) {
+  if (extra == Duration{})
+    extra_timeouts_.erase(node);
+  else
+    extra_timeouts_[node] = extra;
+  for (const Channel channel : {Channel::kControl, Channel::kBulk}) {
+    const auto link = links_.find({node, channel});
+    if (link == links_.end()) continue;
+    for (const ConnectionId id : link->second.open) transport_.set_extra_timeout(id, extra);
+  }
+}
+
+void PeerLinks::apply_extra_timeout(NodeId node, ConnectionId id) {
+  if (const auto extra = extra_timeouts_.find(node); extra != extra_timeouts_.end())
+    transport_.set_extra_timeout(id, extra->second);
 }
 
 void PeerLinks::dial_unknown(const SocketAddress& address) {
@@ -154,6 +172,7 @@ void PeerLinks::on_open(const Opened& opened) {
   link.backoff = std::nullopt;
   replace_older(link, opened);
   link.open.push_back(opened.id);
+  apply_extra_timeout(key.first, opened.id);
   abandon_dial(link, opened.id, !unknown_dial.empty());
   if (!sweeper_.armed()) sweeper_.after(limits_.spare_timeout);
   if (unknown_dial.empty()) return;

@@ -91,6 +91,8 @@ class PeerLinks {
 
   // Stops listening and closes all connections.
   void close();
+  // See ports::Transport::set_extra_timeout().
+  void set_extra_timeout(NodeId node, Duration extra);
   // Closes all links to this node.
   void disconnect(NodeId node) { transport_.disconnect(node); }
   bool connected(NodeId node, Channel channel = Channel::kControl) const;
@@ -128,6 +130,7 @@ class PeerLinks {
   bool on_stall(const Connection& connection, const Closed& closed);
   void close_link(NodeId node, Channel channel);
   void back_off(Link& link, const Closed& closed);
+  void apply_extra_timeout(NodeId node, ConnectionId id);
   void sweep();
   bool is_expired(const Link& link) const;
 
@@ -137,6 +140,7 @@ class PeerLinks {
   Logger log_;
   size_t ca_count_ = 0;
   std::map<NodeId, Instant> small_segments_until_;  // for bulk connections
+  std::map<NodeId, Duration> extra_timeouts_;       // only of slow members
   std::map<Key, Link> links_;
   std::map<ConnectionId, Connection> connections_;  // to members
   std::map<ConnectionId, SocketAddress> unauthenticated_;

@@ -89,7 +89,7 @@ void TlsConnection::start() {
   last_received_ = loop_.now();
   uv_tcp_nodelay(tcp_.get(), 1);
   uv_tcp_keepalive(tcp_.get(), 1, kKeepAliveSeconds);
-  set_user_timeout(tcp_, user_timeout(channel_));
+  set_user_timeout(tcp_, user_timeout(channel_) + extra_timeout_);
   const int code = loop::start_reading<&TlsConnection::on_read>(tcp_);
   if (code != 0) return fail(CloseKind::kLost, uv_strerror(code));
   handshake();
@@ -174,10 +174,16 @@ void TlsConnection::on_hello(std::string_view payload) {
   deadline_.cancel();
   if (side_ == TlsSession::Side::kServer) {
     channel_ = hello->channel;
-    set_user_timeout(tcp_, user_timeout(channel_));
+    set_user_timeout(tcp_, user_timeout(channel_) + extra_timeout_);
     if (!session_.peer()) deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
   }
   listener_.on_open(*this);
+}
+
+void TlsConnection::set_extra_timeout(Duration extra) {
+  extra_timeout_ = extra;
+  if (state_ == State::kConnecting) deadline_.after(limits_.handshake_timeout + extra);
+  if (state_ == State::kOpen) set_user_timeout(tcp_, user_timeout(channel_) + extra);
 }
 
 Status TlsConnection::send(std::string payload) {

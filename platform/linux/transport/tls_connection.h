@@ -85,6 +85,8 @@ class TlsConnection {
   // Queues the payload until the connection is open. Errors: kLimit if the queue is full (the
   // payload is dropped) or the payload is larger than a frame; kUnavailable after it is closed.
   Status send(std::string payload);
+  // Extends the timeouts for unacknowledged data, and for a dial that has just begun.
+  void set_extra_timeout(Duration extra);
   // Drops queued messages.
   void close(const Closed& why);
   // Call this when an unauthenticated peer has sent its request.
@@ -137,6 +139,7 @@ class TlsConnection {
   size_t queued_bytes_ = 0;
   uint64_t encrypted_bytes_ = 0;
   bool writing_ = false;  // a write is in progress
+  Duration extra_timeout_;
   loop::Timer deadline_;
   loop::Handle<uv_tcp_t> tcp_;  // last: nothing calls back into a half-destroyed object
 };

@@ -292,6 +292,10 @@ void TlsTransport::disconnect(NodeId node) {
   }
 }
 
+void TlsTransport::set_extra_timeout(ConnectionId id, Duration extra) {
+  if (Entry* entry = find(id)) entry->connection.set_extra_timeout(extra);
+}
+
 size_t TlsTransport::queued_bytes(ConnectionId id) const {
   const Entry* entry = find(id);
   return entry == nullptr ? 0 : entry->connection.queued_bytes();

@@ -111,6 +111,8 @@ class TlsTransport {
   void disconnect(NodeId node);
 
   size_t queued_bytes(ConnectionId id) const;
+  // See TlsConnection::set_extra_timeout(). No effect for an unknown ID.
+  void set_extra_timeout(ConnectionId id, Duration extra);
   size_t connection_count() const { return connections_.size(); }
   const Counters& counters() const { return counters_; }
 

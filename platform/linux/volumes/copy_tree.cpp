@@ -17,6 +17,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
 
 namespace es::volumes {
 
@@ -39,14 +40,15 @@ void copy_extended_attributes(int from, int to) {
 }
 
 // These return false after an error, and errno says why.
-bool copy_file(int from, int to, const char* name) {
+bool copy_file(int from, int to, const char* name, os::WritePacer& pacer) {
   const os::FileHandle source(openat(from, name, kReadFlags));
   const os::FileHandle target(openat(to, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!source || !target) return false;
   for (;;) {
     const ssize_t sent = sendfile(target.get(), source.get(), nullptr, 1 << 20);
     if (sent == 0) return copy_attributes(source.get(), target.get()).ok();
-    if (sent < 0 && errno != EINTR) return false;
+    if (sent < 0 ? errno != EINTR : !pacer.wrote(target.get(), static_cast<uint64_t>(sent)).ok())
+      return false;
   }
 }
 
@@ -78,6 +80,8 @@ class TreeCopy {
     };
     struct stat info{};
     ES_CHECK(checked(fstatat(from, name, &info, AT_SYMLINK_NOFOLLOW) == 0));
+    using enum os::WritePacer::Change;
+    ES_CHECK(pacer_.changed(to, S_ISDIR(info.st_mode) ? kDirectory : kFile));
     if (S_ISREG(info.st_mode)) return checked(copy_or_link(from, to, name, path, info));
     if (S_ISLNK(info.st_mode) || S_ISFIFO(info.st_mode))
       return checked(copy_link_or_pipe(from, to, name, info));
@@ -93,15 +97,16 @@ class TreeCopy {
   // Separate copies of hard links would let a small image fill the disk.
   bool copy_or_link(int from, int to, const char* name, const std::string& path,
                     const struct stat& info) {
-    if (info.st_nlink < 2) return copy_file(from, to, name);
+    if (info.st_nlink < 2) return copy_file(from, to, name, pacer_);
     const auto [first, is_new] = copied_.try_emplace({info.st_dev, info.st_ino}, path);
     if (!is_new) return linkat(top_, first->second.c_str(), to, name, 0) == 0;
     copied_bytes_ += sizeof *first + path.size();
     errno = EMLINK;
-    return copied_bytes_ <= kMaxLinkBytes && copy_file(from, to, name);
+    return copied_bytes_ <= kMaxLinkBytes && copy_file(from, to, name, pacer_);
   }
 
   const int top_;
+  os::WritePacer pacer_;
   std::map<std::pair<dev_t, ino_t>, std::string> copied_;
   size_t copied_bytes_ = 0;  // of copied_
 };

@@ -32,6 +32,19 @@ std::string brief_memory(int64_t bytes) {
   return std::to_string(tenths / 10) + "." + std::to_string(tenths % 10) + "GiB";
 }
 
+// Returns "3/0/41": the percentages of the last 10 s in which programs waited for the processors,
+// for memory and for I/O.
+std::string pressure_text(const NodeOverview& node) {
+  if (!node.readings) return "-";
+  const wire::NodeReadings& now = *node.readings;
+  std::string text;
+  for (const auto& pressure : {now.cpu_pressure, now.memory_pressure, now.io_pressure}) {
+    if (!pressure) return "-";
+    text += (text.empty() ? "" : "/") + std::to_string(pressure->some_percent);
+  }
+  return text;
+}
+
 std::vector<std::string> node_stats_row(const NodeOverview& before, const NodeOverview& node) {
   const std::optional<double> cpu = status::cpu_use(before, node);
   const std::optional<status::Use> memory = status::memory_use(node);
@@ -46,7 +59,8 @@ std::vector<std::string> node_stats_row(const NodeOverview& before, const NodeOv
           reserved_percent(node, &schema::Reservations::memory_bytes),
           temperature ? celsius_text(*temperature) : "-",
           disk ? human_size(static_cast<uint64_t>(disk->available_bytes())) : "-",
-          written_bytes > 0 ? human_size(static_cast<uint64_t>(written_bytes)) : "-"};
+          written_bytes > 0 ? human_size(static_cast<uint64_t>(written_bytes)) : "-",
+          pressure_text(node)};
 }
 
 bool is_node_named(const schema::Overview& overview, const NodeOverview& node,
@@ -85,10 +99,11 @@ Result<int> node_stats(Call& call) {
   ES_CHECK(fetch_readings(engine, now, false, was_slow ? 1'000 : 0));
 
   Listing listing;
-  listing.columns = {
-      {"ID", "ID", false},         {"Hostname", "NODE", true, 8}, {"CPUPerc", "CPU"},
-      {"CPUReserved", "RESERVED"}, {"MemUsage", "MEMORY"},        {"MemReserved", "RESERVED"},
-      {"Temperature", "TEMP"},     {"DiskFree", "DISK FREE"},     {"CardWritten", "WRITTEN"}};
+  listing.columns = {{"ID", "ID", false},        {"Hostname", "NODE", true, 8},
+                     {"CPUPerc", "CPU"},         {"CPUReserved", "RSVD"},
+                     {"MemUsage", "MEMORY"},     {"MemReserved", "RSVD"},
+                     {"Temperature", "TEMP"},    {"DiskFree", "FREE"},
+                     {"CardWritten", "WRITTEN"}, {"Pressure", "PSI C/M/I"}};
   std::string warnings = is_local ? "This is only this node" + note + ".\n" : "";
   if (before.stale_s)
     warnings +=

@@ -71,7 +71,8 @@ void check_data_paths(Report& report);
 // Adds nothing if the cluster has no floating address.
 void check_floating_address(Report& report);
 
-// Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with the memory controller enabled.
-std::string with_memory_controller(std::string_view file);
+// Returns `file`, the contents of a Raspberry Pi's cmdline.txt, with `option` and without `opposite`.
+std::string with_kernel_option(std::string_view file, std::string_view option,
+                               std::string_view opposite);
 
 }  // namespace es::cli

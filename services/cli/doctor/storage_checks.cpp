@@ -87,6 +87,22 @@ void check_sync(Report& report, const std::string& directory) {
                     takes);
 }
 
+// The default is a fifth of the memory, which a card needs many seconds to write.
+void check_dirty_limit(Report& report) {
+  constexpr uint64_t kMaxDirtyBytes = 64 << 20;
+  const auto limit =
+      leading_number<uint64_t>(os::read_small_file("/proc/sys/vm/dirty_bytes").value_or(""));
+  if (limit != 0 && limit <= kMaxDirtyBytes)
+    return report.add_result("writeback", {},
+                             "at most " + human_size(limit) + " wait to be written");
+  const std::string fault =
+      "one task that writes much can delay every fsync for many seconds; put vm.dirty_bytes = "
+      "16777216 and vm.dirty_background_bytes = 4194304 into a file in /etc/sysctl.d";
+  if (report.board.card.kind.empty())
+    return report.add_note("writeback", "on a slow disk, " + fault);
+  report.add_result("writeback", fault, {});
+}
+
 }  // namespace
 
 void check_storage(Report& report) {
@@ -105,6 +121,7 @@ void check_storage(Report& report) {
                  ? " does not report its wear"
                  : " has used up to " + std::to_string(card.wear_percent) + " % of its life"));
   }
+  check_dirty_limit(report);
   if ((disk.f_flags & ST_RDONLY) == 0) check_sync(report, directory);
 }
 

@@ -7,6 +7,7 @@
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/board/linux_board.h"
 #include "platform/linux/cgroup/host.h"
+#include "platform/linux/cgroup/pressure.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
@@ -26,7 +27,8 @@ namespace {
 Result<std::string> fix_cmdline(const std::string& path) {
   ES_TRY(const std::string before, os::read_file(path, os::kSmallFileBytes));
   ES_CHECK(os::write_file_atomically(path + ".old", before, 0755));
-  ES_CHECK(os::write_file_atomically(path, with_memory_controller(before), 0755));
+  ES_CHECK(os::write_file_atomically(
+      path, with_kernel_option(before, "cgroup_enable=memory", "cgroup_disable=memory"), 0755));
   return "added cgroup_enable=memory to " + path + "; reboot to use it";
 }
 
@@ -41,6 +43,29 @@ void check_cmdline(Report& report) {
     finding.message = "the memory controller is off, but " + path + " enables it; reboot";
   else if (!path.empty())
     finding.fix = [path] { return fix_cmdline(path); };
+}
+
+Result<std::string> enable_pressure(const std::string& path) {
+  ES_TRY(const std::string before, os::read_file(path, os::kSmallFileBytes));
+  if (!os::exists(path + ".old")) ES_CHECK(os::write_file_atomically(path + ".old", before, 0755));
+  ES_CHECK(os::write_file_atomically(path, with_kernel_option(before, "psi=1", "psi=0"), 0755));
+  return "added psi=1 to " + path + "; reboot to use it";
+}
+
+void check_pressure(Report& report) {
+  const std::string& path = report.host_info.cmdline_file;
+  const std::string fault =
+      "pressure stall information (PSI) is off, so `status` cannot see that this board thrashes; ";
+  if (cgroup::read_pressure("memory"))
+    return report.add_result("pressure", {}, "pressure stall information (PSI) is on");
+  if (path.empty() ||
+      board::cmdline_has(os::read_small_file("/proc/cmdline").value_or(""), "psi=1"))
+    return report.add_note("pressure",
+                           fault + "it needs CONFIG_PSI, and psi=1 on the kernel command line");
+  if (board::cmdline_has(os::read_small_file(path).value_or(""), "psi=1"))
+    return report.add_result("pressure", fault + path + " enables it; reboot", {});
+  report.add_result("pressure", fault + "add psi=1 to the line in " + path + " and reboot", {});
+  report.findings.back().fix = [path] { return enable_pressure(path); };
 }
 
 void check_cgroups(Report& report) {
@@ -106,18 +131,20 @@ void check_clock(Report& report) {
 }  // namespace
 
 // The firmware reads only the first line.
-std::string with_memory_controller(std::string_view file) {
+std::string with_kernel_option(std::string_view file, std::string_view option,
+                               std::string_view opposite) {
   const auto [line, rest] = cut_at(file, '\n');
   std::string fixed;
   for (const std::string_view word : split_nonempty(trimmed(line), ' ')) {
-    if (word != "cgroup_disable=memory") fixed.append(word).append(" ");
+    if (word != opposite) fixed.append(word).append(" ");
   }
-  return fixed + "cgroup_enable=memory\n" + std::string(rest);
+  return fixed + std::string(option) + "\n" + std::string(rest);
 }
 
 void check_system(Report& report) {
   check_cmdline(report);
   check_cgroups(report);
+  check_pressure(report);
   check_kernel(report);
   check_runtime(report);
   check_clock(report);

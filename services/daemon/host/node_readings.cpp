@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/board/machine.h"
+#include "platform/linux/cgroup/pressure.h"
 
 namespace es::daemon {
 
@@ -59,8 +60,12 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
     readings.disk_total_bytes = static_cast<int64_t>(uint64_t{disk.f_blocks} * disk.f_frsize);
     readings.disk_available_bytes = static_cast<int64_t>(uint64_t{disk.f_bavail} * disk.f_frsize);
   }
-  const Member* const member = node.member.get();
+  readings.memory_pressure = cgroup::read_pressure("memory");
+  readings.cpu_pressure = cgroup::read_pressure("cpu");
+  readings.io_pressure = cgroup::read_pressure("io");
+  Member* const member = node.member.get();
   if (member == nullptr) return readings;
+  member->pressure().add_readings(readings);
   if (const auto error = member->node().service_error())
     readings.error = shortened(error->message, wire::kMaxReadingsErrorBytes);
   readings.mirrors = member->node().agent().volumes().readings(node.loop.now());

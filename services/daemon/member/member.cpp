@@ -151,8 +151,10 @@ void Member::node_statuses_changed() {
 // Reports changes of containers to clients that watch events.
 void Member::before_event(const node::Event& event) {
   statistics_.before_event(node(), event);
+  ports_.images.store().use_objects(node().feature_level() >= layers::kObjectsFeatureLevel);
   const auto* change = std::get_if<node::ContainerChanged>(&event.body);
   if (change == nullptr) return;
+  pressure_.container_changed(change->task, change->event);
   const auto* started = std::get_if<ports::ContainerStarted>(&change->event);
   const auto* exited = std::get_if<ports::ContainerExited>(&change->event);
   if (started != nullptr && started->pid != 0)

@@ -23,6 +23,7 @@
 #include "services/daemon/member/peer_transport.h"
 #include "services/daemon/member/readings_collector.h"
 #include "services/daemon/member/rootfs_cache.h"
+#include "services/daemon/pressure/pressure_monitors.h"
 #include "services/daemon/streams/stream_relay.h"
 #include "services/distribution/image_distribution.h"
 
@@ -50,6 +51,8 @@ struct MemberPorts {
   std::function<wire::NodeReadings(bool with_tasks)> read_node;
   volumes::LocalVolumes& volumes;
   volumes::Freezer& freezer;
+  const cgroup::Tree& cgroups;
+  std::string data_dir;
 };
 
 struct MemberOptions {
@@ -96,6 +99,7 @@ class Member final : private driver::Host {
                            : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
   }
   ReadingsCollector& readings() { return readings_; }
+  PressureMonitors& pressure() { return pressure_; }
   // Those that are not known to be down; on a worker, none.
   std::vector<NodeId> other_live_nodes() const;
   std::vector<SocketAddress> other_addresses() const {
@@ -161,6 +165,15 @@ class Member final : private driver::Host {
                            if (!node().has_left())
                              driver_->handle(node::DevicesScanned{std::move(scan)});
                          }};
+  PressureMonitors pressure_{
+      {ports_.loop, [this]() -> const LocalWork::Tasks& { return node().agent().tasks(); },
+       [this](TaskId task, std::string reason) {
+         images_.discard(task);
+         driver_->handle(node::EvictionRequested{task, std::move(reason)});
+       }},
+      ports_.post,
+      ports_.cgroups,
+      ports_.data_dir};
   MemberStatistics statistics_;
   bool is_shutting_down_ = false;
   std::optional<Instant> leader_lost_at_ = ports_.loop.now();  // empty: a leader is known

@@ -70,7 +70,9 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       std::cref(node_.member.connect_stream),
       [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
       runtime->volumes(),
-      runtime->freezer()};
+      runtime->freezer(),
+      runtime->cgroups(),
+      node_.settings.data_dir};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};
@@ -168,6 +170,7 @@ void MemberSupervisor::poll_host() {
   check_link();  // it also depends on routes, peers and the node's address
   member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
                          own_addresses(), data_ip_of(membership.data_path).value_or(""));
+  member->pressure().poll_disks();
   node_.host.read_board();
   member->report_board(node_.host.description().board);
   reconcile_lock();

@@ -32,6 +32,9 @@ class PeerTransport final : public ports::Transport {
   Status send(NodeId to, const SocketAddress& address, ports::Channel channel,
               std::string bytes) override;
   void reply(uint64_t connection, std::string bytes) override;
+  void set_extra_timeout(NodeId node, Duration extra) override {
+    links_.set_extra_timeout(node, extra);
+  }
   void disconnect(NodeId node) override { links_.disconnect(node); }
   void send_on_all_connections(NodeId to, const SocketAddress& address, std::string bytes) override;
   void close() override { links_.close(); }

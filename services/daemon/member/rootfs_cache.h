@@ -28,6 +28,8 @@ class RootfsCache final : public ports::Images {
   // Call these before the runtime starts or stops a container.
   void before_start(const ports::ContainerConfig& config);
   void before_stop(TaskId task);
+  // The task's root file system is not kept when its container ends.
+  void discard(TaskId task) { entries_.erase(task); }
 
   void mount(TaskId task, const std::string& image_id,
              std::function<void(Result<std::string>)> done) override;

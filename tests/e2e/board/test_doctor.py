@@ -8,7 +8,7 @@ from lib.namespaces import Machine
 from lib.waiting import wait_for
 
 # These depend on the machine that runs the tests.
-HOST_DEPENDENT = {"cmdline", "cgroups", "clock", "power", "heat", "card", "sync latency", "disk"}
+HOST_DEPENDENT = {"cmdline", "cgroups", "pressure", "writeback", "clock", "power", "heat", "card", "sync latency", "disk"}
 
 
 @pytest.fixture(scope="module")

@@ -36,6 +36,9 @@ class VirtGuest(Guest):
 
     `files`: names for files and directories of this machine, which the guest finds in /files.
     """
+    memory_mib = 256
+    kernel_options = ""
+    disk_limits = {}  # of the disk `data`, as for QEMU's throttle groups
     extra_modules = ()  # of the kernel, for the hardware that a subclass adds
 
     def __init__(self, lab, name, preset, files):
@@ -51,10 +54,10 @@ class VirtGuest(Guest):
 
     def qemu_command(self):
         qemu, processor, _ = PRESETS[self.preset]
-        command = [qemu, "-M", "virt", "-cpu", processor, "-m", "256", "-rtc", f"base={self.clock}",
+        command = [qemu, "-M", "virt", "-cpu", processor, "-m", str(self.memory_mib), "-rtc", f"base={self.clock}",
                    "-kernel", f"{self.directory}/kernel", "-initrd", f"{self.directory}/initramfs",
                    "-append", f"console=ttyAMA0 quiet panic=-1 system=/dev/vd? name={self.name} "
-                              f"address={self.ip}/24 gateway={SWITCH_ADDRESS} {QUICK_EMULATION}",
+                              f"address={self.ip}/24 gateway={SWITCH_ADDRESS} {QUICK_EMULATION} {self.kernel_options}",
                    "-serial", "stdio", "-device", "virtio-serial-device", "-device", "virtconsole,chardev=shell",
                    "-device", f"virtio-net-device,netdev=lan,mac={self.mac}"]
         # The kernel finds the last device first.
@@ -65,6 +68,10 @@ class VirtGuest(Guest):
                 disk += f",driver=blklogwrites,log.driver=file,log.filename={self.write_log},log.cache.no-flush=on"
             else:
                 disk += ",driver=raw"
+            if name == "data" and self.disk_limits:
+                limits = "".join(f",x-{key}={value}" for key, value in self.disk_limits.items())
+                command += ["-object", f"throttle-group,id=limits{limits}", "-blockdev", f"node-name=unlimited,{disk}"]
+                disk = "driver=throttle,throttle-group=limits,file=unlimited"
             command += ["-blockdev", f"node-name={name},{disk}",
                         "-device", f"virtio-blk-device,drive={name},serial={name}"]
         return command

@@ -29,7 +29,7 @@ TEST_CASE("a disk hangs from an overdue write until one finishes in time") {
   NodeParts parts;
   parts.writes.add({});
   parts.disk.advance(parts.step);
-  CHECK(parts.disk.hang_deadline() == parts.step.now + kDiskTimeout);
+  CHECK(parts.disk.hang_deadline() == parts.step.now + kDiskCheckInterval);
   parts.wait(kDiskTimeout);
   parts.disk.detect_hang(parts.step);
   CHECK(parts.disk.hangs());
@@ -38,6 +38,26 @@ TEST_CASE("a disk hangs from an overdue write until one finishes in time") {
   parts.finish_writes();
   CHECK_FALSE(parts.disk.hangs());
   CHECK(parts.logged("the data disk") == 2);
+}
+
+TEST_CASE("a disk is only busy while its device completes requests, and hangs soon after that") {
+  NodeParts parts;
+  parts.writes.add({});
+  parts.disk.advance(parts.step);
+  const auto pass_second = [&](uint64_t completed_writes) {
+    parts.wait(seconds(1));
+    parts.disk.detect_hang(parts.step);
+    REQUIRE(parts.take<CheckDisk>().size() == 1);
+    parts.disk.checked(parts.step.now, completed_writes);
+  };
+  for (uint64_t second = 1; second <= 30; ++second) pass_second(second);
+  CHECK_FALSE(parts.disk.error());
+  for (int second = 0; second < 4; ++second) pass_second(30);
+  CHECK(parts.disk.error() == "the data disk is not responding");
+  for (uint64_t second = 35; second <= 36; ++second) pass_second(second);
+  CHECK_FALSE(parts.disk.error());
+  for (uint64_t second = 37; second <= 60; ++second) pass_second(second);
+  CHECK(parts.disk.is_overloaded());
 }
 
 }  // namespace es::node

@@ -1,0 +1,49 @@
+#include "services/daemon/pressure/local_work.h"
+
+namespace es::daemon {
+
+std::vector<const agent::LocalTask*> LocalWork::running() const {
+  std::vector<const agent::LocalTask*> all;
+  for (const auto& [id, local] : ports_.tasks()) {
+    if (agent::owns_process(local.container)) all.push_back(&local);
+  }
+  return all;
+}
+
+const agent::LocalTask* LocalWork::find_running(TaskId task) const {
+  const auto found = ports_.tasks().find(task);
+  const bool runs = found != ports_.tasks().end() && agent::owns_process(found->second.container);
+  return runs ? &found->second : nullptr;
+}
+
+std::string LocalWork::name_of(TaskId id) const {
+  const auto found = ports_.tasks().find(id);
+  if (found == ports_.tasks().end()) return id.to_string();
+  const Task& task = found->second.task;
+  return task.service_name + (task.slot == 0 ? "" : "." + std::to_string(task.slot));
+}
+
+void LocalWork::evict(TaskId task, const std::string& reason) {
+  record(wire::IncidentKind::kEviction, task, reason);
+  ports_.evict(task, reason);
+}
+
+void LocalWork::record(wire::IncidentKind kind, TaskId task, const std::string& text) {
+  Entry entry{{kind, name_of(task), text}, ports_.loop.now()};
+  std::erase_if(entries_, [&](const Entry& old) {
+    return old.incident.kind == kind && old.incident.task == entry.incident.task;
+  });
+  entries_.push_front(std::move(entry));
+  if (entries_.size() > wire::kMaxIncidents) entries_.pop_back();
+}
+
+std::vector<wire::Incident> LocalWork::incidents() const {
+  std::vector<wire::Incident> all;
+  for (const Entry& entry : entries_) {
+    const Duration age = ports_.loop.now() - entry.at;
+    if (age < kIncidentTtl) all.emplace_back(entry.incident).age_ns = age.ns;
+  }
+  return all;
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,46 @@
+#include "services/daemon/pressure/pressure_monitors.h"
+
+namespace es::daemon {
+
+PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
+                                   const cgroup::Tree& cgroups, const std::string& data_dir)
+    : work_(ports),
+      memory_(ports.loop, cgroups, work_),
+      data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
+      volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
+               {ports.loop, data_dir + "/volumes", cgroups, work_}},
+      start_timer_(ports.loop, [this] { data_.space.poll(); }) {}
+
+void PressureMonitors::Disk::poll() {
+  space.poll();
+  saturation.poll(space.device());
+}
+
+std::optional<wire::DiskReadings> PressureMonitors::Disk::readings() const {
+  std::optional<wire::DiskReadings> disk = space.readings();
+  if (disk) saturation.add_readings(*disk);
+  return disk;
+}
+
+bool PressureMonitors::has_volumes_disk() const {
+  return volumes_.space.device() != data_.space.device();
+}
+
+void PressureMonitors::poll_disks() {
+  data_.poll();
+  if (has_volumes_disk()) volumes_.poll();
+}
+
+void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {
+  memory_.container_changed(task, event);
+  if (std::holds_alternative<ports::ContainerStarted>(event)) start_timer_.after({});
+}
+
+void PressureMonitors::add_readings(wire::NodeReadings& readings) {
+  memory_.add_readings(readings);
+  readings.data_disk = data_.readings();
+  if (has_volumes_disk()) readings.volumes_disk = volumes_.readings();
+  readings.incidents = work_.incidents();
+}
+
+}  // namespace es::daemon

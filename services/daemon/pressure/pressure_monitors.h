@@ -1,0 +1,42 @@
+#pragma once
+// PressureMonitors: connects the monitors of this node's memory and disks.
+
+#include <string>
+
+#include "services/daemon/pressure/memory_monitor.h"
+#include "services/daemon/pressure/saturation_monitor.h"
+#include "services/daemon/pressure/space_monitor.h"
+
+namespace es::daemon {
+
+class PressureMonitors {
+ public:
+  // `cgroups` outlives this object.
+  PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
+                   const cgroup::Tree& cgroups, const std::string& data_dir);
+
+  // Call this every 10 s.
+  void poll_disks();
+  // Call this before the agent gets the event.
+  void container_changed(TaskId task, const ports::ContainerEvent& event);
+  void add_readings(wire::NodeReadings& readings);
+
+ private:
+  struct Disk {
+    SpaceMonitor space;
+    SaturationMonitor saturation;
+
+    void poll();
+    std::optional<wire::DiskReadings> readings() const;
+  };
+
+  bool has_volumes_disk() const;
+
+  LocalWork work_;
+  MemoryMonitor memory_;
+  Disk data_;
+  Disk volumes_;
+  loop::Timer start_timer_;  // polls the space when a task has started
+};
+
+}  // namespace es::daemon

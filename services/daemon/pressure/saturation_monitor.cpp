@@ -1,0 +1,55 @@
+#include "services/daemon/pressure/saturation_monitor.h"
+
+#include <utility>
+
+#include "platform/linux/board/machine.h"
+
+namespace es::daemon {
+
+namespace {
+
+constexpr int64_t kSaturatedPercent = 90;  // of the time between two polls
+
+}  // namespace
+
+void SaturationMonitor::poll(uint64_t device) {
+  if (std::exchange(device_, device) != device) {
+    counters_file_ = os::block_counters_file(directory_);
+    counters_.reset();
+  }
+  const auto before = std::exchange(counters_, os::read_block_counters(counters_file_));
+  const Instant began_at = std::exchange(polled_at_, loop_.now());
+  const bool is_saturated =
+      before && counters_ &&
+      int64_t{static_cast<uint32_t>(counters_->busy_ms - before->busy_ms)} * 100 >=
+          (polled_at_ - began_at).ms() * kSaturatedPercent;
+  if (is_saturated && saturated_since_ == kNever) written_before_bytes_ = written_bytes();
+  saturated_since_ = is_saturated ? earlier(saturated_since_, began_at) : kNever;
+}
+
+// The cgroups would know this only with the io controller of v2. A process's count includes the
+// children that it has waited for.
+std::map<TaskId, int64_t> SaturationMonitor::written_bytes() const {
+  std::map<TaskId, int64_t> all;
+  for (const agent::LocalTask* local : work_.running()) {
+    for (const int pid : cgroups_.processes(local->task.id.to_string())) {
+      const std::string text = board::Machine().text("/proc/" + std::to_string(pid) + "/io");
+      all[local->task.id] += board::first_number(board::value_of(text, "write_bytes")).value_or(0);
+    }
+  }
+  return all;
+}
+
+void SaturationMonitor::add_readings(wire::DiskReadings& disk) const {
+  if (saturated_since_ == kNever) return;
+  disk.saturated_ns = (polled_at_ - saturated_since_).ns;
+  for (auto [task, bytes] : written_bytes()) {
+    if (const auto before = written_before_bytes_.find(task); before != written_before_bytes_.end())
+      bytes -= before->second;
+    if (bytes <= disk.writer_bytes) continue;
+    disk.writer = work_.name_of(task);
+    disk.writer_bytes = bytes;
+  }
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,51 @@
+#pragma once
+// SpaceMonitor: finds out what fills a disk, and ends a task whose writable layer does, before the
+// volumes of others run out (docs/decisions/0060). It reads directories only while the free space
+// is low and falling.
+
+#include <optional>
+#include <string>
+
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/timer.h"
+#include "services/daemon/pressure/disk_usage.h"
+#include "services/daemon/pressure/local_work.h"
+
+namespace es::daemon {
+
+class SpaceMonitor {
+ public:
+  // It watches the file system of `directory`, which is `data_dir` or the directory of the volumes.
+  // `loop` and `work` outlive it.
+  SpaceMonitor(loop::Loop& loop, const loop::Post& post, std::string directory,
+               std::string data_dir, LocalWork& work);
+  ~SpaceMonitor();
+
+  // Call this every 10 s. If the disk could fill up sooner, the monitor also calls it by itself.
+  void poll();
+  // Returns nothing if the file system does not report its size.
+  std::optional<wire::DiskReadings> readings() const;
+  // Returns st_dev of the directory; 0 if that is missing.
+  uint64_t device() const;
+
+ private:
+  using Usage = std::vector<DirectoryUsage>;
+
+  void scan_layers();
+  void layers_scanned(const Usage& layers);
+  void scan_volumes();
+
+  const std::string directory_;
+  const std::string data_dir_;
+  LocalWork& work_;
+  int64_t scanned_at_bytes_ = INT64_MAX;  // the free space at the last scan
+  DirectoryUsage largest_layer_;          // its name is that of the task
+  DirectoryUsage largest_volume_;
+  // The two scans are separate, because one of volumes can take minutes. 0: it does not run.
+  uint64_t layers_job_ = 0;
+  uint64_t volumes_job_ = 0;
+  loop::Timer timer_;
+  loop::Jobs jobs_;
+};
+
+}  // namespace es::daemon
