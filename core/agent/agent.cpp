@@ -5,6 +5,7 @@
 #include "core/agent/local_restart.h"
 #include "core/agent/observed_status.h"
 #include "core/model/restart_policy.h"
+#include "core/model/task_volumes.h"
 
 namespace es::agent {
 
@@ -80,7 +81,8 @@ std::optional<wire::StatusReport> Agent::take_report(Instant now, const IsUnsave
   report->session = receiver_.session();
   // The leader keeps the record of a missing volume while a task may still create it.
   for (const auto& [id, status] : report->observations) {
-    if (is_terminal(status.state) && !tasks().at(id).volumes.empty()) volumes_.mark_unreported();
+    if (is_terminal(status.state) && mounts_data(*tasks().at(id).task.spec))
+      volumes_.mark_unreported();
   }
   report->inventory = volumes_.take_inventory(now);
   report->images = images_.take_inventory(report->sequence);
@@ -134,12 +136,10 @@ Instant Agent::tick(Instant now, WallTime wall) {
   }
   update_endpoints();
 
-  const auto is_open = [this](const std::string& name) {
-    return controller_.tasks().has_open(name, false);
-  };
-  next = std::min({next, volumes_.tick(now, is_open, effects_),
-                   controller_.health().tick(now, effects_), network_.save_if_due(now, effects_),
-                   images_.advance(now, tasks(), effects_)});
+  const auto is_open = [this](const std::string& name) { return has_open(name); };
+  next = std::min({next, volumes_.paths().advance(now, tasks(), effects_),
+                   volumes_.tick(now, is_open, effects_), controller_.health().tick(now, effects_),
+                   network_.save_if_due(now, effects_), images_.advance(now, tasks(), effects_)});
   if (receiver_.awaits_complete_set()) return next;
   return std::min({next, saved_network_at_,
                    has_work_offline && !controller_.is_offline() ? offline_at_ : kNever});

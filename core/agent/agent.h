@@ -62,6 +62,17 @@ class Agent {
   void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }
   NodeVolumes& volumes() { return volumes_; }
   const NodeVolumes& volumes() const { return volumes_; }
+  // The result of ScanPaths.
+  void set_paths(Instant now, HostPaths paths) {
+    if (volumes_.paths().set_scan(now, std::move(paths))) volumes_.mark_unreported();
+  }
+  void pass_changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result) {
+    volumes_.pass_changed(now, mirror, result, effects_);
+  }
+  // Returns true if a container has the volume open.
+  bool has_open(const std::string& volume) const {
+    return controller_.tasks().has_open(volume, false);
+  }
   // The result of WatchDevices, and each later change.
   void set_devices(DeviceScan scan) { devices_.set_scan(std::move(scan)); }
   // See NodeImages.
@@ -110,6 +121,9 @@ class Agent {
     controller_.prepared(wall, task, std::move(outcome));
   }
   void container_event(WallTime wall, TaskId task, const ports::ContainerEvent& event) {
+    if (const auto known = tasks().find(task);
+        known != tasks().end() && !known->second.bind_sources.empty())
+      volumes_.paths().rescan();
     controller_.container_event(wall, task, event);
   }
   void probed(Instant now, WallTime wall, TaskId task, Probe probe) {

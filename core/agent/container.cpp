@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "core/agent/health_checks.h"
+#include "core/base/ascii.h"
+#include "core/base/hash.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_volumes.h"
 
@@ -78,8 +80,16 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
   return line;
 }
 
+// "SERVICE-ID-SLOT-HASH": it stays the same if other mounts come or go.
+std::string kept_volume(const Task& task, const std::string& target) {
+  Hash64 hash;
+  hash.add(normalized_path(target));
+  return task.service_id.to_string() + "-" + std::to_string(task.slot) + "-" +
+         std::to_string(hash.value() >> 24);
+}
+
 // Each VOLUME of the image gets an anonymous volume, unless the service mounts something there.
-std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
+std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
                              const ports::ImageConfig& image) {
   std::vector<Mount> mounts = spec.mounts;
   std::set<std::string> targets{""};  // the root
@@ -95,7 +105,8 @@ std::vector<Mount> mounts_of(TaskId task, const ContainerSpec& spec,
   size_t count = 0;
   for (Mount& mount : mounts) {
     if (!mount.is_volume() || !mount.source.empty()) continue;
-    mount.source = anonymous_volume(task, count++);
+    mount.source = keeps_anonymous_volumes(task) ? kept_volume(task, mount.target)
+                                                 : anonymous_volume(task.id, count++);
     mount.volume.labels[kAnonymousLabel] = "";
   }
   return mounts;
@@ -133,10 +144,22 @@ ports::NetworkMode network_mode_of(const TaskSpec& spec) {
   return has_own_network(spec) ? ports::NetworkMode::kOwn : ports::NetworkMode::kNone;
 }
 
-std::string default_hostname(const Task& task, const NodeDescription& node) {
-  return network_mode_of(*task.spec) == ports::NetworkMode::kHost
-             ? node.hostname
-             : task.id.to_string().substr(0, kShortIdLength);
+bool mounts_bindable_volume(const ContainerSpec& spec) {
+  return std::ranges::any_of(spec.mounts, [](const Mount& one) {
+    return one.is_volume() && !one.source.empty() &&
+           is_bindable({one.source, one.volume.labels, one.volume.driver.options});
+  });
+}
+
+// Programs such as RabbitMQ name their files after the host. "shop-db-1" for slot 1 of "shop_db".
+std::string default_hostname(const Task& task, const NodeDescription& node, bool has_data) {
+  constexpr size_t kMaxPrefixBytes = 40;  // with any slot, it fits into a label of DNS
+  if (network_mode_of(*task.spec) == ports::NetworkMode::kHost) return node.hostname;
+  if (!has_data || task.slot == 0 || task.job_iteration)
+    return task.id.to_string().substr(0, kShortIdLength);
+  std::string name = lowered(task.service_name.substr(0, kMaxPrefixBytes));
+  std::ranges::replace_if(name, [](char c) { return c == '_' || c == '.'; }, '-');
+  return name + "-" + std::to_string(task.slot);
 }
 
 Status configure_log(const Task& task, ports::ContainerConfig& config) {
@@ -163,11 +186,9 @@ Result<ports::Image> find_usable_image(const ports::Images& images, const std::s
                  " and cannot run on this node");
 }
 
-Result<ports::ContainerConfig> make_container_config(const Task& task,
-                                                     const ports::ImageConfig& image,
-                                                     std::string rootfs,
-                                                     const NodeDescription& node,
-                                                     const SecretStore& files) {
+Result<ports::ContainerConfig> make_container_config(
+    const Task& task, const ports::ImageConfig& image, std::string rootfs,
+    const NodeDescription& node, const SecretStore& files, bool is_tied_by_path) {
   ContainerSpec spec = task.spec->container;
   const PlaceholderValues values = placeholder_values(task, task.node_id, node);
   ES_CHECK(replace_placeholders(spec, values));
@@ -178,7 +199,13 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   if (config.args.empty()) {
     return invalid("no command: neither the service nor image \"" + spec.image + "\" has one");
   }
-  config.hostname = spec.hostname.empty() ? default_hostname(task, node) : spec.hostname;
+  if (image.volumes.size() > kMaxImageVolumes)
+    return invalid("image " + spec.image + " declares more than " +
+                   std::to_string(kMaxImageVolumes) + " volumes");
+  config.mounts = mounts_of(task, spec, image);
+  const bool has_data =
+      is_tied_by_path || mounts_bindable_volume(spec) || has_kept_volumes(task, config);
+  config.hostname = spec.hostname.empty() ? default_hostname(task, node, has_data) : spec.hostname;
   config.env = merge_env(image.env, spec.env, config.hostname);
   add_generic_resources(task.spec->resources.reservations, config.env);
   if (spec.tty && !variable_names(config.env).contains("TERM")) config.env.push_back("TERM=xterm");
@@ -187,10 +214,6 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   config.groups = spec.groups;
   config.hosts = host_lines(*task.spec);
   config.dns = spec.dns.value_or(DnsConfig{});
-  if (image.volumes.size() > kMaxImageVolumes)
-    return invalid("image " + spec.image + " declares more than " +
-                   std::to_string(kMaxImageVolumes) + " volumes");
-  config.mounts = mounts_of(task.id, spec, image);
   ES_TRY(config.files, files.mounts_for(spec, values));
   join_archives(config);
   config.read_only = spec.read_only;
@@ -212,6 +235,12 @@ Result<ports::ContainerConfig> make_container_config(const Task& task,
   config.settings = task_settings_of(spec.labels);
   config.health_check = effective_check(spec.health_check, image);
   return config;
+}
+
+bool has_kept_volumes(const Task& task, const ports::ContainerConfig& config) {
+  return keeps_anonymous_volumes(task) && std::ranges::any_of(config.mounts, [](const Mount& one) {
+           return one.volume.labels.contains(kAnonymousLabel);
+         });
 }
 
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node) {

@@ -19,14 +19,15 @@ Result<ports::Image> find_usable_image(const ports::Images& images, const std::s
 
 // Follows Docker's rules. Command replaces the image's entrypoint and its command; Args replace
 // only the command. Variables replace those of the image with the same name. The host name is the
-// service's; otherwise, with the node's network, it is the node's, and else the start of the task's
-// id. Placeholders get their values for this task. Errors: kInvalid if there is no command to run,
+// service's; otherwise, with the node's network, it is the node's; for a task with data that stays,
+// "SERVICE-SLOT"; and else the start of the task's id. Placeholders get their values for this task. Errors: kInvalid if there is no command to run,
 // or if a placeholder has no value; those of SecretStore::mounts_for().
-Result<ports::ContainerConfig> make_container_config(const Task& task,
-                                                     const ports::ImageConfig& image,
-                                                     std::string rootfs,
-                                                     const NodeDescription& node,
-                                                     const SecretStore& files = {});
+Result<ports::ContainerConfig> make_container_config(
+    const Task& task, const ports::ImageConfig& image, std::string rootfs,
+    const NodeDescription& node, const SecretStore& files = {}, bool is_tied_by_path = false);
+
+// Whether the container has anonymous volumes that outlive its task.
+bool has_kept_volumes(const Task& task, const ports::ContainerConfig& config);
 
 // The volumes that the task mounts by name, with the values of their placeholders.
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node);

@@ -68,6 +68,10 @@ struct KillContainer {
 struct WatchDevices {
   std::vector<std::string> names;
 };
+// Examine these paths, which are sorted. Result: Agent::set_paths.
+struct ScanPaths {
+  std::vector<std::string> paths;
+};
 // Run the container's health check once. Result: Agent::probed.
 struct ProbeContainer {
   TaskId task;
@@ -130,9 +134,10 @@ struct MarkNode {
   bool is_lost = false;
 };
 
-using Effect = std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
-                            RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
-                            AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside,
-                            RetainImages, CopyImage, WatchDevices, KillContainer, MirrorRequest>;
+using Effect =
+    std::variant<UpdateNetwork, MountImage, UnmountImage, StartContainer, StopContainer,
+                 RemoveContainer, SaveTask, SaveNetworkState, SaveFile, ProbeContainer,
+                 AnnounceHealth, CancelImagePull, LogRecord, SetVolumeAside, RetainImages,
+                 CopyImage, WatchDevices, KillContainer, MirrorRequest, ScanPaths>;
 
 }  // namespace es::agent

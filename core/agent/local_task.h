@@ -9,6 +9,7 @@
 #include "core/agent/preparation_message.h"
 #include "core/base/fields.h"
 #include "core/base/time.h"
+#include "core/model/host_path.h"
 #include "core/model/task.h"
 #include "core/model/task_devices.h"
 
@@ -76,7 +77,8 @@ struct LocalTask {
   std::optional<TaskStatus> logged_terminal_status;
 
   std::vector<std::string> volumes;  // that it mounts by name
-  bool is_adopted = false;           // an earlier daemon has started its container
+  std::vector<BindSource> bind_sources;
+  bool is_adopted = false;  // an earlier daemon has started its container
   bool is_stopped_by_shutdown = false;
   bool is_restart_requested = false;  // for its present container
   std::string eviction_reason;        // why its present container is being killed; empty: it is not

@@ -88,7 +88,7 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
 bool MirrorPasses::may_start(const ports::MirrorPass& pass,
                              const std::vector<VolumeSummary>& volumes) const {
   const auto volume = std::ranges::find(volumes, pass.volume, &VolumeSummary::name);
-  if (volume == volumes.end() || volume->created_at != pass.created_at ||
+  if (volume == volumes.end() || volume->is_absent || volume->created_at != pass.created_at ||
       !volume->handed_over.empty() || running_.contains(pass.mirror))
     return false;
   size_t mirror_passes = 0;
@@ -170,6 +170,14 @@ std::vector<wire::MoveReport> MirrorPasses::move_reports() const {
       reports.push_back({running->second.pass.move, mirror.assigned.name});
   }
   return reports;
+}
+
+std::vector<VolumeMirrorId> MirrorPasses::failing() const {
+  std::vector<VolumeMirrorId> all;
+  for (const auto& [id, mirror] : mirrors_) {
+    if (!mirror.assigned.move && mirror.failures >= kMaxMirrorFailures) all.push_back(id);
+  }
+  return all;
 }
 
 std::vector<wire::MirrorReadings> MirrorPasses::failures() const {

@@ -27,6 +27,9 @@ constexpr Duration kMaxLongPassBackoff = hours(12);
 // While its tasks still run. Together with the backoff, this outlasts a reboot of the target.
 constexpr uint32_t kMaxMoveAttempts = 8;
 
+// After this many failures in a row, the leader looks for another node for the mirror.
+constexpr uint32_t kMaxMirrorFailures = 6;
+
 using IsVolumeOpen = std::function<bool(const std::string& name)>;
 
 class MirrorPasses {
@@ -43,6 +46,8 @@ class MirrorPasses {
   // Returns true if no container may open the volume, because the last round of a move is due.
   bool is_handing_over(const std::string& volume) const;
   std::vector<wire::MoveReport> move_reports() const;
+  // The mirrors with kMaxMirrorFailures.
+  std::vector<VolumeMirrorId> failing() const;
   // The mirrors whose last pass has failed.
   std::vector<wire::MirrorReadings> failures() const;
 

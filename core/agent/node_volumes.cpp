@@ -20,10 +20,19 @@ void NodeVolumes::set_mirrors(Instant now, std::vector<MirrorSummary> mirrors) {
 }
 
 void NodeVolumes::pass_changed(Instant now, VolumeMirrorId mirror,
-                               const std::optional<Status>& result) {
-  const std::vector<wire::MoveReport> before = passes_.move_reports();
+                               const std::optional<Status>& result, std::vector<Effect>& effects) {
+  const auto reports = [this] { return std::pair(passes_.move_reports(), passes_.failing()); };
+  const auto before = reports();
   passes_.changed(now, mirror, result);
-  if (passes_.move_reports() != before) mark_unreported();
+  if (reports() != before) mark_unreported();
+  if (!result || result->ok()) return;
+  for (const wire::MirrorReadings& failure : passes_.failures()) {
+    if (failure.id != mirror) continue;
+    effects.emplace_back(LogRecord{LogLevel::kWarn,
+                                   "volumes",
+                                   "cannot copy a volume to another node",
+                                   {{"volume", failure.volume}, {"reason", failure.error}}});
+  }
 }
 
 std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
@@ -36,8 +45,9 @@ std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
 
 std::optional<wire::VolumeInventory> NodeVolumes::take_inventory(Instant now) {
   if (std::exchange(is_reported_, true) || !volumes_) return std::nullopt;
-  return wire::VolumeInventory{*volumes_, mirrors_at(now), passes_.move_reports(),
-                               mirrors_.has_value()};
+  return wire::VolumeInventory{
+      *volumes_,      mirrors_at(now),  passes_.move_reports(), mirrors_.has_value(),
+      paths_.found(), passes_.failing()};
 }
 
 std::vector<wire::MirrorReadings> NodeVolumes::readings(Instant now) const {
@@ -56,6 +66,7 @@ void NodeVolumes::set_assignments(const wire::VolumeAssignments& assignments) {
     mark_unreported();
   assignments_ = assignments;
   passes_.assign(assignments.outgoing);
+  paths_.set_requested(assignments.paths, assignments.bound_paths);
 }
 
 std::optional<wire::VolumeInventory> NodeVolumes::listed() const {
@@ -70,6 +81,28 @@ const VolumeSummary* NodeVolumes::find_volume(const std::string& name) const {
   if (!volumes_) return nullptr;
   const auto found = std::ranges::find(*volumes_, name, &VolumeSummary::name);
   return found == volumes_->end() ? nullptr : &*found;
+}
+
+bool NodeVolumes::has_mirror(VolumeMirrorId id) const {
+  return mirrors_ && std::ranges::count(*mirrors_, id, &MirrorSummary::id) > 0;
+}
+
+bool NodeVolumes::was_promoted(VolumeMirrorId id, const std::string& name) const {
+  const VolumeSummary* const volume = find_volume(name);
+  if (volume == nullptr) return is_in_transit(name);
+  return mirrors_ && !has_mirror(id) && volume->handed_over.empty();
+}
+
+std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name) const {
+  if (is_released(name)) return "waiting until volume " + name + " is set aside";
+  if (is_in_transit(name)) return "waiting for the move of volume " + name;
+  if (const VolumeSummary* const volume = find_volume(name); volume != nullptr && volume->is_absent)
+    return "waiting for volume " + name + ", which is missing; is its disk connected?";
+  if (unconfirmed_.contains(name))
+    return "waiting until a leader or its mirror's node confirms that this node still owns "
+           "volume " +
+           name;
+  return std::nullopt;
 }
 
 bool NodeVolumes::is_released(const std::string& name) const {

@@ -9,6 +9,7 @@
 
 #include "core/agent/effects.h"
 #include "core/agent/mirror_passes.h"
+#include "core/agent/node_paths.h"
 #include "core/wire/readings.h"
 #include "core/wire/session.h"
 
@@ -22,8 +23,11 @@ class NodeVolumes {
   // Both take all of their kind, as the host has found them.
   void set_inventory(std::vector<VolumeSummary> volumes);
   void set_mirrors(Instant now, std::vector<MirrorSummary> mirrors);
-  // See MirrorPasses::changed().
-  void pass_changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result);
+  // See MirrorPasses::changed(). Logs a failure.
+  void pass_changed(Instant now, VolumeMirrorId mirror, const std::optional<Status>& result,
+                    std::vector<Effect>& effects);
+  NodePaths& paths() { return paths_; }
+  const NodePaths& paths() const { return paths_; }
 
   // The volumes and mirrors; nothing until the host has listed the volumes.
   std::optional<wire::VolumeInventory> listed() const;
@@ -37,10 +41,15 @@ class NodeVolumes {
 
   // They stay in force without a leader.
   void set_assignments(const wire::VolumeAssignments& assignments);
-  // No container may open such a volume until the leader knows that it was set aside.
-  bool is_released(const std::string& name) const;
-  // Nor one that is being handed over, or that a mirror is about to become.
-  bool is_in_transit(const std::string& name) const;
+  // Nothing until a leader has sent them to this daemon.
+  const std::optional<wire::VolumeAssignments>& assignments() const { return assignments_; }
+  // See node::OwnershipCheck.
+  void set_unconfirmed(std::set<std::string> names) { unconfirmed_ = std::move(names); }
+  bool has_mirror(VolumeMirrorId id) const;
+  // Returns true if the mirror has become the volume `name` here, or is about to.
+  bool was_promoted(VolumeMirrorId id, const std::string& name) const;
+  // Returns why no container may open the volume now; nothing if one may.
+  std::optional<std::string> obstacle_to_open(const std::string& name) const;
 
   // Returns when to call it again.
   Instant tick(Instant now, const IsVolumeOpen& is_open, std::vector<Effect>& effects);
@@ -49,6 +58,10 @@ class NodeVolumes {
   // Identifies a change by the name of its volume or the ID of its mirror, and by its outcome.
   using Requests = std::map<std::string, Effect>;
 
+  // It stays closed until the leader knows that it was set aside.
+  bool is_released(const std::string& name) const;
+  // It is being handed over, or a mirror is about to become it.
+  bool is_in_transit(const std::string& name) const;
   const VolumeSummary* find_volume(const std::string& name) const;
   void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;
   void add_mirror_changes(Requests& requests) const;
@@ -62,6 +75,8 @@ class NodeVolumes {
   MirrorRequest::Accept accepted_;
   std::map<std::string, Instant> requested_at_;  // by the keys of Requests
   MirrorPasses passes_;
+  NodePaths paths_;
+  std::set<std::string> unconfirmed_;
 };
 
 }  // namespace es::agent

@@ -42,14 +42,22 @@ void resolve_device_paths(const DeviceInventory& present, ports::ContainerConfig
 
 }  // namespace
 
+void TaskController::note_needs(LocalTask& local) const {
+  const Task& task = local.task;
+  local.volumes = named_volumes(task, node_);
+  local.devices.named = devices_of(*task.spec);
+  if (!has_bind_sources(*task.spec)) return;
+  const PlaceholderValues values = placeholder_values(task, task.node_id, node_);
+  local.bind_sources = bind_sources(*task.spec, &values);
+}
+
 void TaskController::restore(WallTime wall, std::vector<TaskRecord> records,
                              const std::vector<ports::AdoptedContainer>& containers) {
   for (TaskRecord& record : records) {
     LocalTask& local = tasks_.assigned[record.task.id];
     local.task = std::move(record.task);
     specs_.share(local.task);
-    local.volumes = named_volumes(local.task, node_);
-    local.devices.named = devices_of(*local.task.spec);
+    note_needs(local);
     if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
     local.status = std::move(record.status);
     local.is_stopped_by_shutdown = local.status.reason == TaskReason::kNodeShutdown;
@@ -108,8 +116,7 @@ void TaskController::accept(WallTime wall, const Task& task) {
   local.task = task;
   specs_.share(local.task);
   if (task.may_resume()) local.task.desired_state = TaskState::kReady;
-  local.volumes = named_volumes(task, node_);
-  local.devices.named = devices_of(*task.spec);
+  note_needs(local);
   local.status = task.status;
   const auto found = tasks_.terminating.extract(task.id);
   if (found && found.mapped().unclaimed) {
@@ -191,12 +198,13 @@ std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& lo
     return local.task.waits_for;
   }
   for (const std::string& volume : local.volumes) {
-    if (volumes_.is_released(volume)) return "waiting until volume " + volume + " is set aside";
-    if (volumes_.is_in_transit(volume)) return "waiting for the move of volume " + volume;
+    if (auto obstacle = volumes_.obstacle_to_open(volume)) return obstacle;
     // With start-first, and among replicas, the other task is not stopping when this one starts.
     if (tasks_.has_open(volume, true))
       return "waiting until the previous task has closed volume " + volume;
   }
+  if (const BindSource* const lost = volumes_.paths().lost_source(local))
+    return "waiting for " + lost->path + ", which is missing; is its disk connected?";
   const DeviceList& wanted = local.devices.named;
   if (wanted.empty()) return std::nullopt;
   const DeviceMapping* const absent = unreported_device(devices_.inventory(), wanted);
@@ -242,7 +250,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
   const auto prepared = prepared_.find(local.task.id);
   ES_ASSERT(prepared != prepared_.end());
   auto config = make_container_config(local.task, prepared->second.image, prepared->second.rootfs,
-                                      node_, files_);
+                                      node_, files_, volumes_.paths().ties(local));
   prepared_.erase(prepared);
   if (is_interrupted(local.status))  // its message may say that it waits
     update_status(wall, local, TaskState::kRunning, "restarting");
@@ -257,6 +265,12 @@ void TaskController::start(WallTime wall, LocalTask& local) {
   if (!is_interrupted(local.status)) {  // otherwise, it would count as serving from now on
     local.status.container.health =
         config->health_check ? HealthState::kStarting : HealthState::kHealthy;
+  }
+  local.status.container.has_kept_volumes = has_kept_volumes(local.task, *config);
+  for (const BindSource& source : local.bind_sources) {
+    if (!volumes_.paths().had_data(local, source)) continue;
+    std::erase_if(config->settings.created_host_paths,
+                  [&](const std::string& one) { return normalized_path(one) == source.path; });
   }
   resolve_device_paths(devices_.inventory(), *config);
   if (!local.devices.named.empty() && !runs_once(local.task)) {

@@ -82,6 +82,7 @@ class TaskController {
   void save(const LocalTask& local);
 
  private:
+  void note_needs(LocalTask& local) const;
   void recover_from_reboot(WallTime wall, LocalTask& local);
   std::optional<std::string> obstacle_to_start(const LocalTask& local) const;
   void start(WallTime wall, LocalTask& local);

@@ -164,6 +164,7 @@ void Dispatcher::track(const state::Altered<Network>& network) {
 void Dispatcher::track(const state::Altered<Service>& service) {
   for (const state::Ref<Service>& one : {service.before, service.after}) {
     if (one && names_devices(*one->spec.task)) have_device_names_changed_ = true;
+    if (one && has_bind_sources(*one->spec.task)) have_host_paths_changed_ = true;
   }
   if (service.before && service.after &&
       service.before->spec.labels != service.after->spec.labels &&
@@ -250,6 +251,19 @@ void Dispatcher::update_tunnel_need(const state::Tables& tables) {
   for (const auto& [node, session] : sessions_) dirty_.insert(node);
 }
 
+void Dispatcher::update_host_paths(const state::Tables& tables) {
+  if (!std::exchange(have_host_paths_changed_, false)) return;
+  std::set<std::string> paths;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    for (BindSource& one : bind_sources(*service->spec.task)) {
+      if (paths.size() < kMaxHostPaths) paths.insert(std::move(one.path));
+    }
+  }
+  if (std::ranges::equal(paths, host_paths_)) return;
+  host_paths_ = {paths.begin(), paths.end()};
+  for (const auto& [node, session] : sessions_) dirty_.insert(node);
+}
+
 void Dispatcher::update_device_names(const state::Tables& tables) {
   if (!std::exchange(have_device_names_changed_, false)) return;
   std::set<std::string> names;
@@ -322,6 +336,7 @@ std::vector<Outgoing> Dispatcher::flush(Instant now, const state::Tables& tables
   std::vector<Outgoing> out;
   update_tunnel_need(tables);
   update_device_names(tables);
+  update_host_paths(tables);
   fan_out_changes(tables);
   for (const NodeId node : std::exchange(network_dirty_, {})) {
     const auto session = sessions_.find(node);
@@ -399,7 +414,8 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const TaskId task : removed_tasks(tables, node, session)) {
     if (!flush.remove(task)) return;
   }
-  const wire::VolumeAssignments released = volume_assignments(tables, node);
+  wire::VolumeAssignments released = volume_assignments(tables, node);
+  released.paths = host_paths_;
   if (session.released != released && !flush.put(released)) return;
   const ImageRetention images = keepers_.retention_of(node);
   if (session.images != images && !flush.put(images)) return;

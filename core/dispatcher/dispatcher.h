@@ -74,6 +74,7 @@ class Dispatcher {
   template <class T>
   void track(const state::Altered<T>&) {}
   void update_tunnel_need(const state::Tables& tables);
+  void update_host_paths(const state::Tables& tables);
   void update_device_names(const state::Tables& tables);
   void fan_out_changes(const state::Tables& tables);
   void fan_out(const state::Tables& tables, wire::NetworkStateId id, const Change& change);
@@ -106,6 +107,8 @@ class Dispatcher {
   // As of the last flush. Not set until the log can hold the devices of nodes.
   std::optional<wire::DeviceNames> device_names_;
   bool have_device_names_changed_ = true;
+  std::vector<std::string> host_paths_;  // the bind sources of all services; sorted
+  bool have_host_paths_changed_ = true;
   uint64_t last_session_;
 };
 

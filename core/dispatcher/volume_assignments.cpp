@@ -15,6 +15,7 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
     }
   }
   for (const auto& copy : tables.copies_on(node)) {
+    if (copy->is_host_path() && copy->exists) all.bound_paths.push_back(copy->name);
     if (copy->state == CopyState::kReleased) {
       const bool has_moved =
           std::ranges::count(all.incoming, demoted_id(*copy), &wire::IncomingMirror::id) > 0;

@@ -171,6 +171,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(agent::StopContainer& effect);
   void execute(agent::KillContainer& effect) { ports_.runtime.kill(effect.task); }
   void execute(agent::WatchDevices& effect) { ports_.host.watch_devices(std::move(effect.names)); }
+  void execute(agent::ScanPaths& effect) { ports_.host.scan_paths(std::move(effect.paths)); }
   void execute(agent::RemoveContainer& effect);
   void execute(agent::ProbeContainer& effect);
   void execute(agent::SetVolumeAside& effect);

@@ -28,6 +28,8 @@ class Host {
   virtual void bulk_lost(NodeId peer) = 0;
   // See agent::WatchDevices. The host responds with node::DevicesScanned.
   virtual void watch_devices(std::vector<std::string> /*names*/) {}
+  // See agent::ScanPaths. The host responds with node::PathsScanned.
+  virtual void scan_paths(std::vector<std::string> /*paths*/) {}
   // The membership has ended. Called once. The driver is destroyed in a later turn.
   virtual void ended(std::string reason) = 0;
 

@@ -74,6 +74,10 @@ constexpr Rule kRules[] = {
     // (core/node/restore/restore_protocol.cpp).
     {K::kClusterRestored, "ClusterRestored", kFromAnyManager, kToAll, 16 * kKiB, kSmall, 4},
     {K::kSurvivorReport, "SurvivorReport", kFromMembers, kToLeader, 2'048 * kKiB, kLarge, 8},
+    {K::kDiskBusy, "DiskBusy", kFromManagers, kToManagers, kShort, kSmall, 4},
+    // A reply counts only from a manager, or from the node of that mirror.
+    {K::kOwnershipQuery, "OwnershipQuery", kFromMembers, kToAll, 64 * kKiB, kSmall, 8},
+    {K::kOwnershipReply, "OwnershipReply", kFromMembers, kToAll, 64 * kKiB, kSmall, 4},
     {K::kImageSearch, "ImageSearch", kFromMembers, kToManagers, kShort, kSmall, 4},
     {K::kImagePoll, "ImagePoll", kFromManagers, kToAll, kShort, kSmall, 4},
     // These two replies count only from the node that was asked.

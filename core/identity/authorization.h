@@ -45,6 +45,9 @@ enum class MessageKind : uint8_t {
   kAssignmentsAck = 24,
   kClusterRestored = 25,
   kSurvivorReport = 26,
+  kDiskBusy = 27,
+  kOwnershipQuery = 28,
+  kOwnershipReply = 29,
   // Messages for images, relays, streams and readings, which the core does not process
   // (core/driver/envelope.h): the position there, plus 64.
   kImageSearch = 66,

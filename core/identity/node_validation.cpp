@@ -221,6 +221,9 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
   sanitize_inventory(inventory.volumes);
   if (inventory.mirrors.size() > kMaxVolumesPerNode) inventory.mirrors.resize(kMaxVolumesPerNode);
   if (inventory.moves.size() > kMaxVolumesPerNode) inventory.moves.resize(kMaxVolumesPerNode);
+  if (inventory.failing_mirrors.size() > kMaxVolumesPerNode) inventory.failing_mirrors.clear();
+  if (inventory.paths.size() > 2 * kMaxHostPaths) inventory.paths.resize(2 * kMaxHostPaths);
+  std::ranges::sort(inventory.paths, {}, &HostPath::path);
   for (MirrorSummary& mirror : inventory.mirrors) {
     if (mirror.age && (mirror.age->ns < 0 || *mirror.age > hours(24 * 36'500))) mirror.age.reset();
   }

@@ -125,6 +125,8 @@ struct Cluster {
   bool is_rotating_ca = false;
   // Of the last restore from a backup; 0: none. The managers of the later one replace the others.
   WallTime restored_at;
+  // Identifies the backup of the last restore, so that it is not continued with another one.
+  std::string restored_from = {};
   bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
   Upgrade upgrade = {};
 
@@ -147,7 +149,8 @@ struct Cluster {
         field(23, "FeatureLevel", &C::feature_level), field(24, "NetworkPlan", &C::network_plan),
         field(25, "UnlockKey", &C::unlock_key), field(26, "OtherCA", &C::other_ca),
         field(27, "IsRotatingCA", &C::is_rotating_ca), field(30, "Upgrade", &C::upgrade),
-        field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring));
+        field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring),
+        field(42, "RestoredFrom", &C::restored_from, since(10)));
   }
   bool operator==(const Cluster&) const = default;
 };

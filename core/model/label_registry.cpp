@@ -13,6 +13,7 @@
 #include "core/model/failover.h"
 #include "core/model/feature_level.h"
 #include "core/model/floating_address.h"
+#include "core/model/host_path.h"
 #include "core/model/job_schedule.h"
 #include "core/model/manager_policy.h"
 #include "core/model/stack.h"
@@ -40,7 +41,12 @@ Status check_depends_on(std::string_view, std::string_view value) {
   return {};
 }
 
+Status check_binds_label(std::string_view name, std::string_view value) {
+  return value == "shared" ? Status() : invalid(std::string(name) + " can only be \"shared\"");
+}
+
 constexpr KnownLabel kKnownLabels[] = {
+    {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
     {kDevicesLabel, LabelPlace::kContainer, check_task_setting},
     {kSharedDevicesLabel, LabelPlace::kContainer, check_task_setting},
@@ -59,6 +65,8 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleTimeZoneLabel, LabelPlace::kService, check_schedule_label},
     {kScheduleConcurrencyLabel, LabelPlace::kService, check_schedule_label},
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
+
+    {kPlaceAfterLabel, LabelPlace::kService, nullptr, since(10)},
 
     // Of the cluster
     {"edgeswarm.bundle.", LabelPlace::kCluster},

@@ -88,6 +88,7 @@ struct NodeDescription {
   BoardDescription board;
   PathReport paths = {};  // set by the node's core, not by its host
   UpgradeReport upgrade = {};
+  WallTime commit_time = {};  // of the program; it tells builds of one version apart
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -109,7 +110,8 @@ struct NodeDescription {
                       field(17, "OwnAddresses", &NodeDescription::own_addresses),
                       field(18, "Board", &NodeDescription::board),
                       field(19, "DataPaths", &NodeDescription::paths),
-                      field(20, "Upgrade", &NodeDescription::upgrade));
+                      field(20, "Upgrade", &NodeDescription::upgrade),
+                      field(21, "CommitTime", &NodeDescription::commit_time, since(10)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

@@ -74,12 +74,14 @@ struct ContainerStatus {
   // container for it after a reboot.
   HealthState health = HealthState::kHealthy;
   Storage storage = Storage::kUnknown;
+  bool has_kept_volumes = false;  // its slot has anonymous volumes on this node
 
   static constexpr auto fields() {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
                       field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
-                      field(5, "Health", &C::health), field(6, "Storage", &C::storage));
+                      field(5, "Health", &C::health), field(6, "Storage", &C::storage),
+                      field(7, "KeptVolumes", &C::has_kept_volumes, since(10)));
   }
   bool operator==(const ContainerStatus&) const = default;
 };

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "core/model/host_path.h"
+#include "core/model/stack.h"
+
 namespace es {
 namespace {
 
@@ -15,6 +18,14 @@ Volume requested_volume(const Mount& mount) {
 
 bool mounts_named_volume(const TaskSpec& spec) {
   return std::ranges::any_of(spec.container.mounts, names_volume);
+}
+
+bool mounts_data(const TaskSpec& spec) {
+  return mounts_named_volume(spec) || (has_bind_sources(spec) && !has_shared_binds(spec));
+}
+
+bool keeps_anonymous_volumes(const Task& task) {
+  return !task.job_iteration && task.spec->container.labels.contains(kStackLabel);
 }
 
 std::vector<Volume> named_volumes_of(const TaskSpec& spec, const PlaceholderValues& values) {

@@ -10,6 +10,10 @@
 namespace es {
 
 bool mounts_named_volume(const TaskSpec& spec);
+// Returns true if a volume or a host path may tie the task to a node.
+bool mounts_data(const TaskSpec& spec);
+// Returns true if the anonymous volumes of the task pass to its successor, as with Compose.
+bool keeps_anonymous_volumes(const Task& task);
 
 // Returns the volumes that the mounts name, in their order, with the values of their placeholders.
 // Returns none if a placeholder has no value; such a task cannot start.

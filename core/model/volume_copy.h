@@ -1,7 +1,7 @@
 #pragma once
 // VolumeCopy: the cluster's record that a node holds a named local volume. Nodes report their
 // volumes, and the leader binds a copy when it places a task that mounts it
-// (docs/decisions/0026).
+// (docs/decisions/0026). A host path that ties a slot has such a record, too; its name is the path.
 
 #include <algorithm>
 #include <array>
@@ -29,13 +29,14 @@ struct VolumeSummary {
   VolumeMoveId handed_over = {};
   std::optional<MirrorSettings> mirror = {};  // from its labels
   bool has_options = false;                   // then it cannot be mirrored or moved
+  bool is_absent = false;  // the node had it, and no user has removed it; its disk may be unplugged
 
   static constexpr auto fields() {
     using V = VolumeSummary;
     return field_list(field(1, "Name", &V::name), field(2, "CreatedAt", &V::created_at),
                       field(3, "Bindable", &V::is_bindable),
                       field(4, "HandedOver", &V::handed_over), field(5, "Mirror", &V::mirror),
-                      field(6, "HasOptions", &V::has_options));
+                      field(6, "HasOptions", &V::has_options), field(7, "Absent", &V::is_absent));
   }
   bool operator==(const VolumeSummary&) const = default;
 };
@@ -98,6 +99,18 @@ struct VolumeCopy {
   VolumeMirrorId promoted_from = {};
   bool has_options = false;  // as in VolumeSummary
 
+  bool is_absent = false;  // as in VolumeSummary
+  // The target of the last move, if that has failed; a drain then tries again.
+  NodeId move_failed_on = {};
+
+  bool is_host_path() const { return name.starts_with('/'); }
+  // "volume db", or "directory /srv/db".
+  std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
+  // It was released, or imported beside a volume of its name, and no task has mounted it since.
+  bool is_set_aside() const {
+    return state == CopyState::kUnbound &&
+           (name.find(".released-") != name.npos || name.find(".restored-") != name.npos);
+  }
   bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
   // It was a mirror, and no task has mounted it since.
   bool is_former_mirror() const {
@@ -124,7 +137,9 @@ struct VolumeCopy {
         field(12, "Move", &V::move), field(13, "MoveError", &V::move_error),
         field(14, "PromotedFrom", &V::promoted_from), field(15, "HasOptions", &V::has_options),
         field(20, "Missing", &V::is_missing), field(21, "Disputed", &V::is_disputed),
-        field(22, "Replaced", &V::replaced_created_at));
+        field(22, "Replaced", &V::replaced_created_at),
+        field(23, "Absent", &V::is_absent, since(10)),
+        field(24, "MoveFailedOn", &V::move_failed_on, since(10)));
   }
   bool operator==(const VolumeCopy&) const = default;
 };

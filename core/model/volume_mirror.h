@@ -59,13 +59,15 @@ struct VolumeMirror {
   // It was found after a restore, and may be of a later owner. So it can be promoted, but no pass
   // may overwrite it.
   bool is_adopted = false;
+  bool is_failing = false;  // many passes to it have failed in a row
 
   static constexpr auto fields() {
     using M = VolumeMirror;
     return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
                       field(3, "Complete", &M::is_complete),
                       field(4, "Discarded", &M::is_discarded),
-                      field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted));
+                      field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted),
+                      field(7, "Failing", &M::is_failing, since(10)));
   }
   bool operator==(const VolumeMirror&) const = default;
 };

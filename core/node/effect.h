@@ -136,7 +136,8 @@ using Effect =
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
                  agent::CopyImage, WatchArp, BroadcastArp, AssignAddress, agent::WatchDevices,
-                 agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts>;
+                 agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts,
+                 agent::ScanPaths>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -177,6 +177,10 @@ struct ImagesChanged {
 struct DevicesScanned {
   DeviceScan scan;
 };
+// The result of ScanPaths.
+struct PathsScanned {
+  HostPaths paths;
+};
 // The result of CopyImage. If the image has arrived, ImagesChanged has said so before.
 struct ImageCopied {
   Status status;
@@ -214,16 +218,15 @@ struct ArpReceived {
 // Time has passed.
 struct Tick {};
 
-using EventBody =
-    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
-                 TaskPreparing, Persisted, TaskPrepared, ContainerChanged, ClientCommand,
-                 ClientRead, CertificateSigned, SigningRequestMade, CertificateRenewalDue,
-                 DescriptionChanged, LeaveRequested, Tick, StoreReopened, ManagersFound,
-                 AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
-                 AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-                 ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
-                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived,
-                 DevicesScanned, MirrorsChanged, PassChanged, EvictionRequested, DiskChecked>;
+using EventBody = std::variant<
+    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
+    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
+    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
+    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
+    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested,
+    ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned, MirrorsChanged,
+    PassChanged, EvictionRequested, DiskChecked, PathsScanned>;
 
 struct Event {
   Instant now;

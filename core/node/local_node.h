@@ -17,6 +17,7 @@
 
 #include "core/node/fencing/clone_arbiter.h"
 #include "core/node/fencing/conflict_resolver.h"
+#include "core/node/fencing/ownership_check.h"
 #include "core/node/membership/address_election.h"
 #include "core/node/membership/certificate_renewer.h"
 #include "core/node/membership/peer_authorizer.h"
@@ -131,6 +132,7 @@ class LocalNode {
   void on(Step& step, const ManagersFound& event);
   void on(Step& step, const PeerLost& event);
   void on(Step& step, const BulkLost& event);
+  void on(Step& step, const DiskChecked& event);
   void on(Step& step, const Persisted& event);
   void on(Step& step, const StoreReopened& event);
   void receive(Step& step, const PeerIdentity& from, const SocketAddress& address,
@@ -142,6 +144,7 @@ class LocalNode {
                             uint64_t incarnation, NodeId relay);
   void receive_restored(Step& step, const PeerIdentity& from, const wire::ClusterRestored& notice,
                         NodeId relay);
+  bool is_trusted_manager(const Step& step, const PeerIdentity& peer) const;
   void receive_survivor_report(NodeId from, const wire::SurvivorReport& report);
   void follow_leader_hint(Step& step, uint64_t term, const wire::ManagerAddress& hint);
 
@@ -164,6 +167,7 @@ class LocalNode {
   ConflictResolver resolver_;
   SessionRouter router_{session_, manager_};
   RestoreProtocol restore_{membership_, writes_, agent_, session_, manager_, discovery_};
+  OwnershipCheck ownership_{membership_, writes_, gossip_, agent_, manager_};
   Instant agent_deadline_ = kNever;
   bool left_ = false;
 };

@@ -38,9 +38,8 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
       },
       [&](const VolumesChanged& event) { agent.set_volumes(event.volumes); },
       [&](const MirrorsChanged& event) { agent.volumes().set_mirrors(step.now, event.mirrors); },
-      [&](const PassChanged& event) {
-        agent.volumes().pass_changed(step.now, event.mirror, event.result);
-      },
+      [&](const PassChanged& event) { agent.pass_changed(step.now, event.mirror, event.result); },
+      [&](const PathsScanned& event) { agent.set_paths(step.now, event.paths); },
       [&](const ImagesChanged& event) { agent.set_images(event.images); },
       [&](const DevicesScanned& event) { agent.set_devices(event.scan); },
       [&](const ImageCopied& event) { agent.image_copied(step.now, event.status); },
@@ -75,7 +74,6 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const GossipSync& event) { gossip_.receive_sync(step.now, event.bytes); },
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
-          [&](const DiskChecked& event) { disk_.checked(step.now, event.completed_writes); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
@@ -178,6 +176,14 @@ void LocalNode::on(Step& step, const BulkLost& event) {
   }
 }
 
+void LocalNode::on(Step& step, const DiskChecked& event) {
+  disk_.checked(step.now, event.completed_writes);
+  if (!manager_.is_running() || !disk_.is_busy(step.now)) return;
+  for (const wire::ManagerAddress& manager : membership().managers) {
+    if (manager.node == step.self || feature_level() >= 10) step.send(manager, DiskBusy{});
+  }
+}
+
 void LocalNode::on(Step& step, const Persisted& event) {
   const bool had_failed = disk_.has_failed();
   for (const WriteQueue::Completion& done : disk_.write_done(step, event.id, event.status)) {
@@ -254,6 +260,11 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           },
           [&](const wire::ClusterRestored& body) { receive_restored(step, from, body, relay); },
           [&](const wire::SurvivorReport& body) { receive_survivor_report(sender, body); },
+          [&](const DiskBusy&) { manager_.forwarder().disk_busy(step.now); },
+          [&](const wire::OwnershipQuery& body) { ownership_.receive(step, sender, body); },
+          [&](const wire::OwnershipReply& body) {
+            ownership_.receive(step, sender, body, is_trusted_manager(step, from));
+          },
           [&](const Removed&) { end_membership(step, "it was removed from the cluster"); },
           [&](const IdentityChallenge& body) { answer_challenge(step, sender, body); },
           [&](const IdentityReply& body) { arbiter_.receive(step, sender, body); },
@@ -285,9 +296,11 @@ void LocalNode::follow_leader_hint(Step& step, uint64_t term, const wire::Manage
 
 void LocalNode::receive_restored(Step& step, const PeerIdentity& from,
                                  const wire::ClusterRestored& notice, NodeId relay) {
-  const bool is_trusted =
-      from.node == step.self || authorize(from, identity::MessageKind::kLeaderHello, step.now);
-  restore_.receive(step, from.node, notice, is_trusted, relay);
+  restore_.receive(step, from.node, notice, is_trusted_manager(step, from), relay);
+}
+
+bool LocalNode::is_trusted_manager(const Step& step, const PeerIdentity& peer) const {
+  return peer.node == step.self || authorize(peer, identity::MessageKind::kLeaderHello, step.now);
 }
 
 void LocalNode::receive_survivor_report(NodeId from, const wire::SurvivorReport& report) {

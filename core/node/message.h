@@ -17,6 +17,7 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/raft/message.h"
 #include "core/wire/join.h"
+#include "core/wire/ownership.h"
 #include "core/wire/restore.h"
 #include "core/wire/session.h"
 
@@ -158,6 +159,12 @@ struct IdentityConflict {
   }
 };
 
+// From a manager to all managers, each second while a write is late although its device works. The
+// commands that wait for the log then wait longer.
+struct DiskBusy {
+  static constexpr auto fields() { return field_list(); }
+};
+
 // Add alternatives only at the end, because their numbers are their positions.
 using Body =
     std::variant<raft::Message, wire::JoinRequest, wire::JoinReply, wire::CertificateRequest,
@@ -165,7 +172,8 @@ using Body =
                  wire::StatusReport, wire::StatusAck, CommandRequest, CommandReply, LeaderHello,
                  NotLeader, Removed, Leaving, wire::SessionCheck, wire::SessionState,
                  IdentityChallenge, IdentityReply, FenceClone, StateHashCheck, IdentityConflict,
-                 wire::AssignmentsAck, wire::ClusterRestored, wire::SurvivorReport>;
+                 wire::AssignmentsAck, wire::ClusterRestored, wire::SurvivorReport, DiskBusy,
+                 wire::OwnershipQuery, wire::OwnershipReply>;
 
 struct Message {
   Body body;
@@ -179,7 +187,7 @@ struct Message {
 };
 
 static_assert(std::variant_size_v<Body> ==
-                  static_cast<size_t>(identity::MessageKind::kSurvivorReport),
+                  static_cast<size_t>(identity::MessageKind::kOwnershipReply),
               "a new message needs its rule in core/identity/authorization.cpp");
 
 constexpr identity::MessageKind kind_of(const Body& body) {

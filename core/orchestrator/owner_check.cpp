@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
+#include "core/state/constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
 
@@ -90,6 +92,34 @@ void OwnerCheck::add_expected_tasks(placement::Candidate& candidate) const {
     const Task task = next_task_of(draft_, claim);
     try_to_place(placement::request_for(draft_, task), candidate);
   }
+}
+
+MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy) {
+  const auto mounts_it = [&](const Mount& one) {
+    return one.is_volume() && one.source == copy.name;
+  };
+  for (const state::Ref<Service>& service : draft.services()) {
+    const TaskSpec& spec = *service->spec.task;
+    if (std::ranges::none_of(spec.container.mounts, mounts_it) &&
+        std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0)
+      continue;
+    for (std::string& constraint : placements_.emplace_back(spec.placement).constraints) {
+      std::string plain = lowered(constraint);
+      std::erase(plain, ' ');
+      if (!plain.starts_with("node.id==") && !plain.starts_with("node.hostname==")) continue;
+      const bool is_on_manager = std::ranges::any_of(draft.managers(), [&](const auto& manager) {
+        return state::meets_constraints({constraint}, *manager);
+      });
+      constraint = is_on_manager ? "node.role==manager" : "";
+    }
+    std::erase(placements_.back().constraints, "");
+  }
+}
+
+bool MirrorCheck::allows(const Node& node) const {
+  return std::ranges::all_of(placements_, [&](const Placement& one) {
+    return state::meets_constraints(one.constraints, node) && placement::suits_platform(one, node);
+  });
 }
 
 }  // namespace es::orchestrator

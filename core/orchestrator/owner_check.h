@@ -35,4 +35,17 @@ class OwnerCheck {
   std::vector<placement::Request> requests_;  // refer to `tasks_`
 };
 
+// MirrorCheck: decides whether a node may hold a mirror of a volume: it must meet the constraints and
+// the platform of the volume's services. A constraint that names one node says where the volume is,
+// and does not count. But the data of a service that is pinned to a manager stays on managers.
+class MirrorCheck {
+ public:
+  MirrorCheck(const state::Draft& draft, const VolumeCopy& copy);
+
+  bool allows(const Node& node) const;
+
+ private:
+  std::vector<Placement> placements_;
+};
+
 }  // namespace es::orchestrator

@@ -93,7 +93,7 @@ void forget_adopted_mirrors(state::Draft& draft, NodeId owner) {
 
 bool is_lost(const state::Draft& draft, const VolumeCopy& copy) {
   const Ref<Node> owner = draft.node(copy.node_id);
-  return !owner || owner->is_unconfirmed || copy.is_missing;
+  return !owner || owner->is_unconfirmed || copy.is_missing || copy.is_absent;
 }
 
 void record_surviving_volumes(state::Draft& draft, const Node& node,
@@ -102,7 +102,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
   if (node.manager) take_over_own_copies(draft, node, volumes);
   const std::vector<Ref<VolumeCopy>> before = draft.copies_on(node.id);
   for (const Ref<VolumeCopy>& copy : before) {
-    if (copy->state != CopyState::kBound || !copy->exists ||
+    if (copy->state != CopyState::kBound || !copy->exists || copy->is_host_path() ||
         std::ranges::count(volumes, copy->name, &VolumeSummary::name) > 0)
       continue;
     VolumeCopy missing = *copy;

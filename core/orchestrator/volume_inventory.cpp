@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "core/orchestrator/owner_check.h"
 #include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
@@ -22,18 +23,27 @@ Ref<VolumeCopy> copy_of_removed_node(const state::Draft& draft, const VolumeSumm
   return nullptr;
 }
 
-void record_mirror_settings(const VolumeSummary& volume, VolumeCopy& copy) {
+// A label on a worker's own volume orders nothing (docs/decisions/0005).
+void record_mirror_settings(const Node& node, const VolumeSummary& volume, VolumeCopy& copy) {
   if (copy.created_at != volume.created_at) {  // a new volume must not overwrite the old mirrors
     copy.mirrors.clear();
     copy.move.reset();
   }
-  if (!copy.mirror) copy.mirror = volume.mirror;
+  if (!copy.mirror && node.manager) copy.mirror = volume.mirror;
   copy.promoted_from = {};
   copy.has_options = volume.has_options;
 }
 
 void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
                    Ref<VolumeCopy> known, Prng& prng) {
+  if (volume.is_absent) {
+    if (!known || known->is_absent || !known->exists ||
+        draft.cluster()->feature_level < kHostPathsFeatureLevel)
+      return;
+    VolumeCopy copy = *known;
+    copy.is_absent = true;
+    return draft.put(std::move(copy));
+  }
   if (known && known->state == CopyState::kReleased && known->exists &&
       known->created_at != volume.created_at) {  // set aside, and another one created since
     draft.remove<VolumeCopy>(known->id);
@@ -49,8 +59,8 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.node_id = node.id;
   copy.hostname = node.description.hostname;
   copy.exists = true;
-  record_mirror_settings(volume, copy);
-  copy.is_missing = false;
+  record_mirror_settings(node, volume, copy);
+  copy.is_missing = copy.is_absent = false;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
     copy.state = CopyState::kExempt;
@@ -69,7 +79,9 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
   const Ref<Node> node = draft.node(id);
   if (!node) return;
   std::map<std::string, Ref<VolumeCopy>> missing;
-  for (const Ref<VolumeCopy>& copy : draft.copies_on(id)) missing[copy->name] = copy;
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(id)) {
+    if (!copy->is_host_path()) missing[copy->name] = copy;
+  }
   for (const VolumeSummary& volume : volumes) {
     const auto known = missing.extract(volume.name);
     record_volume(draft, *node, volume, known ? known.mapped() : nullptr, prng);
@@ -93,10 +105,17 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
     return found == inventory.volumes.end() ? nullptr : &*found;
   };
   for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
+    if (known->mirrors.empty() || draft.cluster()->feature_level < kHostPathsFeatureLevel) continue;
+    VolumeCopy copy = *known;
+    for (VolumeMirror& mirror : copy.mirrors)
+      mirror.is_failing = std::ranges::count(inventory.failing_mirrors, mirror.id) > 0;
+    if (copy != *known) draft.put(std::move(copy));
+  }
+  for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
     if (!known->move) continue;
     VolumeCopy copy = *known;
     const VolumeSummary* const volume = volume_named(copy.name);
-    if (volume == nullptr) copy.move_error = "the volume is missing";
+    if (volume == nullptr || volume->is_absent) copy.move_error = "the volume is missing";
     // Without a report, the pass has ended, and the tasks must not stop before the next catches up.
     if (copy.move->phase == MovePhase::kCaughtUp) copy.move->phase = MovePhase::kCopying;
     for (const wire::MoveReport& report : inventory.moves) {
@@ -125,6 +144,30 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
       copy.mirrors.push_back(mirror);
     }
     if (copy != *known) draft.put(std::move(copy));
+  }
+}
+
+void record_host_paths(state::Draft& draft, NodeId node, const HostPaths& paths) {
+  if (paths.empty()) return;
+  for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
+    const HostPath* const found = find_path(paths, known->name);
+    if (!known->is_host_path() || found == nullptr) continue;
+    const bool is_missing = found->kind == HostPathKind::kMissing;
+    const bool is_needed = !state::tasks_using(draft, *known).empty() ||
+                           (known->exists && !live_claims(draft, {known}).empty());
+    VolumeCopy copy = *known;
+    copy.is_absent = is_missing && copy.exists;
+    copy.exists = copy.exists || !is_missing;
+    if (!found->holds_data() || (is_missing && !is_needed))
+      draft.remove<VolumeCopy>(copy.id);
+    else if (copy != *known)
+      draft.put(std::move(copy));
+  }
+  for (const Ref<Task>& task : draft.tasks_of_node(node)) {
+    const Ref<Service> service = draft.service(task->service_id);
+    if (service && state::may_be_bound(*service) && has_bind_sources(*task->spec) &&
+        task->desired_state <= TaskState::kComplete && state::holds_reservation(*task))
+      state::bind_volumes(draft, *service, *task, paths);
   }
 }
 

@@ -25,6 +25,10 @@ void record_inventory(state::Draft& draft, NodeId node, const std::vector<Volume
 // after record_inventory().
 void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventory& inventory);
 
+// Updates the records of the host paths that tie slots to the node, and ties the tasks that have
+// started there without one.
+void record_host_paths(state::Draft& draft, NodeId node, const HostPaths& paths);
+
 // Binds the volumes that the service's tasks use. This changes something only for tasks that were
 // placed before the cluster had bindings.
 void bind_volumes_in_use(state::Draft& draft, const Service& service);

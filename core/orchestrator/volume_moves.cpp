@@ -27,9 +27,10 @@ bool job_mounts_both(const state::Draft& draft, const std::string& first,
 
 // Prefers a node that has most of the data already, and then the one with the fewest tasks.
 Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liveness,
-                           const VolumeCopies& copies) {
+                           const VolumeCopies& copies, const std::map<NodeId, uint32_t>& failures) {
   const auto rank = [&](const Node& node) {
-    return std::tuple(copies.front()->mirror_on(node.id) == nullptr,
+    return std::tuple(failures.contains(node.id) ? failures.at(node.id) : 0,
+                      copies.front()->mirror_on(node.id) == nullptr,
                       node.description.board.is_impaired(),
                       draft.base().usage_of(node.id).task_count, node.meta.created_index);
   };
@@ -80,8 +81,20 @@ std::string why_not_owner(const state::Draft& draft, const state::Liveness& live
   return owners.why_ineligible(node.id);
 }
 
+Status check_no_host_path(const VolumeCopies& copies) {
+  for (const Ref<VolumeCopy>& copy : copies) {
+    if (!copy->is_host_path()) continue;
+    return Error{Errc::kPrecondition,
+                 copy->title() + " ties the same task to " + copy->hostname +
+                     "; copy it yourself, and then run `edgeswarm volume release " + copy->name +
+                     "`"};
+  }
+  return {};
+}
+
 Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
                      const VolumeCopies& copies) {
+  ES_CHECK(check_no_host_path(copies));
   for (const Ref<VolumeCopy>& copy : copies) {
     const auto refuse = [&](const std::string& why) {
       return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
@@ -96,6 +109,7 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
     }
     if (copy->has_options)
       return refuse("has driver options, so it cannot move; copy its files yourself");
+    if (copy->is_absent) return refuse("is missing on its node; connect its disk");
     if (!copy->exists) return refuse("is still being created; try again in a moment");
     if (copy->move)
       return refuse("is already moving to " + state::hostname_of(draft, copy->move->to));
@@ -129,12 +143,14 @@ void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool
     VolumeCopy copy = *known;
     copy.move = move;
     copy.move_error.clear();
+    copy.move_failed_on = {};
     add_mirror(copy, to, prng);
     draft.put(std::move(copy));
   }
 }
 
-void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id, Prng& prng) {
+void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id, Prng& prng,
+                 const std::map<NodeId, uint32_t>& failures) {
   const Ref<Node> node = draft.node(id);
   if (!node || node->spec.availability != NodeAvailability::kDrain) return;
   for (const Ref<VolumeCopy>& listed : draft.copies_on(id)) {
@@ -142,7 +158,7 @@ void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId id
     if (copy->state != CopyState::kBound || copy->move || !copy->move_error.empty()) continue;
     const VolumeCopies copies = mounted_together(draft, copy);
     if (!check_movable(draft, liveness, copies).ok()) continue;
-    if (const Ref<Node> to = choose_new_owner(draft, liveness, copies))
+    if (const Ref<Node> to = choose_new_owner(draft, liveness, copies, failures))
       start_move(draft, copies, to->id, true, prng);
   }
 }
@@ -154,11 +170,13 @@ VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy) {
   return copies;
 }
 
-void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error) {
+void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error,
+                NodeId failed_on) {
   for (const Ref<VolumeCopy>& known : copies) {
     VolumeCopy copy = *known;
     copy.move.reset();
     copy.move_error = error;
+    if (draft.cluster()->feature_level >= kHostPathsFeatureLevel) copy.move_failed_on = failed_on;
     draft.put(std::move(copy));
   }
 }
@@ -174,6 +192,7 @@ void fence_users(state::Draft& draft, const VolumeCopy& copy) {
 
 void release_copy(state::Draft& draft, const VolumeCopy& copy) {
   fence_users(draft, copy);
+  if (copy.is_host_path()) return draft.remove<VolumeCopy>(copy.id);  // its files are the user's
   VolumeCopy released = copy;
   released.state = CopyState::kReleased;
   released.claims.clear();

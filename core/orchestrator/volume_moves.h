@@ -2,6 +2,7 @@
 // Moves of volumes and promotions of mirrors: the two ways in which a volume gets another owner
 // (docs/decisions/0054).
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,8 @@ std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liv
 std::string why_not_owner(const state::Draft& draft, const state::Liveness& liveness,
                           const VolumeCopies& copies, const OwnerCheck& owners, const Node& node);
 
+// Errors: kPrecondition if a host path is among the copies, which are mounted_together().
+Status check_no_host_path(const VolumeCopies& copies);
 // Errors: kPrecondition if the copies, which are mounted_together(), cannot leave their node now.
 Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
                      const VolumeCopies& copies);
@@ -35,12 +38,14 @@ void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng);
 void start_move(state::Draft& draft, const VolumeCopies& copies, NodeId to, bool is_drain,
                 Prng& prng);
 // If the node is drained, starts a move for each bound volume that another node can take, unless
-// the last one has failed.
-void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId node, Prng& prng);
+// the last one has failed. It prefers the nodes with the fewest `failures` as a target.
+void start_drain(state::Draft& draft, const state::Liveness& liveness, NodeId node, Prng& prng,
+                 const std::map<NodeId, uint32_t>& failures = {});
 // The copies that move together with this one, itself included. Pre: it has a move.
 VolumeCopies copies_of_move(const state::Draft& draft, const VolumeCopy& copy);
-// Ends a move at any phase. The owner stays, and its tasks start again.
-void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error);
+// Ends a move at any phase. The owner stays, and its tasks start again. `failed_on`: see VolumeCopy.
+void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::string& error,
+                NodeId failed_on = {});
 
 // Shuts down the tasks that use the copy, and frees their slots whatever their restart policy is.
 void fence_users(state::Draft& draft, const VolumeCopy& copy);

@@ -35,6 +35,7 @@ Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
   // After a promotion, volumes that are mounted together must be on one node again.
   const VolumeCopies group = mounted_together(round.draft, copy);
   const OwnerCheck owners(round.draft, round.liveness, group);
+  const MirrorCheck mirrors(round.draft, *copy);
   const auto rank = [&](const Node& node) {
     return std::tuple(
         std::ranges::none_of(group, [&](const auto& one) { return one->mirror_on(node.id); }),
@@ -45,6 +46,7 @@ Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
   Ref<Node> best;
   for (const Ref<Node>& node : round.draft.nodes()) {
     if (why_not_mirror(round.draft, round.liveness, *copy, *node).empty() &&
+        copy->mirror_on(node->id) == nullptr && mirrors.allows(*node) &&
         (!best || rank(*node) < rank(*best)))
       best = node;
   }
@@ -55,18 +57,28 @@ Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
 void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy) {
   const bool is_wanted =
       copy.is_mirrored() && !copy.has_options && copy.state != CopyState::kExempt;
+  const MirrorCheck allowed(round.draft, copy);
+  const auto is_target = [&](const VolumeMirror& one) {
+    return copy.move && copy.move->to == one.node_id;
+  };
   VolumeMirror best;
-  for (const VolumeMirror& mirror : copy.mirrors) {
-    if (is_wanted && is_useful(round, copy, mirror) &&
+  for (VolumeMirror& mirror : copy.mirrors) {
+    if (!is_target(mirror) && !allowed.allows(*round.draft.node(mirror.node_id)))
+      mirror.is_discarded = true;
+    if (is_wanted && is_useful(round, copy, mirror) && !mirror.is_failing &&
         (best.id.empty() || (mirror.is_complete && !best.is_complete)))
       best = mirror;
   }
+  // A failing one stays until then, too, so that its node is not chosen again.
+  size_t failing = 0;
   for (VolumeMirror& mirror : copy.mirrors) {
-    const bool is_kept = mirror.id == best.id || (copy.move && copy.move->to == mirror.node_id) ||
-                         (is_wanted && mirror.is_complete && !best.is_complete);
+    const bool is_failing = mirror.is_failing && is_useful(round, copy, mirror);
+    const bool is_kept = mirror.id == best.id || is_target(mirror) ||
+                         (is_wanted && (mirror.is_complete || is_failing) && !best.is_complete);
     mirror.is_discarded = mirror.is_discarded || !is_kept;
+    failing += is_failing;
   }
-  if (!is_wanted || !best.id.empty()) return;
+  if (!is_wanted || !best.id.empty() || failing + 1 >= kMaxMirrorsPerCopy) return;
   if (const Ref<Node> node = choose_mirror_node(round, known))
     add_mirror(copy, node->id, round.prng);
 }
@@ -74,7 +86,7 @@ void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy)
 void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   VolumeCopy copy = *known;
   std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
-  if (is_node_lost(round, copy.node_id)) {
+  if (is_node_lost(round, copy.node_id) || copy.is_absent) {
     for (VolumeMirror& mirror : copy.mirrors) {
       const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
       if (time && !mirror.age_at_loss) mirror.age_at_loss = round.now - *time;
@@ -146,7 +158,8 @@ void VolumeSupervisor::advance_move(Round& round, const VolumeCopies& copies) {
   const VolumeMove move = *copies.front()->move;
   const auto fail = [&](const std::string& why) {
     abort_move(round.draft, copies,
-               "the move to " + state::hostname_of(round.draft, move.to) + " has failed: " + why);
+               "the move to " + state::hostname_of(round.draft, move.to) + " has failed: " + why,
+               move.to);
   };
   MovePhase phase = MovePhase::kHandedOver;
   for (const Ref<VolumeCopy>& copy : copies) {
@@ -171,6 +184,26 @@ void VolumeSupervisor::advance_move(Round& round, const VolumeCopies& copies) {
   }
 }
 
+void VolumeSupervisor::advance_drain(Round& round, const Node& node) {
+  if (node.spec.availability != NodeAvailability::kDrain)
+    return static_cast<void>(retries_.erase(node.id));
+  DrainRetries& retries = retries_[node.id];
+  VolumeCopies failed = round.draft.copies_on(node.id);
+  std::erase_if(failed,
+                [](const auto& copy) { return copy->move || copy->move_failed_on.empty(); });
+  if (failed.empty())
+    retries.due = kNever;
+  else if (retries.due == kNever)
+    retries.due = round.now + retries.backoff.next();
+  if (round.now >= retries.due) {
+    retries.due = kNever;
+    for (const Ref<VolumeCopy>& copy : failed) ++retries.failures[copy->move_failed_on];
+    abort_move(round.draft, failed, {});
+  }
+  round.wake_at(retries.due);
+  start_drain(round.draft, round.liveness, node.id, round.prng, retries.failures);
+}
+
 std::set<NodeId> VolumeSupervisor::run(Round& round) {
   std::set<NodeId> affected;
   if (!std::exchange(is_dirty_, false) && round.now < deadline_) return affected;
@@ -183,8 +216,8 @@ std::set<NodeId> VolumeSupervisor::run(Round& round) {
     if (round.draft.find<VolumeCopy>(id) != copy) affected.insert(copy->node_id);
   }
   std::erase_if(caught_up_at_, [&](const auto& one) { return !moves.contains(one.first); });
-  for (const Ref<Node>& node : round.draft.nodes())
-    start_drain(round.draft, round.liveness, node->id, round.prng);
+  std::erase_if(retries_, [&](const auto& one) { return !round.draft.node(one.first); });
+  for (const Ref<Node>& node : round.draft.nodes()) advance_drain(round, *node);
   for (const VolumeCopyId id : std::set(watched_)) {
     const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
     if (copy && needs_supervision(*copy))

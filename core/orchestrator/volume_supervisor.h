@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "core/base/backoff.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/event.h"
@@ -30,9 +31,19 @@ class VolumeSupervisor {
  private:
   void advance_move(Round& round, const VolumeCopies& copies);
   bool may_stop_tasks(Round& round, const VolumeCopies& copies);
+  void advance_drain(Round& round, const Node& node);
+
+  // The moves that have failed since a node was drained.
+  struct DrainRetries {
+    std::map<NodeId, uint32_t> failures;  // by target
+    // A move that fails late has copied much, and has stopped its tasks for a moment.
+    Backoff backoff{seconds(2), minutes(30)};
+    Instant due = kNever;
+  };
 
   std::set<VolumeCopyId> watched_;
   std::map<VolumeMoveId, Instant> caught_up_at_;
+  std::map<NodeId, DrainRetries> retries_;  // by drained node
   bool is_dirty_ = false;
   Instant deadline_ = kNever;
 };

@@ -30,15 +30,7 @@ bool meets_constraints(const Request& request, const Candidate& candidate) {
 }
 
 bool runs_image(const Request& request, const Candidate& candidate) {
-  const Platform& node = candidate.node->description.platform;
-  const Placement& placement = request.task.spec->placement;
-  const auto runs_named = [&](const Platform& named) {
-    // Docker's clients omit the version of ARM.
-    if (named.architecture != "arm" || !named.variant.empty()) return runs(node, named);
-    return runs(node, {named.architecture, named.os, "v5"});
-  };
-  return runs_any(node, placement.image_platforms) &&
-         (placement.platforms.empty() || std::ranges::any_of(placement.platforms, runs_named));
+  return suits_platform(request.task.spec->placement, *candidate.node);
 }
 
 bool is_new_enough(const Request& request, const Candidate& candidate) {
@@ -166,6 +158,17 @@ bool may_stay(const Request& request, const Candidate& candidate,
                Filter::kIpv6, Filter::kMaxReplicas, Filter::kVolumes});
   return candidate.node->spec.availability != NodeAvailability::kDrain &&
          !first_failure_outside(only_for_new_tasks | mask_of(skipped), request, candidate);
+}
+
+bool suits_platform(const Placement& placement, const Node& node) {
+  const Platform& own = node.description.platform;
+  const auto runs_named = [&](const Platform& named) {
+    // Docker's clients omit the version of ARM.
+    if (named.architecture != "arm" || !named.variant.empty()) return runs(own, named);
+    return runs(own, {named.architecture, named.os, "v5"});
+  };
+  return runs_any(own, placement.image_platforms) &&
+         (placement.platforms.empty() || std::ranges::any_of(placement.platforms, runs_named));
 }
 
 const char* why_unavailable(const Candidate& candidate) {

@@ -63,6 +63,9 @@ std::optional<Filter> first_failure(const Request& request, const Candidate& can
 bool may_stay(const Request& request, const Candidate& candidate,
               std::initializer_list<Filter> skipped = {});
 
+// Filter::kPlatform, for callers that have no task.
+bool suits_platform(const Placement& placement, const Node& node);
+
 // Returns why a node fails Filter::kAvailable, as in "is drained".
 const char* why_unavailable(const Candidate& candidate);
 // Returns why a node fails the filter, as in "has no free host port for service db".

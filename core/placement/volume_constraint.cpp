@@ -74,7 +74,7 @@ std::string location_of(const Draft& draft, const Copies& copies) {
   std::vector<std::string> hostnames;
   for (const Ref<VolumeCopy>& copy : copies) hostnames.push_back(state::hostname_of(draft, *copy));
   std::ranges::sort(hostnames);
-  std::string text = "volume " + copies.front()->name + " is on ";
+  std::string text = copies.front()->title() + " is on ";
   for (size_t i = 0; i < std::min(hostnames.size(), kMaxCopiesNamed); ++i)
     text += (i == 0 ? "" : ", ") + hostnames[i];
   return hostnames.size() > kMaxCopiesNamed ? text + ", …" : text;
@@ -85,7 +85,9 @@ bool may_add_copy(const Draft& draft, const Service& service, const std::string&
   const auto& replicated = service.spec.mode.replicated;
   if (!replicated || replicated->replicas.value_or(1) <= 1) return false;
   return std::ranges::none_of(draft.services(), [&](const Ref<Service>& other) {
-    const auto mounts_it = [&](const Mount& one) { return one.is_volume() && one.source == name; };
+    const auto mounts_it = [&](const Mount& one) {
+      return (one.is_volume() ? one.source : normalized_path(one.source)) == name;
+    };
     return other->id != service.id && other->spec.mode.replicated &&
            std::ranges::any_of(other->spec.task->container.mounts, mounts_it);
   });
@@ -152,7 +154,8 @@ Copies claimed_copies(const Draft& draft, const Service& service, const Task& ta
 }
 
 void exclude_if_in_transit(const VolumeCopy& copy, VolumeConstraint& constraint) {
-  if (copy.stops_tasks() || !copy.promoted_from.empty()) constraint.excluded.insert(copy.node_id);
+  if (copy.is_absent || copy.stops_tasks() || !copy.promoted_from.empty())
+    constraint.excluded.insert(copy.node_id);
   if (copy.move) constraint.excluded.insert(copy.move->to);  // it must not get an empty one
 }
 
@@ -217,13 +220,17 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
                               const std::string& fault) {
   const std::string& hostname = state::hostname_of(draft, copy);
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
-  const std::string where = "volume " + copy.name + " is on " + hostname + ", which " + fault;
+  const bool is_absent = copy.is_absent && owner != nullptr && owner->state == NodeState::kReady;
+  const std::string where =
+      copy.title() + (is_absent
+                          ? " is missing on " + hostname + "; the task waits until its disk is back"
+                          : " is on " + hostname + ", which " + fault);
   const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname);
   const std::string release = "edgeswarm volume release " + arguments;
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
-  if (mirror != nullptr && is_lost) {
+  if (mirror != nullptr && (is_lost || is_absent)) {
     return PendingReason::advising(
         where + "; to start with its mirror on " + state::hostname_of(draft, mirror->node_id) +
             (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
@@ -231,7 +238,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             ", run",
         "edgeswarm volume promote " + arguments);
   }
-  if (owner == nullptr || owner->state != NodeState::kReady || copy.has_options)
+  if (owner == nullptr || owner->state != NodeState::kReady || copy.has_options || is_absent)
     return PendingReason::advising(where + "; to start without its data, run", release);
   const std::string move =
       "edgeswarm volume move " + copy.name + " NODE" + (is_only_copy ? "" : " --from " + hostname);

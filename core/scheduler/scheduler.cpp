@@ -8,7 +8,9 @@
 #include <variant>
 #include <vector>
 
+#include "core/model/stack.h"
 #include "core/placement/candidate.h"
+#include "core/placement/data_group.h"
 #include "core/placement/filter.h"
 #include "core/scheduler/ranking.h"
 #include "core/state/device_bindings.h"
@@ -31,6 +33,17 @@ using state::TaskGroup;
 
 // A node reports on a new device name within a round trip and a scan.
 constexpr Duration kDeviceReportTimeout = seconds(3);
+// A deploy creates its next service within this time, even if it must ask a registry.
+constexpr Duration kPeerServiceTimeout = seconds(20);
+
+// Each placement of such a slot looks at all tasks of its service, so their number has a bound.
+constexpr uint64_t kMaxKeptSlots = 32;
+
+// What new tasks wait for, because it has not timed out.
+struct Waits {
+  bool for_reports = false;
+  bool for_peers = false;
+};
 
 // The node on which the task holds a reservation, whether the spread counts the task there, and
 // whether it keeps new tasks away.
@@ -120,12 +133,13 @@ class PendingQueue {
 class Round {
  public:
   Round(Draft& draft, const state::Liveness& liveness, const FailureTracker& failures, Instant now,
-        WallTime wall, bool awaits_device_reports)
+        WallTime wall, Waits waits)
       : draft_(draft),
+        liveness_(liveness),
         failures_(failures),
         now_(now),
         wall_(wall),
-        awaits_device_reports_(awaits_device_reports),
+        waits_(waits),
         candidates_(draft, liveness) {}
 
   bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
@@ -160,9 +174,11 @@ class Round {
         .err = {},
         .container = {},
         .restarts = task.status.restarts};
+    note_kept_volumes(assigned);
     candidates_.add(assigned);
     const Ref<Service> service = draft_.service(task.service_id);
-    if (service && state::may_be_bound(*service)) state::bind_volumes(draft_, *service, assigned);
+    if (service && state::may_be_bound(*service))
+      state::bind_volumes(draft_, *service, assigned, liveness_.paths_of(assigned.node_id));
     state::bind_devices(draft_, assigned, *assigned.spec);
     draft_.put(std::move(assigned));
     return true;
@@ -188,6 +204,90 @@ class Round {
     std::vector<size_t> passing;
     PendingReason pending_reason;
   };
+
+  // Returns the newest earlier task of the slot that has left anonymous volumes; null if none has.
+  Ref<Task> last_with_kept_volumes(const Task& task) const {
+    Ref<Task> last;
+    if (!keeps_anonymous_volumes(task) || task.slot == 0 || task.slot > kMaxKeptSlots) return last;
+    for (const Ref<Task>& one : draft_.tasks_of_service(task.service_id)) {
+      if (one->slot == task.slot && one->id != task.id && one->status.container.has_kept_volumes &&
+          (!last || creation_index(*one) > creation_index(*last)))
+        last = one;
+    }
+    return last;
+  }
+
+  void note_kept_volumes(Task& assigned) const {
+    const Ref<Task> last = last_with_kept_volumes(assigned);
+    if (!last) return;
+    assigned.status.container.has_kept_volumes = true;
+    if (last->node_id == assigned.node_id) return;
+    assigned.status.restarts.last_error =
+        "it starts with empty anonymous volumes, because those of its slot are on " +
+        hostname_of(last->node_id) + ", which " +
+        fault_of(placement::request_for(draft_, assigned), last->node_id);
+  }
+
+  // The task waits for a node whose state is not known, and for its predecessor's resources.
+  void stay_with_kept_volumes(const Request& request, FilterResult& found) const {
+    using enum placement::Filter;
+    const Ref<Task> last = last_with_kept_volumes(request.task);
+    const auto index = last ? candidates_.index_of(last->node_id) : std::nullopt;
+    if (!index) return;
+    const Candidate& home = candidates_.all()[*index];
+    const bool is_undecided = home.state != NodeState::kDown &&
+                              home.node->spec.availability == NodeAvailability::kActive &&
+                              (!home.is_available() || state::holds_reservation(*last));
+    if (std::ranges::count(found.passing, *index) > 0) {
+      found.passing = {*index};
+    } else if (is_undecided && last->desired_state > TaskState::kComplete &&
+               !first_failure(request, home, {kAvailable, kResources, kHostPorts, kMaxReplicas})) {
+      found.passing.clear();
+      found.pending_reason.text =
+          "waiting for " + hostname_of(last->node_id) + ", which has its anonymous volumes";
+    }
+  }
+
+  // Returns true if a node has yet to say whether it has the task's bind sources, or if a service
+  // that shares the task's data is about to be created.
+  bool awaits_data(const Task& task) const {
+    if (candidates_.all().size() < 2) return false;
+    if (const Ref<Service> service = waits_.for_peers ? draft_.service(task.service_id) : nullptr) {
+      const std::string peer = label_value(service->spec.labels, kPlaceAfterLabel);
+      if (!peer.empty() && !draft_.service_by_name(peer)) return true;
+    }
+    if (!waits_.for_reports) return false;
+    return std::ranges::any_of(bind_sources(*task.spec), [&](const BindSource& source) {
+      return std::ranges::any_of(candidates_.all(), [&](const Candidate& one) {
+        return one.is_available() && one.node->feature_level >= kHostPathsFeatureLevel &&
+               find_path(liveness_.paths_of(one.node->id), source.path) == nullptr;
+      });
+    });
+  }
+
+  // Keeps the nodes that have the most of the task's bind sources.
+  void prefer_sources(const Task& task, std::vector<size_t>& passing) const {
+    const std::vector<BindSource> sources = bind_sources(*task.spec);
+    if (sources.empty() || passing.empty()) return;
+    const auto missing_on = [&](size_t i) {
+      return std::ranges::count_if(sources, [&](const BindSource& source) {
+        const HostPath* const found =
+            find_path(liveness_.paths_of(candidates_.all()[i].node->id), source.path);
+        return found != nullptr && found->kind == HostPathKind::kMissing;
+      });
+    };
+    const auto fewest = missing_on(*std::ranges::min_element(passing, {}, missing_on));
+    std::erase_if(passing, [&](size_t i) { return missing_on(i) > fewest; });
+  }
+
+  // Narrows the choice for a task that no volume or path ties yet.
+  void follow_data(const Request& request, FilterResult& found) const {
+    stay_with_kept_volumes(request, found);
+    if (found.passing.empty()) return;
+    found.pending_reason.text =
+        placement::keep_with_group(draft_, request.task, candidates_, found.passing);
+    prefer_sources(request.task, found.passing);
+  }
 
   // Returns why the node does not get the task.
   std::string fault_of(const Request& request, NodeId node) const {
@@ -266,11 +366,14 @@ class Round {
         found.pending_reason.text = "the node " + request.devices.in_use.at(task.node_id);
       return found;
     }
-    if (awaits_device_reports_ && request.devices.awaits_report(candidates_.all())) return found;
+    const bool is_tied = !request.volumes.copies.empty();
+    if (waits_.for_reports && request.devices.awaits_report(candidates_.all())) return found;
+    if (!is_tied && awaits_data(task)) return found;
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
     const auto last = candidates_.index_of(request.devices.last_node);
     if (last && std::ranges::count(found.passing, *last) > 0) found.passing = {*last};
-    if (!found.passing.empty()) return found;
+    if (!is_tied && !found.passing.empty()) follow_data(request, found);
+    if (!found.passing.empty() || !found.pending_reason.empty()) return found;
     const placement::VolumeConstraint& volumes = request.volumes;
     if (!volumes.conflict.empty() || !volumes.copies.empty()) {
       found.pending_reason = volumes.conflict.empty() ? volume_reason(request) : volumes.conflict;
@@ -286,10 +389,11 @@ class Round {
   }
 
   Draft& draft_;
+  const state::Liveness& liveness_;
   const FailureTracker& failures_;
   Instant now_;
   WallTime wall_;
-  bool awaits_device_reports_;
+  Waits waits_;
   placement::Candidates candidates_;
 };
 
@@ -304,9 +408,14 @@ void Scheduler::track(const state::Altered<Service>& service) {
   if (service.before && service.after &&
       service.before->spec.endpoint != service.after->spec.endpoint)
     needs_resync_ = true;
-  if (service.after && names_devices(*service.after->spec.task) &&
+  if (!service.after) return;
+  const TaskSpec& spec = *service.after->spec.task;
+  if ((names_devices(spec) || has_bind_sources(spec)) &&
       !(service.before && service.before->spec.task == service.after->spec.task))
-    has_new_devices_ = true;
+    has_new_names_ = true;
+  if (service.before) return;
+  has_new_peers_ = has_new_peers_ || service.after->spec.labels.contains(kPlaceAfterLabel);
+  needs_resync_ = needs_resync_ || peers_due_ != kNever;
 }
 
 void Scheduler::track(const state::Altered<Task>& task) {
@@ -326,9 +435,11 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   draft.each_change([&](const auto& altered) { track(altered); });
   if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes())
     needs_resync_ = true;
-  if (std::exchange(has_new_devices_, false)) device_reports_due_ = now + kDeviceReportTimeout;
-  if (now >= device_reports_due_) {
-    device_reports_due_ = kNever;
+  if (std::exchange(has_new_names_, false)) reports_due_ = now + kDeviceReportTimeout;
+  if (std::exchange(has_new_peers_, false)) peers_due_ = now + kPeerServiceTimeout;
+  for (Instant* due : {&reports_due_, &peers_due_}) {
+    if (now < *due) continue;
+    *due = kNever;
     needs_resync_ = true;
   }
   for (const TaskGroup& group : std::exchange(shrunk_groups_, {})) {
@@ -339,7 +450,8 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   const std::set<TaskGroup> groups =
       std::exchange(needs_resync_, false) ? queue.groups() : queue.drafted_groups();
   if (groups.empty()) return;
-  Round round(draft, liveness, failures_, now, wall, device_reports_due_ != kNever);
+  Round round(draft, liveness, failures_, now, wall,
+              {reports_due_ != kNever, peers_due_ != kNever});
   ServiceId discounted;  // the groups are sorted by service
   for (const TaskGroup& group : groups) {
     if (std::exchange(discounted, group.service) != group.service)

@@ -37,7 +37,7 @@ class Scheduler {
   void run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
            const state::Successors& successors = {});
   // When run() must be called even if nothing changes.
-  Instant next_deadline() const { return device_reports_due_; }
+  Instant next_deadline() const { return earlier(reports_due_, peers_due_); }
 
  private:
   template <class T>
@@ -52,10 +52,13 @@ class Scheduler {
   std::map<state::TaskGroup, placement::PendingReason> reasons_;
   std::set<state::TaskGroup> shrunk_groups_;  // groups that a task has left since the last run
   bool needs_resync_ = true;
-  // After a service has named devices, its tasks wait until all nodes have looked for them, but not
-  // beyond this time. Otherwise, the quickest node would get them all, and keep them.
-  Instant device_reports_due_ = kNever;
-  bool has_new_devices_ = false;  // since the last run
+  // After a service has named devices or host paths, its tasks wait until all nodes have looked for
+  // them, but not beyond this time. Otherwise, the quickest node would get them all, and keep them.
+  Instant reports_due_ = kNever;
+  bool has_new_names_ = false;  // since the last run
+  // A task waits for the service that its kPlaceAfterLabel names, but not beyond this time.
+  Instant peers_due_ = kNever;
+  bool has_new_peers_ = false;  // since the last run
   uint64_t seen_liveness_changes_ = 0;
 };
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/id.h"
+#include "core/model/host_path.h"
 #include "core/model/node.h"
 #include "core/model/volume_mirror.h"
 
@@ -25,6 +26,18 @@ class Liveness {
   bool has_inventory(NodeId node) const { return inventoried_.contains(node); }
   // Counts as a change of no node's state.
   void set_has_inventory(NodeId node) { changes_ += inventoried_.insert(node).second; }
+
+  // What the node has reported to this leader about the sources of bind mounts.
+  const HostPaths& paths_of(NodeId node) const {
+    const auto found = paths_.find(node);
+    return found == paths_.end() ? no_paths_ : found->second;
+  }
+  // Counts as a change of no node's state.
+  void set_paths(NodeId node, const HostPaths& paths) {
+    if (paths_of(node) == paths) return;
+    paths_[node] = paths;
+    ++changes_;
+  }
 
   // When the data in a mirror of the node was current, if the node has told this leader.
   std::optional<Instant> mirror_time(NodeId node, VolumeMirrorId mirror) const {
@@ -52,6 +65,7 @@ class Liveness {
   void forget(NodeId node) {
     inventoried_.erase(node);
     mirror_times_.erase(node);
+    paths_.erase(node);
     const auto entry = entries_.extract(node);
     if (!entry.empty()) by_change_.erase(entry.mapped().change);
   }
@@ -76,7 +90,9 @@ class Liveness {
   std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
   std::set<NodeId> inventoried_;
+  std::map<NodeId, HostPaths> paths_;
   std::map<NodeId, std::map<VolumeMirrorId, Instant>> mirror_times_;
+  HostPaths no_paths_;
   uint64_t changes_ = 0;
 };
 

@@ -4,6 +4,7 @@
 
 #include "core/base/hash.h"
 #include "core/model/limits.h"
+#include "core/model/task_settings.h"
 #include "core/model/task_volumes.h"
 #include "core/state/bounds.h"
 #include "core/state/reservations.h"
@@ -18,20 +19,49 @@ VolumeCopyId copy_id(TaskId task, const std::string& name) {
   return {{task.bits.high ^ hash.value(), task.bits.low ^ hash.value()}};
 }
 
+PlaceholderValues values_on(const Draft& draft, const Task& task, NodeId node,
+                            const NodeDescription& description) {
+  PlaceholderValues values = placeholder_values(task, node, description);
+  if (const Ref<Service> service = draft.service(task.service_id))
+    values.service_labels = service->spec.labels;
+  return values;
+}
+
+std::vector<BindSource> sources_on(const Draft& draft, const Task& task, NodeId node,
+                                   const NodeDescription& description) {
+  if (!has_bind_sources(*task.spec) || has_shared_binds(*task.spec)) return {};
+  const PlaceholderValues values = values_on(draft, task, node, description);
+  return bind_sources(*task.spec, &values);
+}
+
+bool has_bound_copy(const Draft& draft, const std::string& name) {
+  return std::ranges::any_of(draft.copies_named(name), [](const Ref<VolumeCopy>& copy) {
+    return copy->state == CopyState::kBound;
+  });
+}
+
+// A task that lacks its source fails, and must be free to try another node.
+bool may_tie(const Draft& draft, const Task& task, const HostPath* found) {
+  if (found == nullptr || !found->holds_data() ||
+      draft.cluster()->feature_level < kHostPathsFeatureLevel)
+    return false;
+  return found->kind != HostPathKind::kMissing ||
+         std::ranges::any_of(
+             task_settings_of(task.spec->container.labels).created_host_paths,
+             [&](const std::string& one) { return normalized_path(one) == found->path; });
+}
+
 }  // namespace
 
 std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node,
                                const NodeDescription& description) {
   if (!mounts_named_volume(*task.spec)) return {};
-  PlaceholderValues values = placeholder_values(task, node, description);
-  if (const Ref<Service> service = draft.service(task.service_id))
-    values.service_labels = service->spec.labels;
-  return named_volumes_of(*task.spec, values);
+  return named_volumes_of(*task.spec, values_on(draft, task, node, description));
 }
 
 bool may_be_bound(const Service& service) {
   const ServiceMode& mode = service.spec.mode;
-  return !mode.global && !mode.global_job && mounts_named_volume(*service.spec.task);
+  return !mode.global && !mode.global_job && mounts_data(*service.spec.task);
 }
 
 std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
@@ -39,11 +69,12 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
   std::vector<std::string> names;
   for (Volume& volume : volumes_on(draft, task, node, description)) {
     // The options of a mount do not change a volume that exists.
-    const auto is_bound = [](const Ref<VolumeCopy>& copy) {
-      return copy->state == CopyState::kBound;
-    };
-    if (is_bindable(volume) || std::ranges::any_of(draft.copies_named(volume.name), is_bound))
+    if (is_bindable(volume) || has_bound_copy(draft, volume.name))
       names.push_back(std::move(volume.name));
+  }
+  for (BindSource& source : sources_on(draft, task, node, description)) {
+    if (source.is_written || has_bound_copy(draft, source.path))
+      names.push_back(std::move(source.path));
   }
   return names;
 }
@@ -53,14 +84,17 @@ std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy) {
   if (!node) return {};
   std::vector<Ref<Task>> tasks = draft.tasks_of_node(copy.node_id);
   std::erase_if(tasks, [&](const Ref<Task>& task) {
-    return !holds_reservation(*task) ||
-           std::ranges::count(volumes_on(draft, *task, node->id, node->description), copy.name,
+    if (!holds_reservation(*task)) return true;
+    if (copy.is_host_path())
+      return std::ranges::count(sources_on(draft, *task, node->id, node->description), copy.name,
+                                &BindSource::path) == 0;
+    return std::ranges::count(volumes_on(draft, *task, node->id, node->description), copy.name,
                               &Volume::name) == 0;
   });
   return tasks;
 }
 
-void bind_volumes(Draft& draft, const Service& service, const Task& task) {
+void bind_volumes(Draft& draft, const Service& service, const Task& task, const HostPaths& paths) {
   const Ref<Node> node = draft.node(task.node_id);
   if (!node) return;
   const VolumeClaim claim{service.spec.name, task.slot};
@@ -72,7 +106,8 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task) {
     VolumeCopy copy;
     if (own != copies.end()) {
       copy = **own;
-    } else if (is_full<VolumeCopy>(draft)) {
+    } else if (is_full<VolumeCopy>(draft) ||
+               (name.starts_with('/') && !may_tie(draft, task, find_path(paths, name)))) {
       continue;
     } else {
       copy.id = copy_id(task.id, name);
@@ -80,6 +115,8 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task) {
       if (draft.base().rows<VolumeCopy>().contains(copy.id)) ++copy.id.bits.low;
       copy.name = name;
       copy.node_id = node->id;
+      copy.has_options = copy.is_host_path();  // it is neither mirrored nor moved
+      copy.exists = copy.is_host_path() && find_path(paths, name)->kind != HostPathKind::kMissing;
     }
     if (copy.state == CopyState::kReleased || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;

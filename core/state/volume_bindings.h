@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "core/model/host_path.h"
 #include "core/model/volume_copy.h"
 #include "core/state/draft.h"
 
 namespace es::state {
 
-// Returns true if the service has tasks that can be bound: it is not global, and mounts a volume by
-// name.
+// Returns true if the service has tasks that can be bound: it is not global, and mounts_data().
 bool may_be_bound(const Service& service);
 
 // The volumes that the task would name on this node, as its mounts describe them.
@@ -19,7 +19,7 @@ std::vector<Volume> volumes_on(const Draft& draft, const Task& task, NodeId node
                                const NodeDescription& description);
 
 // The names of the bindable volumes that the task would mount on this node, in the order of its
-// mounts.
+// mounts. Then come the host paths that it writes, or that are bound for a task that does.
 std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, NodeId node,
                                           const NodeDescription& description);
 
@@ -27,8 +27,10 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
 std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy);
 
 // Binds the task's volumes on its node, and claims them for its slot. Leaves released and exempt
-// copies as they are. Pre: may_be_bound(service).
-void bind_volumes(Draft& draft, const Service& service, const Task& task);
+// copies as they are. Binds a host path only if `paths`, the report of that node, shows that it
+// holds data. Pre: may_be_bound(service).
+void bind_volumes(Draft& draft, const Service& service, const Task& task,
+                  const HostPaths& paths = {});
 
 // The copy with this name on the node; null: there is none.
 Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node);

@@ -19,14 +19,14 @@ struct TaskGroup {
   ServiceId service;
   Version spec_version;
   NodeId node;        // of a task that was created for one node; empty: any
-  uint64_t slot = 0;  // only with named volumes or devices: each slot returns to its own node
+  uint64_t slot = 0;  // only with data or devices: each slot returns to its own node
 
   auto operator<=>(const TaskGroup&) const = default;
 };
 
 inline TaskGroup group_of(const Task& task) {
   return {task.service_id, task.spec_version, task.node_id,
-          mounts_named_volume(*task.spec) || names_devices(*task.spec) ? task.slot : 0};
+          mounts_data(*task.spec) || names_devices(*task.spec) ? task.slot : 0};
 }
 
 inline bool needs_node(const Task& task) {

@@ -10,6 +10,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/address.h"
+#include "core/model/host_path.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
 #include "core/model/volume_copy.h"
@@ -169,11 +170,14 @@ struct VolumeAssignments {
   std::vector<ReleasedVolume> volumes;
   std::vector<OutgoingMirror> outgoing = {};
   std::vector<IncomingMirror> incoming = {};
+  std::vector<std::string> paths = {};        // to examine: the bind sources of all services
+  std::vector<std::string> bound_paths = {};  // those that have held data on this node
 
   static constexpr auto fields() {
     using V = VolumeAssignments;
     return field_list(field(1, "Volumes", &V::volumes), field(2, "Outgoing", &V::outgoing),
-                      field(3, "Incoming", &V::incoming));
+                      field(3, "Incoming", &V::incoming), field(4, "Paths", &V::paths),
+                      field(5, "BoundPaths", &V::bound_paths));
   }
   bool operator==(const VolumeAssignments&) const = default;
 };
@@ -271,11 +275,15 @@ struct VolumeInventory {
   std::vector<MirrorSummary> mirrors = {};
   std::vector<MoveReport> moves = {};
   bool has_mirrors = false;  // `mirrors` has all of them; otherwise, they are not known yet
+  HostPaths paths = {};
+  std::vector<VolumeMirrorId> failing_mirrors = {};  // of this node's volumes
 
   static constexpr auto fields() {
     using V = VolumeInventory;
     return field_list(field(1, "Volumes", &V::volumes), field(2, "Mirrors", &V::mirrors),
-                      field(3, "Moves", &V::moves), field(4, "HasMirrors", &V::has_mirrors));
+                      field(3, "Moves", &V::moves), field(4, "HasMirrors", &V::has_mirrors),
+                      field(5, "Paths", &V::paths),
+                      field(6, "FailingMirrors", &V::failing_mirrors));
   }
   bool operator==(const VolumeInventory&) const = default;
 };

@@ -28,6 +28,8 @@ constexpr std::array kCommands{
     Command{"doctor", "", "[OPTIONS]", "Check this board, and suggest fixes", doctor},
     Command{"backup", "", "[OPTIONS] FILE|-", "Write an encrypted backup of the cluster",
             backup_create},
+    Command{"backup extract", "", "[OPTIONS] FILE|- VOLUME [ARCHIVE|-]",
+            "Write one volume of a backup as an archive", backup_extract, false},
     Command{"backup inspect", "", "[OPTIONS] FILE|-", "Verify a backup, and list its contents",
             backup_inspect, false},
     Command{"restore", "", "[OPTIONS] FILE|-",

@@ -127,16 +127,19 @@ Status send_tree(const loop::Job& job, const api::Call& call, const layers::Root
 Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     std::optional<Duration> freeze_timeout) {
   ES_TRY(const Volume volume, find_volume(job, call));
-  if (!volume.options.empty()) {
-    return Error{Errc::kUnsupported,
-                 "it has driver options, and only plain directories on the data disk are exported"};
+  if (!volume.options.empty() && !volume.is_bind()) {
+    return Error{
+        Errc::kUnsupported,
+        "it has driver options, and only plain directories and those with o=bind are exported"};
   }
   const auto check_same_volume = [&]() -> Status {
     ES_TRY(const Volume now, find_volume(job, call));
     if (now.created_at == volume.created_at) return {};
     return Error{Errc::kConflict, "it was replaced meanwhile"};
   };
-  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(transfer.data_path));
+  ES_TRY(const layers::RootedDir root,
+         layers::RootedDir::open(volume.is_bind() ? volume.option("device") + "/."
+                                                  : transfer.data_path));
   const loop::Post& post = context_of(call).post;
   if (mirrors::FrozenTasks none(job, post, transfer.freezer, volume.name, {}); none.pause().ok()) {
     return send_tree(job, *call, root, [&] {

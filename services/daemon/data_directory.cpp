@@ -16,6 +16,7 @@
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process_usage.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/volumes/copy_tree.h"
 
 namespace es::daemon {
 
@@ -104,10 +105,42 @@ store::StoreOptions DataDirectory::store_options(std::string directory) const {
   return options;
 }
 
+// A manager that hears of a restore is about to delete its log, which may be newer than the backup.
+// The copy has the layout of a data directory, so `backup --data-dir` can read it.
+void DataDirectory::set_aside_if_superseded(const std::string& record) const {
+  const auto next = wire::decode<wire::Membership>(record);
+  if (!next.ok() || next->restored_at == WallTime{}) return;
+  const auto last = backup().load();
+  if (!last.ok() || last->role != NodeRole::kManager || last->node != next->node ||
+      last->restored_at == next->restored_at)
+    return;
+  const std::string aside = settings_.data_dir + kSupersededDirectory;
+  const auto copy = [&]() -> Status {
+    ES_CHECK(os::remove_tree(aside));
+    ES_CHECK(os::make_directories(aside + "/store", 0700));
+    ES_TRY(const os::FileHandle from, os::open_file(settings_.store_dir(), O_RDONLY));
+    ES_TRY(const os::FileHandle to, os::open_file(aside + "/store", O_RDONLY));
+    ES_CHECK(volumes::copy_tree(from.get(), to.get()));
+    os::DirectoryReader names(settings_.data_dir);
+    while (const dirent* entry = names ? names.next() : nullptr) {  // the keys are its small files
+      const std::string name = std::string("/") + entry->d_name;
+      if (const auto bytes = os::read_file(settings_.data_dir + name, os::kSmallFileBytes);
+          bytes.ok())
+        ES_CHECK(os::write_file_atomically(aside + name, *bytes, 0600));
+    }
+    return syncfs(to.get()) == 0 ? Status() : os::os_error("cannot sync " + aside);
+  };
+  if (const Status copied = copy(); !copied.ok())
+    return log_.error("cannot keep the state from before the restore", {{"error", copied.error()}});
+  log_.warn("the state from before the restore is kept; `edgeswarm backup --data-dir` can save it",
+            {{"directory", aside}});
+}
+
 // Runs on the store's thread.
 Status DataDirectory::before_commit(const ports::Batch& batch) const {
   const auto record = batch.records.find(node::kMembershipRecord);
   if (record == batch.records.end()) return {};
+  if (record->second) set_aside_if_superseded(*record->second);
   // A demoted manager deletes its log, which has the cluster's secrets. So has a damaged store.
   if (batch.reset_log && record->second) {
     ES_TRY(const auto membership, wire::decode<wire::Membership>(*record->second));
@@ -176,6 +209,7 @@ Status DataDirectory::erase() {
   ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_file(settings_.membership_backup_path()));
   ES_CHECK(remove_damaged_store());
+  ES_CHECK(os::remove_tree(settings_.data_dir + kSupersededDirectory));
   for (const std::string& logs : {settings_.disk_logs_dir(), settings_.saved_logs_dir()})
     static_cast<void>(os::remove_tree(logs).ok());
   ES_CHECK(os::remove_tree(settings_.store_dir()));

@@ -65,6 +65,9 @@ class DataDirectory {
   store::StoreOptions store_options(std::string directory) const;
   MembershipBackup backup() const { return {settings_.membership_backup_path(), *aead_, log_}; }
   Status reconcile_backup(const ports::Loaded& loaded) const;
+  static constexpr const char* kSupersededDirectory = "/before-restore";
+
+  void set_aside_if_superseded(const std::string& record) const;
   Status before_commit(const ports::Batch& batch) const;
   Result<ports::Batch> rejoin_batch();
   Status create_store(const std::string& directory, ports::Batch batch) const;

@@ -35,13 +35,14 @@ struct UpgradeNode {
   bool is_manager = false;
   std::string bundle;  // the digest of the last bundle that the node has received
   UpgradeStep step = UpgradeStep::kQueued;  // `lost`: the node went down during its trial
+  WallTime commit_time = {};                // of its program; it tells builds of one version apart
 
   static constexpr auto fields() {
     using U = UpgradeNode;
     return field_list(field(1, "Name", &U::name), field(2, "Version", &U::version),
                       field(3, "Architecture", &U::architecture), field(4, "Variant", &U::variant),
                       field(5, "Manager", &U::is_manager), field(6, "Bundle", &U::bundle),
-                      field(7, "Step", &U::step));
+                      field(7, "Step", &U::step), field(8, "CommitTime", &U::commit_time));
   }
 };
 

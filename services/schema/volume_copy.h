@@ -31,6 +31,8 @@ struct VolumeOverview {
   CopyState state = CopyState::kUnbound;
   bool exists = false;                     // the node has reported the volume's directory
   bool is_former_mirror = false;           // a mirror that its node has set aside
+  bool is_set_aside = false;               // a released or restored copy that no task has mounted
+  bool is_absent = false;                  // its node had it and lacks it now, as without its disk
   std::optional<int64_t> max_age_s;        // only if the volume is to be mirrored
   std::optional<double> freeze_timeout_s;  // only if it is to be mirrored
   std::vector<MirrorOverview> mirrors;
@@ -53,8 +55,8 @@ struct VolumeOverview {
         field(10, "MovingTo", &V::moving_to), field(11, "MovePhase", &V::move_phase),
         field(12, "MoveError", &V::move_error), field(13, "Mirror", &V::mirror),
         field(14, "MirrorComplete", &V::is_mirror_complete),
-        field(15, "MirrorError", &V::mirror_error),
-        field(16, "MirrorAgeSeconds", &V::mirror_age_s));
+        field(15, "MirrorError", &V::mirror_error), field(16, "MirrorAgeSeconds", &V::mirror_age_s),
+        field(17, "SetAside", &V::is_set_aside), field(18, "Absent", &V::is_absent));
   }
 };
 

@@ -317,6 +317,17 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
+  if (volume.is_absent)
+    return found.error(
+        "volume-missing",
+        "it is missing on " + volume.node + ", so its tasks wait; is its disk connected?",
+        volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
+                                          : "if it is lost: edgeswarm volume release {}");
+  if (volume.is_set_aside)
+    found.warn("copy-set-aside",
+               "it is another copy of volume " + volume.name.substr(0, volume.name.rfind(".re")) +
+                   ", and may have data that this lacks; mount it, or remove it",
+               "on " + volume.node + ": edgeswarm volume rm {}");
   if (volume.is_former_mirror) {
     found.warn(
         "mirror-set-aside",
@@ -327,7 +338,8 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const std::string cause = with_colon(volume.mirror_error.value_or(""));
   const std::string journal = "on " + volume.node + ": journalctl -u edgeswarm";
   if (volume.mirrors.empty()) {
-    found.warn("mirror-missing", "it has no mirror, because no other node can keep one",
+    found.warn("mirror-missing",
+               "it has no mirror, because no other node that suits its services can keep one",
                "edgeswarm node ls");
   } else if (volume.is_mirror_complete != true) {
     found.warn("mirror-missing", "its first mirror is not complete yet" + cause,

@@ -123,7 +123,7 @@ Status ClusterScenario::watch(Line& line) {
   for (Duration passed; passed < duration; passed = passed + milliseconds(100)) {
     world_.run(milliseconds(100));
     const sim::Board* const leader = world_.cluster().leader();
-    if (leader == nullptr || to_string(leader->node().liveness(board->id())) != *state)
+    if (leader == nullptr || to_string(leader->node()->liveness(board->id())) != *state)
       return invalid(name + " is not " + *state + " after " + std::to_string(passed.ms()) + " ms");
   }
   return line.finish();

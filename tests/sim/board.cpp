@@ -267,6 +267,19 @@ ScriptedDevices& Board::change_devices() {
   return devices_;
 }
 
+// A path below /nfs is on a file server, and one below /only/NAME exists only on that board.
+void Board::scan_paths(std::vector<std::string> paths) {
+  HostPaths found;
+  for (std::string& path : paths) {
+    const bool is_missing = is_within(path, "/only") && !is_within(path, "/only/" + name());
+    const HostPathKind kind = is_missing                ? HostPathKind::kMissing
+                              : is_within(path, "/nfs") ? HostPathKind::kOther
+                                                        : HostPathKind::kDirectory;
+    found.push_back({std::move(path), kind});
+  }
+  handle(node::PathsScanned{std::move(found)});
+}
+
 void Board::watch_devices(std::vector<std::string> names) {
   devices_.names = std::move(names);
   scan_devices(milliseconds(1));

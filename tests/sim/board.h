@@ -176,6 +176,7 @@ class Board : private ports::Transport,
   void received_out_of_band(NodeId from, driver::Envelope envelope) override;
   void bulk_lost(NodeId peer) override;
   void watch_devices(std::vector<std::string> names) override;
+  void scan_paths(std::vector<std::string> paths) override;
   void ended(std::string reason) override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;

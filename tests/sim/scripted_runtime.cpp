@@ -88,7 +88,10 @@ void ScriptedRuntime::open_devices(TaskId task, ContainerState& state) {
 
 // The source of each bind mount is a directory.
 void ScriptedRuntime::mount(ContainerState& state, const Mount& mount) {
-  if (mount.type == MountType::kBind && !mount.read_only) state.storage = Storage::kStateful;
+  if (mount.type == MountType::kBind && !mount.read_only) {
+    state.storage = Storage::kStateful;
+    if (mount.source.starts_with("/srv")) openings_.push_back({state.slot, {mount.source, {}, {}}});
+  }
   if (!mount.is_volume()) return;
   create_volume({mount.source, mount.volume.labels, mount.volume.driver.options});
   Volume& volume = volumes_.at(mount.source);

@@ -52,7 +52,7 @@ constexpr const char* kHandedOverLabel = "handed-over";
 // A container has opened a bindable volume.
 struct VolumeOpening {
   std::string slot;  // "web.1"; empty for a job
-  Volume volume;
+  Volume volume;     // for a host directory below /srv, only its path, as the name
   // Another container has it open that is being stopped, or that belongs to the same slot
   bool has_stopping_user = false;
   bool has_user_in_slot = false;

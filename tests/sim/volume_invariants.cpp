@@ -27,6 +27,12 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   }
   for (const state::Event& event : events) {
     const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event);
+    if (copy != nullptr && !copy->after && copy->before->is_host_path()) {  // released
+      std::erase_if(uses_, [&](const auto& use) {
+        return use.first.second == copy->before->name &&
+               use.second.board == owners_[copy->before->node_id];
+      });
+    }
     if (copy == nullptr || tables == nullptr || !board.node()->leads() || !copy->before ||
         !copy->after || !copy->before->stops_tasks() || copy->after->state != CopyState::kReleased)
       continue;
@@ -46,7 +52,7 @@ void VolumeInvariants::restored(const std::vector<const Board*>& found) {
     const auto copies = std::ranges::count_if(owners_, [&](const auto& one) {
       return one.second->runtime().volumes().contains(use.first.second);
     });
-    return std::ranges::count(found, use.second.board) == 0 ||
+    return volume.starts_with('/') || std::ranges::count(found, use.second.board) == 0 ||
            (copies > 1 && !use.second.board->runtime().has_open(volume, slot));
   });
 }
@@ -85,6 +91,8 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});
   if (last.board == nullptr || last.board == &board || released_.contains(last.copy)) return {};
+  if (opening.volume.name.starts_with('/'))
+    return "for " + slot + ", whose directory is on " + last.board->name();
   const auto& volumes = last.board->runtime().volumes();
   const auto old = volumes.find(opening.volume.name);
   if (old == volumes.end() || old->second.created_at != last.copy) return {};

@@ -171,7 +171,7 @@ bool Workload::clean_up() {
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     const auto waits_in_vain = [&](const auto& row) {
       const std::string& reason = row.second->status.err;
-      return state::needs_node(*row.second) && reason.starts_with("volume " + copy->name + " ") &&
+      return state::needs_node(*row.second) && reason.starts_with(copy->title() + " ") &&
              (!tables.node(copy->node_id) || reason.find("no copy is in use") != std::string::npos);
     };
     if (copy->state == CopyState::kReleased ||

@@ -6,7 +6,7 @@ if [[ ${1:-} == network ]]; then
   ./dev setup iperf3 >&2
   fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
 fi
-[[ ${1:-} != images && ${1:-} != exec ]] || fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
+[[ ${1:-} != card && ${1:-} != images && ${1:-} != exec ]] || fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
 [[ ${1:-} != move ]] || { fetch_rsync && fetch_example_programs; } || warn "cannot fetch rsync and PostgreSQL"
 [[ ${1:-} != store ]] || fetch_etcd || warn "cannot fetch etcd to compare with"
 if [[ ${1:-} == idle ]]; then

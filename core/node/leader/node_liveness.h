@@ -125,9 +125,10 @@ class NodeLiveness {
   void record_leave(NodeId node);
   // The node, which may be the leader's own, has registered with this Register::is_shutting_down.
   void set_shutting_down(NodeId node, bool is_shutting_down);
-  void record_inventory(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
+  void record_inventory(Instant now, NodeId node, const wire::VolumeInventory& inventory) {
     states_.set_has_inventory(node);
-    states_.set_mirrors(now, node, mirrors);
+    states_.set_mirrors(now, node, inventory.mirrors);
+    states_.set_paths(node, inventory.paths);
   }
   void set_link(const LinkState& link) {
     link_ = link;

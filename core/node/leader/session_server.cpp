@@ -119,7 +119,8 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     if (report.inventory) {
       orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
       orchestrator::record_mirrors(draft, from, *report.inventory);
-      liveness_.record_inventory(step.now, from, report.inventory->mirrors);
+      liveness_.record_inventory(step.now, from, *report.inventory);
+      orchestrator::record_host_paths(draft, from, report.inventory->paths);
     }
     if (report.images) orchestrator::record_images(draft, from, report.images->images);
     if (report.devices) orchestrator::record_devices(draft, from, *report.devices);

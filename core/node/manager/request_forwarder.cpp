@@ -134,14 +134,11 @@ std::map<uint64_t, RequestForwarder::Waiting>::iterator RequestForwarder::begin_
 
 void RequestForwarder::extend_deadline(Instant now, Waiting& waiting) const {
   if (now >= waiting.deadline && std::holds_alternative<PendingCommand>(waiting.what))
-    waiting.deadline = std::max(waiting.deadline, earlier(log_busy_until_, waiting.busy_deadline));
+    waiting.deadline = std::max(waiting.deadline, earlier(busy_until_, waiting.busy_deadline));
 }
 
 void RequestForwarder::advance(Step& step, Replica& replica,
                                const std::optional<Error>& service_error) {
-  if (replica.raft().log().last_index() > replica.applied_index() && replica.leader() &&
-      !service_error)
-    log_busy_until_ = step.now + kLeaderWaitTimeout;
   for (auto entry = begin_scan(step.now, replica); entry != waiting_.end();) {
     Waiting& waiting = entry->second;
     if (waiting.ready_at_index && replica.applied_index() >= *waiting.ready_at_index) {

@@ -21,8 +21,8 @@ constexpr Duration kLeaderWaitTimeout = seconds(3);
 // joiner waits 5 s longer, so that it never asks two managers at once.
 constexpr Duration kRequestTimeout = seconds(15);
 
-// While the log has entries that the managers' disks have not stored yet, a command waits up to this
-// long instead. Equal to kBusyDiskTimeout.
+// While the disk of a manager is busy, a command waits up to this long instead. Equal to
+// kBusyDiskTimeout.
 constexpr Duration kBusyRequestTimeout = seconds(60);
 
 // Delay before a refused read is retried. The leader has too many reads or no longer leads, and
@@ -56,6 +56,8 @@ class RequestForwarder {
   void join(Step& step, uint64_t connection, wire::JoinRequest request);
 
   void command_reply(Step& step, NodeId from, const CommandReply& reply);
+  // See DiskBusy. The next write must be late for a while before it causes such a message.
+  void disk_busy(Instant now) { busy_until_ = now + seconds(6); }
   // The command was not sent. It is sent again until its deadline.
   void command_unsent(Instant now, uint64_t request);
   void join_reply(Step& step, NodeId from, const wire::JoinReply& reply);
@@ -113,7 +115,7 @@ class RequestForwarder {
   std::map<uint64_t, Waiting> waiting_;  // key: this forwarder's own request number
   size_t command_bytes_ = 0;             // of waiting commands
   uint64_t last_request_;
-  Instant log_busy_until_{0};  // a little after the last time that the log had uncommitted entries
+  Instant busy_until_{0};
 
   // What advance() saw at its last call. While this stays the same, it looks only at new requests.
   uint64_t seen_request_ = 0;

@@ -43,6 +43,8 @@ class DiskMonitor {
   bool hangs() const { return std::holds_alternative<Hanging>(state_); }
   // Returns true if the disk hangs although its device works, only too slowly.
   bool is_overloaded() const { return hangs() && std::get<Hanging>(state_).is_overloaded; }
+  // Returns true if a write is late, and the device completes others.
+  bool is_busy(Instant now) const { return has_progress(now) && !hangs(); }
   bool has_failed() const { return std::holds_alternative<Failed>(state_); }
   // Why the disk accepts no writes; empty if it works.
   std::optional<std::string> error() const;

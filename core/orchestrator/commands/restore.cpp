@@ -131,7 +131,7 @@ Result<CommandResult> finish_restore(state::Draft& draft) {
   draft.put(std::move(cluster));
   for (const state::Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) {
     if (result.warnings.size() == kMaxRestoreWarnings) break;
-    const std::string place = "volume " + copy->name + " on " + state::hostname_of(draft, *copy);
+    const std::string place = copy->title() + " on " + state::hostname_of(draft, *copy);
     if (is_mirror_of_restored(draft, *copy))
       result.warnings.push_back(place + " was a mirror, and may be newer than the restored data");
     if (copy->state != CopyState::kBound) continue;

@@ -84,8 +84,8 @@ Labels changed_mirror_labels(const Labels& before, const Labels& after) {
 
 // Its card may be full or read-only, or no node may be able to run its tasks.
 bool cannot_move(const VolumeCopy& copy, const Node& owner) {
-  return !copy.move &&
-         (!copy.move_error.empty() || owner.spec.availability == NodeAvailability::kDrain);
+  return !copy.move && (copy.is_absent || !copy.move_error.empty() ||
+                        owner.spec.availability == NodeAvailability::kDrain);
 }
 
 }  // namespace
@@ -125,6 +125,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
   const auto refuse = [&](const std::string& why) {
     return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
   };
+  ES_CHECK(check_no_host_path(mounted_together(draft, copy)));
   if (state::newest_mirror(*copy) == nullptr) {
     return refuse(
         "has no complete mirror; restore it from a backup, or start without its data with "

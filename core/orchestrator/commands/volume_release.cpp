@@ -106,6 +106,11 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
 void warn_about_release(const state::Draft& draft, const state::Liveness& liveness,
                         const VolumeCopy& copy, std::vector<std::string>& warnings) {
   const std::string& hostname = state::hostname_of(draft, copy);
+  if (copy.is_host_path()) {
+    warnings.push_back(copy.title() + " stays on " + hostname +
+                       "; its tasks go to a node that has this path");
+    return;
+  }
   if (!draft.node(copy.node_id)) {
     warnings.push_back(
         hostname + " was removed and keeps its copy; if it joins again, the copy becomes volume " +
@@ -143,7 +148,7 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
       continue;
     }
     const bool has_mirror = state::newest_mirror(*copy) != nullptr;
-    warnings.push_back("volume " + copy->name + " stays on " + state::hostname_of(draft, *copy) +
+    warnings.push_back(copy->title() + " stays on " + state::hostname_of(draft, *copy) +
                        ", and tasks that mount it wait; to start them " +
                        (has_mirror ? "with its mirror, run `edgeswarm volume promote "
                                    : "without its data, run `edgeswarm volume release ") +

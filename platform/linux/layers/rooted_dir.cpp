@@ -51,6 +51,9 @@ os::FileHandle RootedDir::open_directory(int root, const std::string& path) cons
 }
 
 Result<std::string> RootedDir::clean(std::string_view path) {
+  // An archive writes a directory as "./PATH/".
+  if (path.starts_with("./")) path.remove_prefix(2);
+  if (path.ends_with('/')) path.remove_suffix(1);
   if (path.size() > kMaxPathBytes)
     return invalid("a path of " + std::to_string(path.size()) + " bytes is too long");
   if (path.find('\0') != path.npos) return invalid("a path has a zero byte in it");

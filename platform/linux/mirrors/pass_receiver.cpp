@@ -14,6 +14,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/volumes/host_paths.h"
 
 namespace es::mirrors {
 
@@ -176,6 +177,7 @@ Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& m
     state = MirrorState{hello.origin};
   }
   if (state->is_complete()) ES_CHECK(check_same_data(state->origin, hello.origin));
+  if (!state->is_complete()) ES_CHECK(volumes::check_keeps_owners(mirror.path()));
   ES_TRY(const layers::RootedDir root, layers::RootedDir::open(mirror.data_path()));
   return PassReceiver(stream, mirror, root, *state, cancellation).run(hello);
 }

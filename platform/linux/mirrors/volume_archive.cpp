@@ -108,8 +108,11 @@ class TreeBuilder {
 
 class VolumeUnpacker {
  public:
-  VolumeUnpacker(layers::ByteSource& archive, const layers::RootedDir& root)
-      : root_(root), tar_(archive) {}
+  // Without `root`, it writes nothing.
+  VolumeUnpacker(layers::ByteSource& archive, const layers::RootedDir* root)
+      : root_(root), tar_(archive) {
+    if (root != nullptr) builder_.emplace(*root);
+  }
 
   Status run() {
     for (TarEntry entry;;) {
@@ -119,11 +122,13 @@ class VolumeUnpacker {
     }
     if (!tar_.has_end_marker()) return invalid("not a complete tar archive: its end is missing");
     for (const auto& [path, attributes] : directories_)
-      ES_CHECK(builder_.apply(wire::decode<Record>(attributes).value()));
+      ES_CHECK(apply(wire::decode<Record>(attributes).value()));
     return {};
   }
 
  private:
+  Status apply(const Record& change) { return builder_ ? builder_->apply(change) : Status(); }
+
   Status add(const TarEntry& entry) {
     ES_TRY(const std::string path, layers::RootedDir::clean(entry.path));
     const auto kind = static_cast<size_t>(entry.kind);
@@ -137,9 +142,9 @@ class VolumeUnpacker {
     }
     if (change.type == S_IFCHR || change.type == S_IFBLK)
       change.target = std::to_string(makedev(entry.device_major, entry.device_minor));
-    if (change.type != S_IFDIR || !root_.directory(path).ok()) {
-      ES_CHECK(root_.create_parents(path));
-      ES_CHECK(builder_.apply(change));
+    if (root_ != nullptr && (change.type != S_IFDIR || !root_->directory(path).ok())) {
+      ES_CHECK(root_->create_parents(path));
+      ES_CHECK(apply(change));
       directories_.erase(path);
     }
     if (change.type == kHardLink) return {};
@@ -149,27 +154,27 @@ class VolumeUnpacker {
     change.attributes = {entry.mode, entry.uid, entry.gid, time, time};
     for (const auto& [name, value] : entry.xattrs)
       change.attributes.xattrs[replace_each(replace_each(name, "%3D", "="), "%25", "%")] = value;
-    if (change.type != S_IFDIR) return builder_.apply(change);
+    if (change.type != S_IFDIR) return apply(change);
     return budget_.take(IndexBudget::bytes_of(directories_[path] = wire::encode(change), {}));
   }
 
   Status fill(const std::string& path, uint64_t size) {
-    ES_CHECK(builder_.apply({.kind = Record::kResize, .path = path, .length = size}));
+    ES_CHECK(apply({.kind = Record::kResize, .path = path, .length = size}));
     for (;;) {
       ES_TRY(const layers::TarReader::Chunk chunk, tar_.content());
       if (chunk.bytes.empty()) return {};
       if (chunk.offset > size) return about_file(path, invalid("its map of holes is damaged"));
-      ES_CHECK(builder_.apply({.kind = Record::kWrite,
-                               .path = path,
-                               .offset = chunk.offset,
-                               .length = chunk.bytes.size(),
-                               .data = std::string(chunk.bytes)}));
+      ES_CHECK(apply({.kind = Record::kWrite,
+                      .path = path,
+                      .offset = chunk.offset,
+                      .length = chunk.bytes.size(),
+                      .data = std::string(chunk.bytes)}));
     }
   }
 
-  const layers::RootedDir& root_;
+  const layers::RootedDir* root_;
   layers::TarReader tar_;
-  TreeBuilder builder_{root_};
+  std::optional<TreeBuilder> builder_;
   Labels
       directories_;  // the encoded attributes, by path; they are set when nothing changes any more
   IndexBudget budget_;
@@ -217,10 +222,14 @@ Result<VolumeArchive::Member> VolumeArchive::describe(const std::string& path,
   return member;
 }
 
+Status check_volume_archive(layers::ByteSource& archive) {
+  return VolumeUnpacker(archive, nullptr).run();
+}
+
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root) {
   layers::Decompressor plain(archive);
   if (fchmod(root.descriptor(), 0755) != 0) return os::os_error("cannot prepare the volume");
-  ES_CHECK(VolumeUnpacker(plain, root).run());
+  ES_CHECK(VolumeUnpacker(plain, &root).run());
   ES_CHECK(layers::skip_all(plain));
   return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
 }

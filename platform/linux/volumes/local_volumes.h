@@ -52,6 +52,10 @@ class LocalVolumes final : public ports::Volumes {
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
 
+  // Call this every 10 s. It lists the volumes again if one is absent, or if their disk has come
+  // or gone.
+  void poll_disk();
+
   // For the jobs of other owners, which end before this object. Both block until `work` has run in
   // the queue. Errors: those of `work`; kLimit; kIo.
   using StoreWork = std::function<Status(const VolumeStore&)>;
@@ -79,6 +83,7 @@ class LocalVolumes final : public ports::Volumes {
   loop::Timer scan_timer_;                              // only after a failure
   std::map<TaskId, std::vector<std::string>> uses_;     // no list is empty
   uint64_t transfers_ = 0;
+  uint64_t device_ = 0;  // of the directory, at the last poll; 0 if it was gone
   loop::Mailbox results_;
   loop::Jobs disk_;  // last: its thread ends first
 };

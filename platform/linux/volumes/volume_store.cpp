@@ -22,6 +22,7 @@
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/volumes/copy_tree.h"
+#include "platform/linux/volumes/host_paths.h"
 #include "platform/linux/volumes/nfs_mount.h"
 
 namespace es::volumes {
@@ -163,10 +164,33 @@ Result<std::vector<Volume>> VolumeStore::list() const {
   for (const std::string& name : all) {
     if (holds_volume(directory_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
   }
+  for (const auto& [name, created_at] : index_.entries()) {
+    if (!std::ranges::binary_search(all, name)) volumes.push_back({name, {}, {}, created_at});
+  }
   return volumes;
 }
 
+// A disk that has dropped off the bus stays mounted, and fails every read.
 Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
+  std::map<std::string, WallTime> expected = index_.entries();
+  auto present = summarize_present();
+  const bool is_disk_gone = device_of(directory_) != device_of(directory_ + "/..") &&
+                            !present.ok() && present.error().code == Errc::kIo;
+  if (!present.ok() && (!is_disk_gone || expected.empty())) return present;
+  std::vector<VolumeSummary> all = std::move(present).value_or({});
+  for (const VolumeSummary& volume : all) {
+    const auto known = expected.extract(volume.name);
+    // On a full card, the volume is only unprotected.
+    if (volume.is_bindable && (!known || known.mapped() != volume.created_at))
+      (void)index_.add(volume.name, volume.created_at);
+  }
+  for (const auto& [name, created_at] : expected)
+    all.push_back({.name = name, .created_at = created_at, .is_absent = true});
+  std::ranges::sort(all, {}, &VolumeSummary::name);
+  return all;
+}
+
+Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
   ES_TRY(const std::vector<std::string> all, names());
   if (all.size() > kMaxVolumesPerNode)
     return Error{Errc::kLimit, directory_ + " has too many volumes; remove unused ones"};
@@ -187,7 +211,8 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
 }
 
 Result<Volume> VolumeStore::find(const std::string& name) const {
-  if (!check_volume_name(name).ok() || !holds_volume(directory_of(name)))
+  if (!check_volume_name(name).ok() ||
+      (!holds_volume(directory_of(name)) && !index_.contains(name)))
     return not_found("get " + shortened(name) + ": no such volume");
   return read_record(name);
 }
@@ -226,7 +251,13 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
     ES_CHECK(make_data_directory(directory_of(volume.name)));
     return found;
   }
-  ES_CHECK(check_count());
+  if (index_.contains(volume.name)) {
+    return unavailable(
+        "it is missing in " + directory_ +
+        "; connect its disk, or to start without its data, run `edgeswarm volume rm " +
+        volume.name + "` on this node");
+  }
+  ES_CHECK(check_can_add());
   if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));
   if (volume.is_tmpfs()) {
     ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
@@ -246,7 +277,10 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
   return volume;
 }
 
-Status VolumeStore::check_count() const {
+Status VolumeStore::check_can_add() const {
+  ES_CHECK(os::make_directories(directory_, 0700));
+  if (device_of(directory_) != device_of(directory_ + "/.."))
+    ES_CHECK(check_keeps_owners(directory_));
   ES_TRY(const std::vector<std::string> all, names());
   if (all.size() >= kMaxVolumesPerNode) {
     return Error{Errc::kLimit, "this node has reached its limit of " +
@@ -260,7 +294,7 @@ Status VolumeStore::move_in(const std::string& directory, const Volume& volume) 
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name)))
     return Error{Errc::kConflict, "this node already has a volume " + volume.name};
-  ES_CHECK(check_count());
+  ES_CHECK(check_can_add());
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
   ES_CHECK(save_volume(directory, volume));
   return os::rename_durably(directory, directory_of(volume.name));
@@ -271,6 +305,7 @@ Status VolumeStore::move_out(const std::string& name, const std::string& directo
   // The tasks of the volume may not have synced what they wrote.
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
+  ES_CHECK(index_.remove(name));
   return os::rename_durably(directory_of(name), directory);
 }
 
@@ -307,6 +342,7 @@ Status VolumeStore::check_device_not_released(const Volume& volume) const {
 Status VolumeStore::set_aside(const std::string& name, const std::string& new_name) const {
   ES_CHECK(check_volume_name(name));
   ES_CHECK(check_volume_name(new_name));
+  ES_CHECK(index_.remove(name));  // the next scan adds it again if it stays
   if (!holds_volume(directory_of(name)) || holds_volume(directory_of(new_name))) return {};
   Result<Volume> record = read_record(name);
   if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
@@ -331,7 +367,9 @@ Result<std::string> VolumeStore::empty_trash() const {
 }
 
 Result<uint64_t> VolumeStore::remove(const std::string& name) const {
-  if (!check_volume_name(name).ok() || !holds_volume(directory_of(name))) return uint64_t{0};
+  if (!check_volume_name(name).ok()) return uint64_t{0};
+  ES_CHECK(index_.remove(name));
+  if (!holds_volume(directory_of(name))) return uint64_t{0};
   const uint64_t before = free_bytes(directory_);
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
   umount2(nfs_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);

@@ -24,6 +24,7 @@
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
 #include "platform/linux/layers/packed_tree.h"
+#include "platform/linux/volumes/volume_index.h"
 
 namespace es::volumes {
 
@@ -37,13 +38,15 @@ struct InitialContents {
 class VolumeStore {
  public:
   // `directory`: absolute; created with the first volume.
-  explicit VolumeStore(std::string directory) : directory_(std::move(directory)) {}
+  explicit VolumeStore(std::string directory)
+      : directory_(std::move(directory)), index_(directory_ + ".index") {}
 
   Result<std::vector<Volume>> list() const;
   // Returns all named volumes, by name, or an error: the cluster takes a missing one for removed.
+  // Those that only the index has are absent.
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
-  // Errors: also kConflict for a volume with o=bind whose directory holds its released copy.
+  // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its released copy.
   Result<Volume> create(Volume volume, const InitialContents& contents = {}) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name) const;
@@ -75,7 +78,8 @@ class VolumeStore {
   std::string nfs_path(const std::string& name) const { return directory_ + "/.nfs/" + name; }
   Result<std::vector<std::string>> names() const;
   Result<Volume> read_record(const std::string& name) const;
-  Status check_count() const;
+  Result<std::vector<VolumeSummary>> summarize_present() const;
+  Status check_can_add() const;
   Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status fill(const std::string& name, int source) const;
@@ -83,6 +87,7 @@ class VolumeStore {
   Status mount_tmpfs(const Volume& volume, int source) const;
 
   const std::string directory_;
+  const VolumeIndex index_;
 };
 
 }  // namespace es::volumes

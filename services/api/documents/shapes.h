@@ -281,7 +281,7 @@ struct Shape<Service> {
 template <>
 struct Shape<ContainerStatus> {
   static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
-  static constexpr std::array<std::string_view, 2> kHidden{"Health", "Storage"};
+  static constexpr std::array<std::string_view, 3> kHidden{"Health", "Storage", "KeptVolumes"};
 };
 
 template <>

@@ -13,6 +13,8 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   out.state = copy.state;
   out.exists = copy.exists;
   out.is_former_mirror = copy.is_former_mirror();
+  out.is_set_aside = copy.is_set_aside();
+  out.is_absent = copy.is_absent;
   if (copy.is_mirrored()) {
     out.max_age_s = copy.mirror->max_age.ns / seconds(1).ns;
     out.freeze_timeout_s = static_cast<double>(copy.mirror->freeze_timeout.ns) / 1e9;

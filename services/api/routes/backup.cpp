@@ -101,6 +101,7 @@ void show_restore(const CallPtr& call) {
   schema::RestoreProgress out;
   out.cluster = tables.cluster()->id;
   out.is_in_progress = tables.cluster()->is_restoring;
+  out.backup = tables.cluster()->restored_from;
   for (const auto& [id, node] : tables.rows<Node>()) {
     if (id == self)
       out.is_self_confirmed = !node->is_unconfirmed;
@@ -117,6 +118,13 @@ NodeId node_parameter(const Call& call, std::string_view name) {
 
 void plan_restored_volume(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
+  const auto old =
+      state::copy_on(state::Draft(tables), call->argument(0), node_parameter(*call, "from"));
+  const auto is_restored = [&](const auto& one) {
+    return one->replaced_created_at != WallTime{} && (!old || one == old);
+  };
+  if (std::ranges::any_of(tables.copies_named(call->argument(0)), is_restored))
+    return call->reply(json::write(schema::RestorePlan{{}, true, {}, true}));
   ES_REPLY_TRY(
       const NodeId target, call,
       orchestrator::restore_target(state::Draft(tables), call->argument(0),

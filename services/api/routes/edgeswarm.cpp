@@ -43,8 +43,11 @@ void submit_for_warnings(const CallPtr& call, orchestrator::Command command) {
 // ?node= selects one of several copies.
 void release_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
-  if (const Status valid = check_volume_name(name); !valid.ok()) return call->fail(valid.error());
-  submit_for_warnings(call, orchestrator::ReleaseVolume{name, std::string(call->query("node"))});
+  if (const Status valid = check_volume_name(name); !valid.ok() && !name.starts_with('/'))
+    return call->fail(valid.error());
+  submit_for_warnings(
+      call, orchestrator::ReleaseVolume{name.starts_with('/') ? normalized_path(name) : name,
+                                        std::string(call->query("node"))});
 }
 
 // ?to= is the new node, and ?from= selects one of several copies. The response's ID is that of the

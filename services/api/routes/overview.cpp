@@ -98,7 +98,8 @@ void show_overview(const CallPtr& call) {
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kReleased &&
         (copy->is_mirrored() || copy->move || !copy->move_error.empty() ||
-         copy->is_former_mirror()))
+         copy->is_former_mirror() || copy->is_set_aside() ||
+         (copy->is_absent && copy->state == CopyState::kBound)))
       out.volumes.push_back(volume_overview(tables, *copy));
   }
   call->reply(json::write(out));

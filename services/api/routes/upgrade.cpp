@@ -44,7 +44,7 @@ void show_upgrade(const CallPtr& call) {
     const NodeDescription& one = node->description;
     out.nodes.push_back({one.hostname, one.engine_version, one.platform.architecture,
                          one.platform.variant, node->manager.has_value(), one.upgrade.bundle,
-                         upgrade_step(*call, tables.cluster()->upgrade, *node)});
+                         upgrade_step(*call, tables.cluster()->upgrade, *node), one.commit_time});
   }
   call->reply(json::write(out));
 }

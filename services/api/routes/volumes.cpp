@@ -43,6 +43,7 @@ class VolumeUsers {
     for (const Task& task : backends.tasks.local_tasks()) {
       for (const std::string& name : agent::named_volumes(task, node)) users_[name] = task.id;
       users_[anonymous_volume(task.id, 0)] = task.id;
+      users_[anonymous_volume(TaskId{task.service_id.bits}, 0)] = task.id;  // those that are kept
     }
   }
 
@@ -81,7 +82,9 @@ std::set<std::string> other_volume_names(const Backends& backends,
                                          const std::vector<Volume>& local) {
   std::set<std::string> names;
   if (const state::Tables* tables = backends.cluster.tables()) {
-    for (const auto& [id, copy] : tables->rows<VolumeCopy>()) names.insert(copy->name);
+    for (const auto& [id, copy] : tables->rows<VolumeCopy>()) {
+      if (!copy->is_host_path()) names.insert(copy->name);
+    }
   }
   for (const Volume& volume : local) names.erase(volume.name);
   return names;
@@ -170,6 +173,11 @@ Result<Volume> read_volume(const Call& call) {
   ES_CHECK(json::read(body, form, json::Path(unknown)));
   ES_CHECK(check_volume_driver(form.driver));
   ES_CHECK(check_labels(LabelPlace::kVolume, form.labels));
+  if (form.labels.contains(kMirrorLabel) && call.cluster.tables() == nullptr)
+    return Error{Errc::kPrecondition,
+                 "only a manager can order a mirror; create the volume without the label " +
+                     std::string(kMirrorLabel) +
+                     ", and add it with `edgeswarm volume update` on a manager"};
   if (const Json* spec = json::find_member(body, "ClusterVolumeSpec");
       spec != nullptr && !json::is_empty(*spec))
     return Error{Errc::kUnsupported, "cluster volumes are not supported yet"};

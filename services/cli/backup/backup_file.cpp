@@ -1,6 +1,7 @@
 #include "services/cli/backup/backup_file.h"
 
 #include "core/wire/codec.h"
+#include "platform/linux/mirrors/volume_archive.h"
 
 namespace es::cli::backup {
 
@@ -90,10 +91,20 @@ Result<std::string_view> BackupReader::next() {
 Result<Contents> verify(BackupReader reader) {
   ES_TRY(bool has_part, reader.next_part());
   ES_TRY(std::string state, layers::read_all(reader, kMaxStatePartBytes));
+  std::map<size_t, std::string> refusals;  // by the number of the part
   while (has_part) {
     ES_TRY(has_part, reader.next_part());
+    if (!has_part || reader.parts().back().part.kind != PartKind::kVolume) continue;
+    if (const Status checked = mirrors::check_volume_archive(reader); !checked.ok()) {
+      if (checked.error().code == Errc::kCorrupt) return checked.error();
+      refusals[reader.parts().size() - 1] = "it cannot be imported: " + checked.error().message;
+    }
   }
-  return Contents{std::move(state), reader.parts()};
+  Contents contents{std::move(state), reader.parts()};
+  for (auto& [number, refusal] : refusals) {
+    if (contents.parts[number].error.empty()) contents.parts[number].error = std::move(refusal);
+  }
+  return contents;
 }
 
 }  // namespace es::cli::backup

@@ -34,12 +34,14 @@ struct Part {
   NodeId node = {};  // that had the data
   std::string hostname = {};
   WallTime read_at = {};
-  Labels labels = {};  // of the volume
+  Labels labels = {};    // of the volume
+  bool is_bind = false;  // it is the directory of a volume with o=bind
 
   static constexpr auto fields() {
     return field_list(field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
                       field(3, "Node", &Part::node), field(4, "Hostname", &Part::hostname),
-                      field(5, "ReadAt", &Part::read_at), field(6, "Labels", &Part::labels));
+                      field(5, "ReadAt", &Part::read_at), field(6, "Labels", &Part::labels),
+                      field(7, "Bind", &Part::is_bind));
   }
   bool operator==(const Part&) const = default;
 };
@@ -102,7 +104,8 @@ struct Contents {
   std::vector<ListedPart> parts;  // the first is the state
 };
 
-// Reads and authenticates a whole backup. Errors: those of BackupReader; kLimit.
+// Reads and authenticates a whole backup. A volume that could not be imported gets an error, like an
+// incomplete one. Errors: those of BackupReader; kLimit.
 Result<Contents> verify(BackupReader reader);
 
 }  // namespace es::cli::backup

@@ -12,6 +12,7 @@ namespace es::cli::backup {
 struct Selection {
   bool has_images = false;
   bool has_volumes = false;
+  bool has_bind_volumes = false;  // also the directories of volumes with o=bind
 };
 
 // Errors: those of `out`, and of the request for the state.

@@ -34,14 +34,14 @@ class ClusterCopy {
 
   Status copy_state();
   Status copy_images();
-  Status copy_volumes();
+  Status copy_volumes(bool with_binds);
 
  private:
   // Writes the body of the response as `part`. Returns the error of the request; empty: none.
   // Unless `is_required`, a request that fails before its first byte leaves no part.
   Result<std::string> copy_response(EngineClient engine, const std::string& target, Part part,
                                     bool is_required);
-  Status copy_volume(const VolumeCopy& copy);
+  Status copy_volume(const VolumeCopy& copy, bool with_binds);
   // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
   // is down gets none.
   bool should_retry(const Part& part, const Error& error);
@@ -180,11 +180,12 @@ Status ClusterCopy::copy_images() {
   return {};
 }
 
-Status ClusterCopy::copy_volume(const VolumeCopy& copy) {
+Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
   const auto node = tables_.node(copy.node_id);
   Part part{PartKind::kVolume, copy.name, copy.node_id,
             node ? node->description.hostname : copy.hostname, console_.now()};
-  if (copy.has_options) {
+  if (copy.is_absent) return out_.add_failed_part(part, "it is missing on its node");
+  if (copy.is_host_path() || (copy.has_options && !with_binds)) {
     console_.err(skipped_volume_text(console_, part));
     return {};
   }
@@ -195,6 +196,11 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy) {
   if (!volume.ok()) return out_.add_failed_part(part, volume.error().message);
   for (const auto& [key, value] : value_at(*volume, "/Labels").items())
     part.labels[key] = text_of(value);
+  part.is_bind = copy.has_options;
+  if (part.is_bind && !Volume{{}, {}, {{"o", text_at(*volume, "/Options/o")}}}.is_bind()) {
+    console_.err(skipped_volume_text(console_, part));
+    return {};
+  }
   ES_CHECK(copy_response(EngineClient(endpoint_),
                          "/edgeswarm/v1" + path + "/export?node=" + copy.node_id.to_string(), part,
                          true));
@@ -202,11 +208,11 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy) {
 }
 
 // Bound copies come first, so that a restore gives them the first choice of a node.
-Status ClusterCopy::copy_volumes() {
+Status ClusterCopy::copy_volumes(bool with_binds) {
   for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
     for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
       const bool has_had_data = copy->exists || copy->is_missing || !copy->promoted_from.empty();
-      if (copy->state == state && has_had_data) ES_CHECK(copy_volume(*copy));
+      if (copy->state == state && has_had_data) ES_CHECK(copy_volume(*copy, with_binds));
     }
   }
   return {};
@@ -219,7 +225,7 @@ Status copy_cluster(const Console& console, const std::string& endpoint, Selecti
   ClusterCopy copy(console, endpoint, out);
   ES_CHECK(copy.copy_state());
   if (selection.has_images) ES_CHECK(copy.copy_images());
-  return selection.has_volumes ? copy.copy_volumes() : Status();
+  return selection.has_volumes ? copy.copy_volumes(selection.has_bind_volumes) : Status();
 }
 
 }  // namespace es::cli::backup

@@ -7,7 +7,11 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "core/state/tables.h"
+#include "core/model/unlock_key.h"
+#include "core/state/change.h"
+#include "core/state/draft.h"
+#include "core/wire/codec.h"
+#include "platform/linux/layers/layer_store.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/backup/summary.h"
 #include "services/cli/client/archives.h"
@@ -33,6 +37,36 @@ Error board_is_member() {
 Duration pause_polling() {
   poll(nullptr, 0, static_cast<int>(kRestorePollInterval.ms()));
   return kRestorePollInterval;
+}
+
+// Two backups of an idle cluster have the same state, but not the same time.
+std::string identity_of(const Contents& contents) {
+  return layers::digest_of(wire::encode(contents.parts.front().part) + contents.state);
+}
+
+Result<std::string> state_with_identity(state::Tables tables, const Contents& contents) {
+  state::Draft draft(tables);
+  Cluster cluster = *tables.cluster();
+  cluster.feature_level = kFeatureLevel;  // as the restore does; a lower one lacks the field
+  cluster.restored_from = identity_of(contents);
+  draft.put(std::move(cluster));
+  const state::Change change{{}, tables.cluster()->time_floor, draft.take_actions()};
+  if (const auto refused = tables.apply(tables.index() + 1, change).refused) return *refused;
+  return tables.snapshot();
+}
+
+// Returns nothing if the board is in no cluster.
+Result<std::optional<schema::RestoreProgress>> unfinished_restore(EngineClient engine) {
+  ES_TRY(const Json info, engine.get("/info"));
+  if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return {std::nullopt};
+  const auto status = read_as<schema::RestoreProgress>(engine.get(kRestoreTarget));
+  if (!status.ok() || !status->is_in_progress) return board_is_member();
+  return {*status};
+}
+
+Result<bool> is_locked(EngineClient engine) {
+  ES_TRY(const Json info, engine.get("/info"));
+  return text_at(info, "/Swarm/LocalNodeState") == "locked";
 }
 
 class Restorer {
@@ -61,6 +95,7 @@ class Restorer {
   Status await_survivors();
   Status import_volume(const Part& part, const std::string& name, const std::string& node);
   Status restore_volume(const ListedPart& listed);
+  Status import_beside(const ListedPart& listed, const std::string& reason);
 
   const Console& console_;
   const std::string& endpoint_;
@@ -124,14 +159,31 @@ Status Restorer::import_volume(const Part& part, const std::string& name, const 
   return {};
 }
 
+// The cluster works without this copy, so a card without room for it does not stop the restore.
+Status Restorer::import_beside(const ListedPart& listed, const std::string& reason) {
+  const Part& part = listed.part;
+  const std::string name =
+      part.name.substr(0, 200) + ".restored-" + short_id(part.node.to_string());
+  const Status imported = import_volume(part, name, "");
+  if (imported.ok() || imported.error().code == Errc::kConflict)
+    say("The backup's copy of " + listed.title() + " is on this node as volume " + name + ": " +
+        reason + ".");
+  else
+    warn("cannot import " + listed.title() + " (" + imported.error().message +
+         "), and it is not needed: " + reason + "; `edgeswarm backup extract` gets it");
+  return {};
+}
+
 Status Restorer::restore_volume(const ListedPart& listed) {
   const Part& part = listed.part;
+  if (part.is_bind) return import_beside(listed, "copy it to its directory yourself");
   const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
                              query({{"from", part.node.to_string()}});
   const auto plan = read_as<schema::RestorePlan>(engine().get(target));
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
-  if (!plan.ok()) {
-    say("Skipped " + listed.title() + ": " + plan.error().message + ".");
+  if (!plan.ok()) return import_beside(listed, plan.error().message);
+  if (plan->is_done) {
+    say("Restored " + listed.title() + " before.");
     return {};
   }
   const std::string& node = plan->node;
@@ -205,27 +257,36 @@ Status Restorer::finish(const Cluster& cluster) {
 
 }  // namespace
 
-Result<std::string> check_board(const std::string& endpoint) {
-  EngineClient engine(endpoint);
-  ES_TRY(const Json info, engine.get("/info"));
-  if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return std::string();
-  const auto status = read_as<schema::RestoreProgress>(engine.get(kRestoreTarget));
-  if (!status.ok() || !status->is_in_progress) return board_is_member();
-  return status->cluster.to_string();
+Status check_board(const std::string& endpoint) {
+  ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
+  if (!is_board_locked) ES_CHECK(unfinished_restore(EngineClient(endpoint)));
+  return {};
 }
 
 Status restore_cluster(const Console& console, const std::string& endpoint,
                        const RestoreOptions& options, const Contents& contents,
                        BackupReader& reader) {
   ES_TRY(const state::Tables tables, tables_of(contents));
-  ES_TRY(const std::string unfinished, check_board(endpoint));
+  // An interrupted restore has locked the board with the key of the backup.
+  ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
+  if (is_board_locked) {
+    const std::string& key = tables.cluster()->unlock_key;
+    if (key.empty() ||
+        !EngineClient(endpoint).post("/swarm/unlock", {{"UnlockKey", format_unlock_key(key)}}).ok())
+      return board_is_member();
+  }
+  ES_TRY(const auto unfinished, unfinished_restore(EngineClient(endpoint)));
   Restorer restorer(console, endpoint, options, contents, reader);
-  if (unfinished.empty())
-    ES_CHECK(restorer.send_state(contents.state));
-  else if (unfinished == tables.cluster()->id.to_string())
+  if (!unfinished) {
+    ES_TRY(const std::string state, state_with_identity(tables, contents));
+    ES_CHECK(restorer.send_state(state));
+  } else if (unfinished->backup == identity_of(contents)) {
     console.out("Continuing the restore that has not finished.\n");
-  else
-    return board_is_member();
+  } else {
+    return Error{Errc::kPrecondition,
+                 "this board has begun to restore another backup; run the command with that file, "
+                 "or begin again after `edgeswarm leave --force`"};
+  }
   for (const ListedPart& listed : contents.parts) {
     ES_TRY(const bool has_part, reader.next_part());
     if (!has_part || reader.parts().back().part != listed.part)

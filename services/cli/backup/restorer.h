@@ -19,9 +19,9 @@ struct RestoreOptions {
   bool keeps_going = false;  // finishes even if an image or a volume cannot be restored
 };
 
-// Returns the ID of the cluster whose restore has not finished on this board; empty if the board is
-// in no cluster. Errors: kPrecondition if it is in one otherwise; those of a request.
-Result<std::string> check_board(const std::string& endpoint);
+// Errors: kPrecondition if the board is in a cluster, unless it is locked or its restore has not
+// finished; those of a request.
+Status check_board(const std::string& endpoint);
 
 // `contents` is verified, and `reader` is at the start of the same file. After an error, the same
 // call continues the restore. Errors: those of check_board(), `reader` and the requests.

@@ -67,8 +67,13 @@ std::string incomplete_text(const ListedPart& listed) {
 }
 
 std::string skipped_volume_text(const Console& console, const Part& part) {
-  return paragraph(console, "WARNING: " + ListedPart{part}.title() +
-                                " has driver options; back up its device yourself");
+  if (part.name.starts_with('/'))
+    return paragraph(console, "WARNING: directory " + part.name + " of " + part.hostname +
+                                  " is not in the backup; back it up yourself");
+  return paragraph(
+      console,
+      "WARNING: " + ListedPart{part}.title() +
+          " has driver options; back up its device yourself, or for o=bind, add --bind-volumes");
 }
 
 std::string paragraph(const Console& console, const std::string& text) {

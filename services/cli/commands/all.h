@@ -107,6 +107,7 @@ Result<int> bundle_apply(Call& call);
 Result<int> upgrade_cluster(Call& call);
 
 Result<int> backup_create(Call& call);
+Result<int> backup_extract(Call& call);
 Result<int> backup_inspect(Call& call);
 Result<int> backup_restore(Call& call);
 

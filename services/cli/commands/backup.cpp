@@ -76,10 +76,14 @@ Result<int> backup_create(Call& call) {
   backup::declare_key_file(syntax, key_file);
   syntax.flag(selection.has_images, "images", "Add the loaded images of all nodes");
   syntax.flag(selection.has_volumes, "volumes", "Add the data of the named volumes of all nodes");
+  syntax.flag(selection.has_bind_volumes, "bind-volumes",
+              "Also add the directories of volumes with o=bind");
   syntax.text(directory, "data-dir", "DIR",
               "Read the data directory of a manager whose daemon does not start");
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
+    return syntax.usage_error("--bind-volumes needs --volumes, and does not work with --data-dir");
   const bool is_standard_output = paths[0] == "-";
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
@@ -135,6 +139,55 @@ Result<int> backup_inspect(Call& call) {
   call.console.out(backup::summary_text(call.console, contents, tables));
   if (warn_of_incomplete_parts(call.console, contents.parts) == 0) return kExitSuccess;
   return Error{Errc::kUnavailable, "the backup is intact and can be restored, but is incomplete"};
+}
+
+Result<int> backup_extract(Call& call) {
+  std::string key_file;
+  std::string node;
+  std::vector<std::string> words;
+  Syntax syntax(
+      call, {"backup extract site.backup shop_db shop_db.tar",
+             "backup extract -k site.key site.backup shop_db | edgeswarm volume import old_db"});
+  backup::declare_key_file(syntax, key_file);
+  syntax.text(node, "node", "NODE", "The node whose copy to extract, if there are several");
+  syntax.arguments(words, 2, 3);
+  if (const auto code = syntax.parse()) return *code;
+  const bool is_standard_output = words.size() == 2 || words[2] == "-";
+  if (is_standard_output && call.console.is_terminal)
+    return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
+
+  ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
+  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
+  std::vector<backup::ListedPart>& copies = contents.parts;
+  std::erase_if(copies, [&](const backup::ListedPart& one) {
+    return one.part.kind != backup::PartKind::kVolume || one.part.name != words[1] ||
+           !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
+  });
+  if (copies.empty())
+    return not_found("the backup has no such volume; see `edgeswarm backup inspect`");
+  if (copies.size() > 1)
+    return invalid("the backup has several copies of it; choose one with --node");
+  if (!copies[0].error.empty())
+    return Error{Errc::kUnavailable, backup::incomplete_text(copies[0])};
+
+  layers::FilePart source(from_start(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  backup::BackupReader reader(std::move(records));
+  do {
+    ES_TRY(const bool has_part, reader.next_part());
+    if (!has_part) return corrupt("the backup has changed while it was read");
+  } while (reader.parts().back().part != copies[0].part);
+  const auto write = [&](int output) -> Status {
+    for (;;) {
+      ES_TRY(const std::string_view chunk, reader.next());
+      if (chunk.empty()) return {};
+      if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
+    }
+  };
+  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write));
+  return kExitSuccess;
 }
 
 Result<int> backup_restore(Call& call) {

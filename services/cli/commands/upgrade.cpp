@@ -61,6 +61,23 @@ Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
   return {};  // the start of the upgrade then says what is missing
 }
 
+// Each node goes back to its own previous program. They differ if an upgrade has replaced another.
+Status check_one_version(EngineClient& engine) {
+  ES_TRY(const auto after, fetch_upgrade(engine));
+  std::map<std::string, std::vector<std::string>> names;  // by version
+  for (const schema::UpgradeNode& node : after.nodes) {
+    const bool has_time = node.commit_time != WallTime{};
+    if (node.step != schema::UpgradeStep::kDown)
+      names[node.version + (has_time ? " of " + json::rfc3339(node.commit_time) : "")].push_back(
+          node.name);
+  }
+  if (names.size() <= 1) return {};
+  std::string text = "the rollback has left the nodes on different versions";
+  for (const auto& [version, nodes] : names)
+    text += "; " + joined_with(nodes, ", ") + ": " + version;
+  return Error{Errc::kPrecondition, text + "; run `edgeswarm upgrade FILE` to give them one"};
+}
+
 }  // namespace
 
 Result<int> upgrade_cluster(Call& call) {
@@ -96,6 +113,7 @@ Result<int> upgrade_cluster(Call& call) {
   if (managers < 3)
     call.console.out("With fewer than three managers, commands pause briefly when one restarts.\n");
   if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, text_at(started, "/ID")));
+  if (!detaches && is_rollback) ES_CHECK(check_one_version(engine));
   return kExitSuccess;
 }
 

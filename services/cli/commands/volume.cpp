@@ -34,7 +34,9 @@ Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& cop
   std::string error = "the move was cancelled, or the volume was removed";
   for (const schema::VolumeOverview& copy : copies) {
     if (copy.state == CopyState::kReleased) continue;
-    if (copy.node_id.to_string() == target_id)
+    // One that a user has created there meanwhile is not bound.
+    if (copy.node_id.to_string() == target_id &&
+        (copy.state == CopyState::kBound || copies.size() == 1))
       return std::string(copy.exists ? "" : "waiting until " + target + " has taken over");
     if (copy.move_error) error = *copy.move_error + "; the volume stays on " + copy.node;
   }

@@ -77,7 +77,8 @@ bool has_remedy(const Json& task) {
 std::string preparation_obstacle(const Json& task) {
   const std::string message = text_at(task, "/Status/Message");
   const bool waits =
-      (text_at(task, "/Status/State") == "preparing" && message.starts_with("waiting")) ||
+      (message.starts_with("waiting") && text_at(task, "/Status/State") != "starting" &&
+       number_at(task, "/Status/ContainerStatus/PID") == 0) ||
       message.starts_with(kWaitPrefix);
   return waits ? message : "";
 }

@@ -12,6 +12,7 @@
 #include "services/cli/stack/changes.h"
 #include "services/cli/stack/definitions.h"
 #include "services/cli/stack/relative_binds.h"
+#include "services/cli/stack/shared_data.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -255,6 +256,7 @@ Status deploy_stack(const Console& console, EngineClient& engine, const std::str
   std::vector<StackObject> resolved = objects;
   ES_CHECK(resolve_binds(console, engine, stack, resolved));
   ES_CHECK(resolve_host_paths(engine, resolved));
+  label_shared_data(resolved);
   return deployment.run(resolved, options.prunes, options.is_dry_run);
 }
 

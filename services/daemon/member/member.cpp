@@ -4,6 +4,7 @@
 
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/sha256.h"
+#include "platform/linux/volumes/host_paths.h"
 
 namespace es::daemon {
 
@@ -137,6 +138,15 @@ void Member::describe(const crypto::NodeIdentity& identity) {
   hash.add(identity.key().to_pem().view());
   options_.node.description.tunnel_key =
       ports_.use_tunnel_key(crypto::Secret(crypto::view(hash.finish())));
+}
+
+void Member::scan_paths(std::vector<std::string> paths) {
+  path_scans_.start<HostPaths>(
+      [paths = std::move(paths)](const loop::Job&) { return volumes::examine_paths(paths); },
+      [this](Result<HostPaths> found) {
+        if (found.ok() && !node().has_left())
+          driver_->handle(node::PathsScanned{std::move(*found)});
+      });
 }
 
 void Member::node_statuses_changed() {

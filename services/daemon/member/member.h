@@ -134,6 +134,7 @@ class Member final : private driver::Host {
     ports_.image_distribution.exchange().peer_lost(peer);
   }
   void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
+  void scan_paths(std::vector<std::string> paths) override;
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;
@@ -174,6 +175,7 @@ class Member final : private driver::Host {
       ports_.post,
       ports_.cgroups,
       ports_.data_dir};
+  loop::Jobs path_scans_{ports_.post, 1};
   MemberStatistics statistics_;
   bool is_shutting_down_ = false;
   std::optional<Instant> leader_lost_at_ = ports_.loop.now();  // empty: a leader is known

@@ -171,6 +171,7 @@ void MemberSupervisor::poll_host() {
   member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
                          own_addresses(), data_ip_of(membership.data_path).value_or(""));
   member->pressure().poll_disks();
+  node_.containers.runtime()->volumes().poll_disk();
   node_.host.read_board();
   member->report_board(node_.host.description().board);
   reconcile_lock();

@@ -236,7 +236,6 @@ def test_database_without_managers(lab):
             query(client, "SELECT 1")
 
 
-@pytest.mark.xfail(strict=True, raises=SecondWriter, reason="a board that boots alone opens a volume that was promoted (issue 56)")
 def test_old_owner_boots_first(lab):
     """After a promotion and a power cut of the site, the old owner does not serve its old database while it is alone."""
     def mirrored_owner():

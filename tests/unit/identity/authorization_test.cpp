@@ -53,6 +53,9 @@ constexpr Row kTable[] = {
     {"AssignmentsAck", "-", "-", "wuml"},
     {"ClusterRestored", "uml", "uml", "uml"},
     {"SurvivorReport", "-", "-", "wuml"},
+    {"DiskBusy", "-", "ml", "ml"},
+    {"OwnershipQuery", "wuml", "wuml", "wuml"},
+    {"OwnershipReply", "wuml", "wuml", "wuml"},
     {"ImageSearch", "-", "wuml", "wuml"},
     {"ImagePoll", "ml", "ml", "ml"},
     {"ImageOffers", "wuml", "wuml", "wuml"},
@@ -100,7 +103,7 @@ TEST_CASE("every kind of message, sender and receiver") {
 }
 
 TEST_CASE("no sender may send a kind of message that this version does not know") {
-  for (const int kind : {0, 27, 64, 65, 82, 255}) {
+  for (const int kind : {0, 63, 64, 65, 82, 255}) {
     CAPTURE(kind);
     const auto unknown = static_cast<MessageKind>(kind);
     CHECK(rule_of(unknown) == nullptr);

@@ -1,0 +1,56 @@
+#include "core/model/host_path.h"
+
+#include <algorithm>
+
+namespace es {
+
+namespace {
+
+bool may_hold_data(const Mount& mount) {
+  if (mount.type != MountType::kBind) return false;
+  const std::string path = normalized_path(mount.source);
+  return !path.empty() &&
+         std::ranges::none_of(std::array{"/dev", "/proc", "/sys", "/run", "/var/run"},
+                              [&](const char* top) { return is_within(path, top); });
+}
+
+}  // namespace
+
+bool is_within(std::string_view path, std::string_view directory) {
+  return path.starts_with(directory) &&
+         (path.size() == directory.size() || path[directory.size()] == '/');
+}
+
+bool HostPath::holds_data() const {
+  if (kind == HostPathKind::kFile) return !is_within(path, "/etc") && !is_within(path, "/usr");
+  return kind < HostPathKind::kOther;
+}
+
+const HostPath* find_path(const HostPaths& paths, std::string_view path) {
+  const auto found = std::ranges::lower_bound(paths, path, {}, &HostPath::path);
+  return found != paths.end() && found->path == path ? &*found : nullptr;
+}
+
+bool has_bind_sources(const TaskSpec& spec) {
+  return std::ranges::any_of(spec.container.mounts, may_hold_data);
+}
+
+std::vector<BindSource> bind_sources(const TaskSpec& spec, const PlaceholderValues* values) {
+  std::vector<BindSource> sources;
+  for (const Mount& mount : spec.container.mounts) {
+    if (!may_hold_data(mount)) continue;
+    std::string source = mount.source;
+    if (source.find("{{") != source.npos) {
+      ContainerSpec container;
+      container.mounts = {mount};
+      if (values == nullptr || !replace_placeholders(container, *values).ok()) continue;
+      source = container.mounts.front().source;
+    }
+    sources.push_back({normalized_path(source), !mount.read_only});
+  }
+  return sources;
+}
+
+bool has_shared_binds(const TaskSpec& spec) { return spec.container.labels.contains(kBindsLabel); }
+
+}  // namespace es

@@ -1,0 +1,72 @@
+#pragma once
+// The sources of bind mounts. One that holds data ties its slot to its node, as a volume does
+// (docs/decisions/0061).
+
+#include <array>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/model/placeholders.h"
+#include "core/model/task_spec.h"
+
+namespace es {
+
+// With the value "shared": the bind mounts of the container are the same on all nodes.
+constexpr const char* kBindsLabel = "edgeswarm.binds";
+// Of a service: its first task waits a while for the service with this name to be created, because
+// they share data, and must go to a node that suits both.
+constexpr const char* kPlaceAfterLabel = "edgeswarm.place-after";
+constexpr uint32_t kHostPathsFeatureLevel = 10;
+// Bounds the paths that a node examines. Those beyond it tie no task.
+constexpr size_t kMaxHostPaths = 1'024;
+
+enum class HostPathKind : uint8_t {
+  kMissing = 0,
+  kDirectory = 1,
+  kFile = 2,
+  kOther = 3,  // a socket, a device, or anything on a network file system
+};
+constexpr auto enum_names(HostPathKind) {
+  using enum HostPathKind;
+  return std::array{EnumName{kMissing, "missing"}, EnumName{kDirectory, "directory"},
+                    EnumName{kFile, "file"}, EnumName{kOther, "other"}};
+}
+
+// What a node has found at a path.
+struct HostPath {
+  std::string path;
+  HostPathKind kind = HostPathKind::kMissing;
+
+  // A missing path counts, because it would be created as a directory.
+  bool holds_data() const;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind));
+  }
+  bool operator==(const HostPath&) const = default;
+};
+using HostPaths = std::vector<HostPath>;  // sorted by path
+
+// Returns null if the node has not examined the path.
+const HostPath* find_path(const HostPaths& paths, std::string_view path);
+
+// Returns true if `path` is `directory`, or is in it. Both are normalized.
+bool is_within(std::string_view path, std::string_view directory);
+
+struct BindSource {
+  std::string path;  // normalized
+  bool is_written = false;
+};
+
+// Returns true if bind_sources() may return something.
+bool has_bind_sources(const TaskSpec& spec);
+// Returns the sources of the bind mounts, except for the root and those in /dev, /proc, /sys and
+// /run. Without `values`, it leaves out those with placeholders.
+std::vector<BindSource> bind_sources(const TaskSpec& spec,
+                                     const PlaceholderValues* values = nullptr);
+// Returns true if the container has the label kBindsLabel.
+bool has_shared_binds(const TaskSpec& spec);
+
+}  // namespace es

@@ -1,0 +1,132 @@
+#include "core/placement/data_group.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/text.h"
+#include "core/model/host_path.h"
+#include "core/placement/filter.h"
+#include "core/state/new_task.h"
+#include "core/state/reservations.h"
+#include "core/state/volume_bindings.h"
+
+namespace es::placement {
+
+namespace {
+
+using state::Ref;
+
+// Bounds the work for one placement. Further services follow their own volumes, as without a group.
+constexpr size_t kMaxGroupServices = 64;
+
+bool may_be_grouped(const Service& service) {
+  const auto& replicated = service.spec.mode.replicated;
+  return state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1);
+}
+
+// A volume counts as a written path. The files of the system hold no data.
+std::vector<BindSource> data_of(const TaskSpec& spec) {
+  std::vector<BindSource> all =
+      has_shared_binds(spec) ? std::vector<BindSource>() : bind_sources(spec);
+  std::erase_if(all, [](const BindSource& one) {
+    return !HostPath{one.path, HostPathKind::kFile}.holds_data() || one.path.ends_with(".sock");
+  });
+  for (const Mount& mount : spec.container.mounts) {
+    if (mount.is_volume() && !mount.source.empty() &&
+        mount.source.find("{{") == std::string::npos &&
+        is_bindable({mount.source, mount.volume.labels, mount.volume.driver.options}))
+      all.push_back({mount.source, true});
+  }
+  return all;
+}
+
+bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>& second) {
+  return std::ranges::any_of(first, [&](const BindSource& a) {
+    return std::ranges::any_of(second, [&](const BindSource& b) {
+      return (a.is_written || b.is_written) &&
+             (is_within(a.path, b.path) || is_within(b.path, a.path));
+    });
+  });
+}
+
+// Returns the other services of the group, and adds all their data to `data`.
+std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId own,
+                                          std::vector<BindSource>& data) {
+  std::vector<Ref<Service>> group;
+  for (size_t known = SIZE_MAX; std::exchange(known, group.size()) != group.size();) {
+    for (const Ref<Service>& other : draft.services()) {
+      if (other->id == own || group.size() == kMaxGroupServices || !may_be_grouped(*other) ||
+          std::ranges::count(group, other) > 0)
+        continue;
+      const std::vector<BindSource> theirs = data_of(*other->spec.task);
+      if (!overlap(data, theirs)) continue;
+      group.push_back(other);
+      data.insert(data.end(), theirs.begin(), theirs.end());
+    }
+  }
+  return group;
+}
+
+bool fits_group(const state::Draft& draft, const Task& own, const std::vector<Ref<Service>>& group,
+                Candidate candidate) {
+  const auto add = [&](Task task) {
+    task.node_id = candidate.node->id;
+    task.status.state = TaskState::kAssigned;
+    candidate.drafted.add(task);
+  };
+  add(own);
+  return std::ranges::all_of(group, [&](const Ref<Service>& service) {
+    Task task = state::new_task_of(*service, {}, {});
+    task.slot = 1;
+    task.desired_state = TaskState::kRunning;
+    if (first_failure(request_for(draft, task), candidate, {Filter::kVolumes})) return false;
+    add(task);
+    return true;
+  });
+}
+
+}  // namespace
+
+std::string keep_with_group(const state::Draft& draft, const Task& task,
+                            const Candidates& candidates, std::vector<size_t>& passing) {
+  const Ref<Service> service = draft.service(task.service_id);
+  if (!service || candidates.all().size() < 2 || !may_be_grouped(*service)) return {};
+  std::vector<BindSource> data = data_of(*task.spec);
+  const std::vector<Ref<Service>> group =
+      data.empty() ? std::vector<Ref<Service>>() : others_in_group(draft, service->id, data);
+  if (group.empty()) return {};
+
+  // A node that takes no tasks holds nobody else, or a release would not free a slot.
+  std::set<size_t> homes;
+  const auto add_home = [&](NodeId node) {
+    if (const auto index = candidates.index_of(node);
+        index && candidates.all()[*index].is_available())
+      homes.insert(*index);
+  };
+  for (const BindSource& one : data) {
+    for (const Ref<VolumeCopy>& copy : draft.copies_named(one.path)) {
+      if (copy->state == CopyState::kBound) add_home(copy->move ? copy->move->to : copy->node_id);
+    }
+  }
+  std::vector<std::string> names;
+  for (const Ref<Service>& other : group) {
+    if (names.size() < 4) names.push_back(other->spec.name);
+    for (const Ref<Task>& one : draft.tasks_of_service(other->id)) {
+      if (state::holds_reservation(*one) && one->desired_state <= TaskState::kComplete)
+        add_home(one->node_id);
+    }
+  }
+  std::erase_if(passing, [&](size_t i) {
+    return homes.empty() ? !fits_group(draft, task, group, candidates.all()[i])
+                         : !homes.contains(i);
+  });
+  if (!passing.empty()) return {};
+  const std::string shared = "it shares data with " + joined_with(names, ", ");
+  if (homes.empty()) return shared + ", and no node can run them all";
+  const Candidate& home = candidates.all()[*homes.begin()];
+  const Request request = request_for(draft, task);
+  return shared + " on " + home.node->description.hostname + ", which " +
+         why_ineligible(first_failure(request, home).value_or(Filter::kVolumes), request, home);
+}
+
+}  // namespace es::placement

@@ -1,0 +1,19 @@
+#pragma once
+// DataGroup: the services that share data with one service, directly or through others. They must
+// run on one node, so the first of them chooses it for all (docs/decisions/0061). Services with
+// several replicas have a copy on each node, and are in no group.
+
+#include <string>
+#include <vector>
+
+#include "core/placement/candidate.h"
+#include "core/state/draft.h"
+
+namespace es::placement {
+
+// Removes those from `passing`, which are indexes into `candidates`, on which the task could not be
+// with its group. Returns the pending reason if none is left.
+std::string keep_with_group(const state::Draft& draft, const Task& task,
+                            const Candidates& candidates, std::vector<size_t>& passing);
+
+}  // namespace es::placement

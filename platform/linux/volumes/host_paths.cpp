@@ -1,0 +1,80 @@
+#include "platform/linux/volumes/host_paths.h"
+
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+
+#include "core/base/text.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::volumes {
+
+namespace {
+
+constexpr size_t kMaxMountListBytes = 4 << 20;
+
+// An automount (autofs) is not among them: it often hides a USB disk, and an access mounts that.
+bool is_network_type(std::string_view type) {
+  constexpr std::array<std::string_view, 10> kTypes{
+      "nfs", "nfs4",     "cifs",       "smb3",           "ceph",
+      "9p",  "virtiofs", "fuse.sshfs", "fuse.glusterfs", "fuse.rclone"};
+  return std::ranges::count(kTypes, type) > 0;
+}
+
+// The last mount above a path counts.
+bool is_on_network(std::string_view mounts, const std::string& path) {
+  bool is_network = false;
+  for (const std::string_view line : split_nonempty(mounts, '\n')) {
+    const auto [target, rest] = cut_at(cut_at(line, ' ').second, ' ');
+    if (is_within(path, target)) is_network = is_network_type(cut_at(rest, ' ').first);
+  }
+  return is_network;
+}
+
+HostPathKind kind_of(const std::string& path) {
+  constexpr unsigned kNfs = 0x6969, kSmb2 = 0xfe534d42, kCifs = 0xff534d42;
+  struct stat info{};
+  struct statfs disk{};
+  if (stat(path.c_str(), &info) != 0 || statfs(path.c_str(), &disk) != 0)
+    return HostPathKind::kMissing;
+  const auto type = static_cast<unsigned>(disk.f_type);  // a link or an automount may lead there
+  if (type == kNfs || type == kSmb2 || type == kCifs) return HostPathKind::kOther;
+  if (S_ISDIR(info.st_mode)) return HostPathKind::kDirectory;
+  return S_ISREG(info.st_mode) ? HostPathKind::kFile : HostPathKind::kOther;
+}
+
+}  // namespace
+
+HostPaths examine_paths(const std::vector<std::string>& paths) {
+  const std::string mounts =
+      os::read_small_file("/proc/self/mounts", kMaxMountListBytes).value_or("");
+  HostPaths found;
+  for (const std::string& path : paths)
+    found.push_back({path, is_on_network(mounts, path) ? HostPathKind::kOther : kind_of(path)});
+  return found;
+}
+
+Status check_keeps_owners(const std::string& directory) {
+  constexpr uid_t kOwner = 1;
+  constexpr mode_t kMode = 0640;
+  if (geteuid() != 0) return {};
+  std::string path = directory + "/.owners-XXXXXX";
+  const os::FileHandle file(mkstemp(path.data()));
+  if (!file) return os::os_error("cannot create a file in " + directory);
+  struct stat info{};
+  const bool keeps = fchown(file.get(), kOwner, kOwner) == 0 && fchmod(file.get(), kMode) == 0 &&
+                     fstat(file.get(), &info) == 0 && info.st_uid == kOwner &&
+                     (info.st_mode & 07777) == kMode;
+  unlink(path.c_str());
+  if (keeps) return {};
+  return Error{
+      Errc::kUnsupported,
+      "the file system of " + directory +
+          " cannot keep owners and modes, as FAT, exFAT and NTFS cannot; format it with ext4"};
+}
+
+}  // namespace es::volumes

@@ -1,0 +1,19 @@
+#pragma once
+// Examines the sources of bind mounts, and the file system that holds volumes.
+
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "core/model/host_path.h"
+
+namespace es::volumes {
+
+// Follows links, as a mount does. Blocks, but not for a file server that hangs. `paths` are sorted.
+HostPaths examine_paths(const std::vector<std::string>& paths);
+
+// Tries it with a file in `directory`. FAT refuses owners, and ntfs-3g accepts and ignores them.
+// Errors: kUnsupported, kIo.
+Status check_keeps_owners(const std::string& directory);
+
+}  // namespace es::volumes
