@@ -1,7 +1,9 @@
 #include "core/agent/agent.h"
 
 #include <algorithm>
+#include <functional>
 
+#include "core/agent/local_dependencies.h"
 #include "core/agent/local_restart.h"
 #include "core/agent/observed_status.h"
 #include "core/model/restart_policy.h"
@@ -118,7 +120,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
   bool has_work_offline = false;
   for (auto& [id, local] : controller_.tasks().assigned) {
     next = earlier(next, controller_.supervise_devices(now, wall, local));
-    next = earlier(next, reset_stable_streak(now, local));
+    next = std::min({next, reset_stable_streak(now, local), limit_dependency_wait(now, local)});
     if (auto text = local.preparation.take(now);
         text && local.container == ContainerPhase::kPreparing)
       update_status(wall, local, TaskState::kPreparing, std::move(*text));
@@ -190,20 +192,24 @@ Instant Agent::advance_shutdown(Instant now) {
   return kNever;
 }
 
-bool Agent::gets_traffic(TaskId id, bool according_to_leader) const {
-  if (is_shutting_down()) return false;
+LocalEndpoints::Traffic Agent::traffic_of(TaskId id,
+                                          LocalEndpoints::Traffic according_to_leader) const {
+  if (is_shutting_down()) return {};
   const auto known = tasks().find(id);
   if (known == tasks().end()) return according_to_leader;
   const LocalTask& local = known->second;
   if (!controller_.is_offline() && !local.task.may_resume()) return according_to_leader;
-  if (local.container != ContainerPhase::kRunning) return false;
+  if (!owns_process(local.container)) return {};
   // The saved state of an adopted container does not say whether it has passed its health check.
-  return is_serving(local.status) || (local.is_adopted && according_to_leader);
+  const bool is_running =
+      local.container == ContainerPhase::kRunning &&
+      (is_serving(local.status) || (local.is_adopted && according_to_leader.is_running));
+  return {is_running, !is_running && may_answer(local.task, local.status)};
 }
 
 void Agent::update_network(std::optional<UpdateNetwork> update) {
   if (!update) return;
-  endpoints_.correct(*update, [this](TaskId id, bool told) { return gets_traffic(id, told); });
+  endpoints_.correct(*update, std::bind_front(&Agent::traffic_of, this));
   effects_.push_back(std::move(*update));
 }
 
@@ -214,8 +220,7 @@ void Agent::update_endpoints() {
         return one.second.is_adopted && (is_shutting_down() || !owns_process(one.second.container));
       }))
     apply_saved_network();
-  auto update =
-      endpoints_.take_changes([this](TaskId id, bool told) { return gets_traffic(id, told); });
+  auto update = endpoints_.take_changes(std::bind_front(&Agent::traffic_of, this));
   if (update) effects_.push_back(std::move(*update));
 }
 

@@ -159,7 +159,7 @@ class Agent {
   bool collect_set(WallTime wall, const wire::Assignments& part);
   void supervise_offline(Instant now, WallTime wall, LocalTask& local, bool is_start_due);
   Instant advance_shutdown(Instant now);
-  bool gets_traffic(TaskId id, bool according_to_leader) const;
+  LocalEndpoints::Traffic traffic_of(TaskId id, LocalEndpoints::Traffic according_to_leader) const;
   void update_network(std::optional<UpdateNetwork> update);
   void update_endpoints();
   void apply_saved_network();

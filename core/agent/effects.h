@@ -132,6 +132,7 @@ struct UpdateNetwork {
 struct MarkNode {
   NodeId node;
   bool is_lost = false;
+  bool may_answer = false;  // although it is lost: no probe of its data path has failed
 };
 
 using Effect =

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/printable.h"
+#include "core/base/utf8.h"
 #include "core/model/limits.h"
 
 namespace es::agent {
@@ -38,15 +40,25 @@ std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_
   return check;
 }
 
-void HealthChecks::watch(TaskId task, HealthCheck check) {
+std::string last_output(const Health& health) {
+  constexpr size_t kMaxOutputBytes = 200;
+  std::string output = health.log.empty() ? "" : health.log.back().output;
+  std::ranges::replace_if(output, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
+  output.erase(output.find_last_not_of(' ') + 1);
+  return output.empty() ? "" : ": " + shortened(one_line(output), kMaxOutputBytes);
+}
+
+void HealthChecks::watch(TaskId task, HealthCheck check, bool is_advisory) {
   forget(task);
-  watched_.emplace(task, Watched{std::move(check)});
+  watched_.emplace(task, Watched{std::move(check), is_advisory});
   added_.insert(task);
 }
 
 void HealthChecks::stop(TaskId task) {
-  const Health* health = find(task);
-  if (health != nullptr && health->state != HealthState::kUnhealthy) forget(task);
+  const auto watched = watched_.find(task);
+  if (watched != watched_.end() &&
+      (watched->second.is_advisory || watched->second.health.state != HealthState::kUnhealthy))
+    forget(task);
 }
 
 void HealthChecks::forget(TaskId task) {
@@ -57,10 +69,14 @@ void HealthChecks::forget(TaskId task) {
   in_flight_.erase(task);
 }
 
-void HealthChecks::schedule(Instant now, TaskId task, Watched& watched) {
-  watched.due = watched.is_starting(now)
-                    ? std::min(now + watched.check.start_interval, watched.start_period_end)
-                    : now + watched.check.interval;
+void HealthChecks::schedule(Instant now, TaskId task, Watched& watched, Duration early_delay) {
+  const bool has_result = watched.health.state != HealthState::kStarting;
+  if (watched.due == watched.regular_due || has_result) {
+    watched.regular_due = watched.is_starting(now) ? std::min(now + watched.check.start_interval,
+                                                              watched.start_period_end)
+                                                   : now + watched.check.interval;
+  }
+  watched.due = has_result ? watched.regular_due : earlier(watched.regular_due, now + early_delay);
   waiting_.emplace(watched.due, task);
 }
 
@@ -68,7 +84,7 @@ Instant HealthChecks::tick(Instant now, std::vector<Effect>& effects) {
   for (const TaskId task : added_) {
     Watched& watched = watched_.at(task);
     watched.start_period_end = now + watched.check.start_period;
-    schedule(now, task, watched);
+    schedule(now, task, watched, {});
   }
   added_.clear();
   while (!waiting_.empty()) {
@@ -89,12 +105,13 @@ std::optional<HealthState> HealthChecks::record_probe(Instant now, TaskId task, 
   if (probe.exit_code == 0) {
     health.state = HealthState::kHealthy;
     health.failing_streak = 0;
-  } else if (!watched.is_starting(watched.due)) {
+  } else if (watched.due == watched.regular_due && !watched.is_starting(watched.due)) {
     if (++health.failing_streak >= watched.check.retries) health.state = HealthState::kUnhealthy;
   }
   if (health.log.size() == kMaxProbeLogEntries) health.log.erase(health.log.begin());
   health.log.push_back(std::move(probe));
-  if (health.state != HealthState::kUnhealthy) schedule(now, task, watched);
+  if (health.state != HealthState::kUnhealthy || watched.is_advisory)
+    schedule(now, task, watched, watched.early.next());
   return health.state == before ? std::nullopt : std::optional(health.state);
 }
 

@@ -38,6 +38,17 @@ bool must_wait_locally(const Task& task, const Dependency& dependency,
 
 }  // namespace
 
+Instant limit_dependency_wait(Instant now, LocalTask& local) {
+  const bool is_limited = local.container == ContainerPhase::kPrepared &&
+                          is_desired_to_work(local.task) &&
+                          (local.task.has_spec_run || is_interrupted(local.status)) &&
+                          local.task.spec->container.labels.contains(kDependsOnLabel);
+  local.dependency_deadline =
+      is_limited ? earlier(local.dependency_deadline, now + kMaxDependencyWait) : kNever;
+  local.ignores_dependencies = now >= local.dependency_deadline;
+  return local.ignores_dependencies ? kNever : local.dependency_deadline;
+}
+
 std::optional<std::string> local_dependency_to_wait_for(const Task& task,
                                                         const std::map<TaskId, LocalTask>& tasks) {
   for (const Dependency& dependency : dependencies_of(task.spec->container.labels)) {

@@ -10,6 +10,13 @@
 
 namespace es::agent {
 
+// Dependencies order starts, and must not spread an outage. So a task whose specification has run
+// before waits only this long.
+constexpr Duration kMaxDependencyWait = minutes(2);
+
+// Sets LocalTask::ignores_dependencies when that time has passed. Returns when to call it again.
+Instant limit_dependency_wait(Instant now, LocalTask& local);
+
 // Returns the status message of `task` if it must wait for one of `tasks`, those of the node.
 std::optional<std::string> local_dependency_to_wait_for(const Task& task,
                                                         const std::map<TaskId, LocalTask>& tasks);

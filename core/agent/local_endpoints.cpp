@@ -4,23 +4,28 @@
 
 namespace es::agent {
 
-void LocalEndpoints::correct(UpdateNetwork& update, const IsRunning& is_running) {
+bool LocalEndpoints::Own::follow(const TrafficOf& traffic_of) {
+  const Traffic before{endpoint.is_running, endpoint.is_fallback};
+  const Traffic current = traffic_of(endpoint.id, according_to_leader);
+  endpoint.is_running = current.is_running;
+  endpoint.is_fallback = current.is_fallback;
+  return current != before;
+}
+
+void LocalEndpoints::correct(UpdateNetwork& update, const TrafficOf& traffic_of) {
   for (const wire::NetworkStateId id : update.removed) own_.erase(TaskId{id.bits});
   for (wire::NetworkState& state : update.put) {
     auto* endpoint = std::get_if<wire::Endpoint>(&state);
     if (endpoint == nullptr || endpoint->node != self_) continue;
-    const bool according_to_leader = endpoint->is_running;
-    endpoint->is_running = is_running(endpoint->id, according_to_leader);
-    own_[endpoint->id] = {*endpoint, according_to_leader};
+    Own& own = own_[endpoint->id] = {*endpoint, {endpoint->is_running, endpoint->is_fallback}};
+    if (own.follow(traffic_of)) *endpoint = own.endpoint;
   }
 }
 
-std::optional<UpdateNetwork> LocalEndpoints::take_changes(const IsRunning& is_running) {
+std::optional<UpdateNetwork> LocalEndpoints::take_changes(const TrafficOf& traffic_of) {
   UpdateNetwork update;
   for (auto& [id, own] : own_) {
-    const bool current = is_running(id, own.according_to_leader);
-    if (std::exchange(own.endpoint.is_running, current) != current)
-      update.put.emplace_back(own.endpoint);
+    if (own.follow(traffic_of)) update.put.emplace_back(own.endpoint);
   }
   return update.put.empty() ? std::nullopt : std::optional(std::move(update));
 }

@@ -13,20 +13,28 @@ namespace es::agent {
 
 class LocalEndpoints {
  public:
-  // Returns whether the task gets traffic. `according_to_leader` is its Endpoint::is_running.
-  using IsRunning = std::function<bool(TaskId task, bool according_to_leader)>;
+  // The members of wire::Endpoint with these names.
+  struct Traffic {
+    bool is_running = false;
+    bool is_fallback = false;
+    bool operator==(const Traffic&) const = default;
+  };
+  using TrafficOf = std::function<Traffic(TaskId task, Traffic according_to_leader)>;
 
   explicit LocalEndpoints(NodeId self) : self_(self) {}
 
   // Call this with each update for the data plane. Corrects the endpoints of this node in it.
-  void correct(UpdateNetwork& update, const IsRunning& is_running);
-  // Returns the endpoints for which `is_running` has changed since, if there are any.
-  std::optional<UpdateNetwork> take_changes(const IsRunning& is_running);
+  void correct(UpdateNetwork& update, const TrafficOf& traffic_of);
+  // Returns the endpoints for which `traffic_of` has changed since, if there are any.
+  std::optional<UpdateNetwork> take_changes(const TrafficOf& traffic_of);
 
  private:
   struct Own {
     wire::Endpoint endpoint;  // as the data plane has it
-    bool according_to_leader = false;
+    Traffic according_to_leader;
+
+    // Returns true if `endpoint` has changed.
+    bool follow(const TrafficOf& traffic_of);
   };
 
   NodeId self_;

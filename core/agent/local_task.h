@@ -58,7 +58,8 @@ struct TaskDevices {
   // NodeDevices::fingerprint() at the start of the container. 0 for a task that runs only once, and
   // when it is decided what the container's end means; until then, the end is not reported.
   uint64_t fingerprint = 0;
-  bool are_lost = false;  // they have changed while the container ran
+  bool were_absent = false;   // one was missing while the container ran
+  bool are_replaced = false;  // all are there, but not as the container has them
   Instant kill_at = kNever;
   Instant report_at = kNever;
 };
@@ -86,6 +87,10 @@ struct LocalTask {
   Instant waiting_since = kNever;
   Instant stable_at = kNever;
   std::vector<Instant> restarted_at;  // only for a policy with a window
+
+  // See limit_dependency_wait().
+  Instant dependency_deadline = kNever;
+  bool ignores_dependencies = false;
 
   PreparationMessage preparation = {};
   TaskDevices devices = {};

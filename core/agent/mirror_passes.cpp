@@ -77,6 +77,7 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
     mirror.error = shortened(result->error().message, kMaxPassErrorBytes);
     // While a move waits for the next attempt with its tasks stopped, the service would be down.
     mirror.failures = mirror.stops_tasks() ? kMaxMoveAttempts : mirror.failures + 1;
+    mirror.refusals += result->error().code != Errc::kUnavailable;
     const Duration backoff = mirror.backoff.next();
     mirror.due =
         now + (mirror.assigned.move
@@ -175,7 +176,7 @@ std::vector<wire::MoveReport> MirrorPasses::move_reports() const {
 std::vector<VolumeMirrorId> MirrorPasses::failing() const {
   std::vector<VolumeMirrorId> all;
   for (const auto& [id, mirror] : mirrors_) {
-    if (!mirror.assigned.move && mirror.failures >= kMaxMirrorFailures) all.push_back(id);
+    if (!mirror.assigned.move && mirror.refusals >= kMaxMirrorFailures) all.push_back(id);
   }
   return all;
 }

@@ -27,7 +27,8 @@ constexpr Duration kMaxLongPassBackoff = hours(12);
 // While its tasks still run. Together with the backoff, this outlasts a reboot of the target.
 constexpr uint32_t kMaxMoveAttempts = 8;
 
-// After this many failures in a row, the leader looks for another node for the mirror.
+// After this many failures in a row, the leader looks for another node for the mirror. Those for lack
+// of a link do not count: a node that is down gets more time.
 constexpr uint32_t kMaxMirrorFailures = 6;
 
 using IsVolumeOpen = std::function<bool(const std::string& name)>;
@@ -66,6 +67,7 @@ class MirrorPasses {
     Instant interim_due = {};
     Backoff backoff{kMinPassBackoff, kMaxPassBackoff};
     uint32_t failures = 0;   // in a row
+    uint32_t refusals = 0;   // those of them that reached the node
     std::string error = {};  // of the last pass
 
     bool stops_tasks() const {

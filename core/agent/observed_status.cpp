@@ -35,8 +35,11 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
   if (is_restart && wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "a client requested a restart", {},
                   TaskReason::kRestartRequested);
-  } else if (is_unhealthy(local.status)) {  // even if a rollback has shut it down meanwhile
-    update_status(wall, local, TaskState::kFailed, "started", "task: unhealthy container");
+  } else if (is_stopped_as_unhealthy(local.task, local.status)) {  // even after a rollback
+    const std::string& message = local.status.message;  // it ends with the output of the check
+    update_status(
+        wall, local, TaskState::kFailed, "started",
+        "task: unhealthy container" + message.substr(std::min(message.find(':'), message.size())));
   } else if (!wants_to_run(local.task)) {
     update_status(wall, local, TaskState::kShutdown, "shutdown");
   } else if (!local.eviction_reason.empty() && exit.exit_code != 0) {

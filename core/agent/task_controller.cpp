@@ -17,7 +17,7 @@ namespace {
 // A program often ends because its device is gone, before the host has said so. So the end of a
 // container with devices is reported this much later. Must exceed the time until the next scan.
 constexpr Duration kDeviceExitDelay = seconds(1);
-// The grace period of a container that has lost a device, unless its service sets one. With the
+// The grace period of a container whose device has returned, unless its service sets one. With the
 // usual 10 s, a program that ignores the stop signal would follow its device too late.
 constexpr Duration kDeviceGracePeriod = seconds(2);
 
@@ -97,6 +97,7 @@ void TaskController::accept(WallTime wall, const Task& task) {
     // Until the leader has decided about a disconnected task, its container stays as it is.
     local.task.connectivity = task.connectivity;
     local.task.waits_for = task.waits_for;
+    local.task.has_spec_run = task.has_spec_run;
     if (!task.may_resume()) local.task.desired_state = task.desired_state;
     adopt_terminal_status(local, task.status);
     if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
@@ -182,7 +183,7 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
         start(wall, local);
       break;
     case ContainerPhase::kRunning:  // an earlier daemon may have begun to stop it
-      if (is_unhealthy(local.status)) request_stop(wall, local);
+      if (is_stopped_as_unhealthy(local.task, local.status)) request_stop(wall, local);
       break;
     default:
       break;
@@ -191,10 +192,10 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
 
 // Returns what a prepared task waits for; nothing if it can start.
 std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& local) const {
-  if (is_offline_) {
+  if (is_offline_ && !local.ignores_dependencies) {
     if (auto dependency = local_dependency_to_wait_for(local.task, tasks_.assigned))
       return dependency;
-  } else if (!local.task.waits_for.empty()) {
+  } else if (!local.task.waits_for.empty() && !local.ignores_dependencies) {
     return local.task.waits_for;
   }
   for (const std::string& volume : local.volumes) {
@@ -333,7 +334,7 @@ void TaskController::on_started(WallTime wall, LocalTask& local,
   local.status.container.storage = container.storage;
   if (container.health_check) {
     if (local.container == ContainerPhase::kRunning)
-      health_.watch(local.task.id, *container.health_check);
+      health_.watch(local.task.id, *container.health_check, has_advisory_health(local.task));
     update_status(wall, local, TaskState::kStarting, "waiting for the health check");
     adopt_running_status(wall, local);
   } else {
@@ -363,12 +364,15 @@ void TaskController::probed(Instant now, WallTime wall, TaskId id, Probe probe) 
   if (std::exchange(local.status.container.health, *state) != *state) local.mark_unreported();
   if (state == HealthState::kHealthy)
     return update_status(wall, local, TaskState::kRunning, "started");
+  const std::string output = last_output(*health_.find(id));
+  if (has_advisory_health(local.task))
+    return update_status(wall, local, local.status.state, "its health check fails" + output);
   const int64_t failures = health_.find(id)->failing_streak;
   log_decision("stopping an unhealthy task", local.task,
                "consecutive failures of its health check: " + std::to_string(failures));
   // The task gets no new connections from now on. It fails only when its processes have ended,
   // because it holds its slot and its reservations until then.
-  update_status(wall, local, local.status.state, "stopping the unhealthy container");
+  update_status(wall, local, local.status.state, "stopping the unhealthy container" + output);
   save(local);
   request_stop(wall, local);
 }
@@ -416,9 +420,13 @@ Instant TaskController::supervise_devices(Instant now, WallTime wall, LocalTask&
   TaskDevices& devices = local.devices;
   if (devices.fingerprint == 0) return kNever;
   const uint64_t present = devices_.fingerprint(devices.named);
-  const bool has_changed = present != 0 && present != devices.fingerprint;
+  const bool is_absent =
+      present != 0 && unreported_device(devices_.inventory(), devices.named) != nullptr;
+  devices.were_absent = devices.were_absent || is_absent;
+  const bool has_changed = devices.were_absent || (present != 0 && present != devices.fingerprint);
   if (owns_process(local.container)) {
-    if (has_changed && !std::exchange(devices.are_lost, true)) {
+    // Without the device, the program may still do its other work.
+    if (has_changed && present != 0 && !is_absent && !std::exchange(devices.are_replaced, true)) {
       if (!local.task.spec->container.stop_grace_period) devices.kill_at = now + kDeviceGracePeriod;
       if (local.container != ContainerPhase::kStopping) stop_container(local);
     }
@@ -428,7 +436,7 @@ Instant TaskController::supervise_devices(Instant now, WallTime wall, LocalTask&
   }
   const bool has_ended = is_terminal(local.status.state) && wants_to_run(local.task) &&
                          !is_terminal(local.task.status.state);
-  const bool restarts = has_ended && (has_changed || devices.are_lost);
+  const bool restarts = has_ended && (has_changed || devices.are_replaced);
   devices.report_at = earlier(devices.report_at, now + kDeviceExitDelay);
   if (has_ended && !restarts && now < devices.report_at) return devices.report_at;
   devices = {std::move(devices.named)};

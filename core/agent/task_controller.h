@@ -72,7 +72,7 @@ class TaskController {
   void probed(Instant now, WallTime wall, TaskId id, Probe probe);
   void request_restart(TaskId id);
 
-  // Replaces the task's container if its devices have changed. That needs no leader, and is no
+  // Replaces the task's container if its devices have returned or changed. That needs no leader, and is no
   // failure of the task (docs/decisions/0045). Returns when to call it again.
   Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
   // Removes the image and the health state of a container that has ended, so that the task can get a

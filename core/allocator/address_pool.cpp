@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "core/model/static_address.h"
 #include "core/state/addresses.h"
 
 namespace es::allocator {
@@ -44,11 +45,13 @@ std::optional<uint32_t> AddressPool::allocate(const Network& network, uint32_t l
   const uint32_t first_usable = std::max(range.address, network.subnet.address + 2);
   const uint32_t last_usable = std::min(range.last(), network.subnet.last() - 1);
   if (first_usable > last_usable) return std::nullopt;
+  const std::vector<uint32_t> reserved = addresses_in(network.spec.labels, kReservedAddressesLabel);
   const uint32_t count = last_usable - first_usable + 1;
   uint32_t next = last < first_usable || last >= last_usable ? first_usable : last + 1;
   for (uint32_t i = 0; i < count; ++i) {
     const Key candidate{network.id, next};
-    if (next != network.spec.gateway && !is_allocated(candidate)) {
+    if (next != network.spec.gateway && !is_allocated(candidate) &&
+        std::ranges::count(reserved, next) == 0) {
       allocated_.insert(candidate);
       return next;
     }

@@ -20,8 +20,12 @@ class AddressPool {
 
   // Allocates the first free address after `last`, wrapping around to the start of the range.
   // Returns nothing if none is left. The first two addresses of the subnet, the last one and the
-  // gateway are never allocated.
+  // gateway are never allocated, and neither are those that the network reserves.
   std::optional<uint32_t> allocate(const Network& network, uint32_t last);
+  // Allocates this address. Returns false if it is in use.
+  bool take(const Network& network, uint32_t address) {
+    return !is_allocated({network.id, address}) && allocated_.insert({network.id, address}).second;
+  }
 
  private:
   using Key = std::pair<NetworkId, uint32_t>;

@@ -10,6 +10,7 @@
 #include "core/allocator/address_pool.h"
 #include "core/allocator/ports.h"
 #include "core/allocator/subnet.h"
+#include "core/model/static_address.h"
 
 namespace es::allocator {
 
@@ -95,6 +96,35 @@ uint32_t highest_in_use(const Draft& draft, const Network& network) {
 
 }  // namespace
 
+Status check_static_addresses(const Draft& draft, ServiceId id, const ServiceSpec& spec) {
+  const std::vector<Ref<Network>> networks = existing_networks(draft, *spec.task);
+  for (const uint32_t address : addresses_in(spec.labels, kAddressesLabel)) {
+    const std::string subject = "address " + ipv4_text(address);
+    const auto found = std::ranges::find_if(networks, [&](const Ref<Network>& one) {
+      return static_address_in(*one, spec.labels) == address;
+    });
+    if (found == networks.end())
+      return invalid(subject +
+                     " is no host address in a network of the service, or its second one there; "
+                     "give the network that subnet");
+    if (spec.endpoint && spec.endpoint->mode == kDnsRoundRobinMode)
+      return invalid(subject + " needs the endpoint mode vip");
+    const auto has_it = [&](const Ref<Service>& one) {
+      return std::ranges::count(one->endpoint.vips, address, &NetworkAddress::address) > 0;
+    };
+    if (const Ref<Service> own = draft.service(id); own && has_it(own)) continue;
+    const auto wants_it = [&](const Ref<Service>& other) {
+      return other->id != id && static_address_in(**found, other->spec.labels) == address;
+    };
+    if (std::ranges::any_of(draft.services(), wants_it) ||
+        !AddressPool(draft).take(**found, address))
+      return Error{Errc::kConflict,
+                   subject + " is in use in network " + (*found)->spec.name +
+                       "; choose another one, or remove the stack, and deploy it again"};
+  }
+  return {};
+}
+
 void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
   if (!draft.base().cluster()) return;
   std::vector<Ref<Node>> nodes;
@@ -156,9 +186,11 @@ ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& po
   for (const Ref<Network>& network : vip_networks(draft, service, endpoint)) {
     const auto& before = service.endpoint.vips;
     const auto kept = std::ranges::find(before, network->id, &NetworkAddress::network);
-    if (kept != before.end()) {
+    std::optional<uint32_t> address = static_address_in(*network, service.spec.labels);
+    if (address && !pool.take(*network, *address)) address.reset();
+    if (!address && kept != before.end()) {
       endpoint.vips.push_back(*kept);
-    } else if (const auto address = allocate_address(draft, pool, *network)) {
+    } else if (address || (address = allocate_address(draft, pool, *network))) {
       NetworkAddress& vip = endpoint.vips.emplace_back(address_in(*network, *address));
       vip.prefix_bits = static_cast<uint16_t>(network->subnet.prefix_bits);
       if (network->spec.ingress) vip.ipv6_prefix = 0;

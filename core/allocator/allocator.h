@@ -17,6 +17,10 @@ namespace es::allocator {
 
 class AddressPool;
 
+// Checks that the service can have the addresses of its label kAddressesLabel. `id` is empty for a
+// new service. Errors: kInvalid; kConflict if one is in use.
+Status check_static_addresses(const state::Draft& draft, ServiceId id, const ServiceSpec& spec);
+
 class Allocator {
  public:
   // Call this on the draft after the scheduler. A task that gets a node also gets its addresses. If

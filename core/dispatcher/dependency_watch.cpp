@@ -6,6 +6,7 @@
 
 #include "core/model/job_schedule.h"
 #include "core/model/stack.h"
+#include "core/state/reservations.h"
 
 namespace es::dispatcher {
 
@@ -93,11 +94,13 @@ void DependencyWatch::on_event(const state::Event& event) {
   if (const auto* node = std::get_if<state::Altered<Node>>(&event); node && node->removed()) {
     unconfirmed_.erase(node->before->id);
     ready_.erase(node->before->id);
+    down_.erase(node->before->id);
     registered_.erase(node->before->id);
   }
   has_changed_ = has_changed_ || std::holds_alternative<state::Altered<Task>>(event) ||
                  std::holds_alternative<state::Altered<Service>>(event);
   reasons_.clear();
+  specs_run_.clear();
 }
 
 void DependencyWatch::session_opened(const state::Tables& tables, NodeId node) {
@@ -146,16 +149,47 @@ std::string DependencyWatch::unmet_reason(const state::Tables& tables,
   return reason;
 }
 
+bool DependencyWatch::has_spec_run(const state::Tables& tables, const Task& task) {
+  const auto [known, is_new] = specs_run_.try_emplace({task.service_id, task.spec_version});
+  if (is_new) {
+    known->second =
+        std::ranges::any_of(tables.tasks_of_service(task.service_id), [&](const auto& other) {
+          // After a reboot, a task that waits to start again has no container ID.
+          return (!other->status.container.container_id.empty() ||
+                  other->status.state == TaskState::kRunning) &&
+                 other->spec == task.spec;
+        });
+  }
+  return known->second;
+}
+
+// Returns true if the service has a task on a node that is down, and none that starts elsewhere.
+bool DependencyWatch::is_on_lost_nodes(const state::Tables& tables,
+                                       const std::string& service) const {
+  const state::Ref<Service> found = tables.service_by_name(service);
+  bool has_lost_task = false;
+  for (const state::Ref<Task>& task : tables.tasks_of_service(found->id)) {
+    if (!state::holds_reservation(*task)) continue;
+    const bool is_lost =
+        down_.contains(task->node_id) || (task->may_resume() && !ready_.contains(task->node_id));
+    if (!is_lost && task->desired_state <= TaskState::kComplete) return false;
+    has_lost_task = has_lost_task || is_lost;
+  }
+  return has_lost_task;
+}
+
 // A dependency with an obstacle is named first, because the user must act on it.
 const std::string& DependencyWatch::reason_for(const state::Tables& tables, const Task& task) {
   const Labels& labels = task.spec->container.labels;
-  const bool starts_again = task.attempt > 0 || task.status.state >= TaskState::kRunning;
+  const bool starts_again = has_spec_run(tables, task);
   const auto [known, is_new] =
       reasons_.try_emplace({std::string(label_value(labels, kDependsOnLabel)), starts_again});
   std::string& reason = known->second;
   if (!is_new) return reason;
   for (const Dependency& dependency : dependencies_of(labels)) {
-    if (starts_again && !delays_restarts(tables, dependency.service)) continue;
+    if (starts_again && (!delays_restarts(tables, dependency.service) ||
+                         is_on_lost_nodes(tables, dependency.service)))
+      continue;
     std::string one = unmet_reason(tables, dependency);
     const bool has_obstacle = one.find(kWaitObstacle) != std::string::npos;
     if (reason.empty() || has_obstacle) reason = std::move(one);
@@ -165,8 +199,9 @@ const std::string& DependencyWatch::reason_for(const state::Tables& tables, cons
 }
 
 Task DependencyWatch::annotated(const state::Tables& tables, Task task) {
-  if (task.spec->container.labels.contains(kDependsOnLabel))
-    task.waits_for = sent_[task.id] = reason_for(tables, task);
+  if (!task.spec->container.labels.contains(kDependsOnLabel)) return task;
+  task.waits_for = sent_[task.id] = reason_for(tables, task);
+  task.has_spec_run = has_spec_run(tables, task);
   return task;
 }
 
@@ -178,11 +213,16 @@ std::vector<state::Ref<Task>> DependencyWatch::outdated(const state::Tables& tab
       ready_.insert(node);
     else
       ready_.erase(node);
+    if (liveness.of(node) == NodeState::kDown)
+      down_.insert(node);
+    else
+      down_.erase(node);
     has_changed_ = true;
   }
   std::vector<state::Ref<Task>> tasks;
   if (!std::exchange(has_changed_, false)) return tasks;
   reasons_.clear();
+  specs_run_.clear();
   for (auto sent = sent_.begin(); sent != sent_.end();) {
     state::Ref<Task> task = tables.task(sent->first);
     if (!task || is_terminal(task->status.state)) {

@@ -32,12 +32,16 @@ class DependencyWatch {
 
  private:
   const std::string& reason_for(const state::Tables& tables, const Task& task);
+  bool has_spec_run(const state::Tables& tables, const Task& task);
+  bool is_on_lost_nodes(const state::Tables& tables, const std::string& service) const;
   std::string unmet_reason(const state::Tables& tables, const Dependency& dependency) const;
   bool is_known_to_run(const Task& task) const;
 
   std::map<TaskId, std::string> sent_;  // Task::waits_for of the watched tasks
-  // By the value of kDependsOnLabel, and whether the task starts again; valid until the next change
+  // By the value of kDependsOnLabel, and has_spec_run(); valid until the next change
   std::map<std::pair<std::string, bool>, std::string> reasons_;
+  std::map<std::pair<ServiceId, Version>, bool> specs_run_;  // as long as `reasons_`
+  std::set<NodeId> down_;
   std::map<NodeId, std::set<TaskId>> unconfirmed_;  // no set is empty
   std::set<NodeId> ready_;
   uint64_t seen_liveness_changes_ = 0;

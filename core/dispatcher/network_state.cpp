@@ -59,7 +59,7 @@ std::string dns_name_of(const state::Tables& tables, const Task& task,
 wire::PeerPaths paths_for(NodeId receiver, const Node& peer) {
   const NodeDescription& described = peer.description;
   return {described.task_networks && described.overlay_networks, described.paths.needs_tunnels(),
-          has_failed(described.paths.state_of(receiver))};
+          has_failed(described.paths.state_of(receiver)), peer.feature_level >= 10};
 }
 
 std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, NodeId node,
@@ -74,6 +74,7 @@ std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, Node
   if (host && !host->description.ipv6_networks) {
     for (NetworkAddress& one : endpoint->addresses) one.ipv6_prefix = 0;
   }
+  if (!host) endpoint->is_fallback = false;
   if (endpoint->node != node) endpoint->host_ports.clear();
   if (endpoint->host_ports.empty() && !publishes(tables.service(endpoint->service)))
     std::erase_if(endpoint->addresses, [](const auto& one) { return !is_shared(one); });
@@ -146,6 +147,7 @@ std::optional<wire::Endpoint> endpoint_of(const state::Ref<Task>& task) {
   endpoint.slot = static_cast<uint32_t>(task->slot);  // the replica limit fits into 32 bits
   endpoint.host_ports = task->host_ports;
   endpoint.is_running = is_serving(task->status) && task->desired_state <= TaskState::kRunning;
+  endpoint.is_fallback = !endpoint.is_running && may_answer(*task, task->status);
   state::each_address(*task, [&](const NetworkAddress& one) { endpoint.addresses.push_back(one); });
   return endpoint.addresses.empty() ? std::nullopt : std::optional(std::move(endpoint));
 }

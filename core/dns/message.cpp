@@ -157,6 +157,22 @@ bool skip_name(std::string_view message, size_t& at) {
   return false;
 }
 
+std::vector<uint32_t> addresses_in(std::string_view response) {
+  constexpr size_t kRecordHeadBytes = 10;  // type, class, TTL and length
+  std::vector<uint32_t> addresses;
+  if (response.size() < kHeaderSize) return addresses;
+  size_t at = kHeaderSize;
+  for (uint16_t i = u16_at(response, 4); i > 0 && skip_name(response, at); --i) at += 4;
+  for (uint16_t i = u16_at(response, 6); i > 0 && skip_name(response, at); --i) {
+    if (at + kRecordHeadBytes > response.size()) break;
+    const bool is_address = u16_at(response, at) == kTypeA && u16_at(response, at + 8) == 4;
+    at += kRecordHeadBytes + u16_at(response, at + 8);
+    if (is_address && at <= response.size())
+      addresses.push_back(uint32_t{u16_at(response, at - 4)} << 16 | u16_at(response, at - 2));
+  }
+  return addresses;
+}
+
 bool is_query(std::string_view message) {
   return message.size() >= kHeaderSize && (byte_at(message, 2) & kFlagQr) == 0;
 }

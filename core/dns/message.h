@@ -57,6 +57,9 @@ std::variant<Query, Rcode> parse_query(std::string_view message);
 // two servers could respond to each other forever.
 bool is_query(std::string_view message);
 
+// Returns the addresses of the A records in the answer section of any message.
+std::vector<uint32_t> addresses_in(std::string_view response);
+
 // The RCODE and the answer section of a response.
 struct Answer {
   Rcode rcode = Rcode::kNoError;

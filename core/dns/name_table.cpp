@@ -121,6 +121,7 @@ void NameTable::add(const wire::Endpoint& endpoint) {
 void NameTable::remove(wire::NetworkStateId state_id) {
   ranges_.erase(NetworkId{state_id.bits});
   lost_nodes_.erase(NodeId{state_id.bits});
+  answering_nodes_.erase(NodeId{state_id.bits});
   if (const wire::Endpoint* const endpoint = task(TaskId{state_id.bits})) {
     const auto tasks = tasks_.find(endpoint->service);
     std::erase(tasks->second, endpoint);
@@ -177,9 +178,15 @@ std::span<const wire::Endpoint* const> NameTable::tasks_of(ServiceId id) const {
 
 // See running_tasks().
 void NameTable::keep_serving(std::vector<const wire::Endpoint*>& tasks) const {
-  std::erase_if(tasks, [](const auto* task) { return !task->is_running; });
-  const auto is_lost = [&](const auto* task) { return lost_nodes_.contains(task->node); };
-  if (!std::ranges::all_of(tasks, is_lost)) std::erase_if(tasks, is_lost);
+  constexpr int kNoTraffic = 4;
+  const auto rank = [&](const wire::Endpoint* task) {
+    if (!task->may_get_traffic()) return kNoTraffic;
+    if (!lost_nodes_.contains(task->node)) return task->is_running ? 0 : 1;
+    return task->is_running ? 2 : answering_nodes_.contains(task->node) ? 3 : kNoTraffic;
+  };
+  int best = kNoTraffic - 1;
+  for (const wire::Endpoint* task : tasks) best = std::min(best, rank(task));
+  std::erase_if(tasks, [&](const auto* task) { return rank(task) != best; });
 }
 
 std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const {
@@ -189,8 +196,12 @@ std::vector<const wire::Endpoint*> NameTable::running_tasks(ServiceId id) const 
   return running;
 }
 
-std::set<ServiceId> NameTable::mark_node(NodeId node, bool is_lost) {
-  const bool has_changed = is_lost ? lost_nodes_.insert(node).second : lost_nodes_.erase(node) > 0;
+std::set<ServiceId> NameTable::mark_node(NodeId node, bool is_lost, bool may_answer) {
+  const auto mark = [&](std::set<NodeId>& nodes, bool is_in) {
+    return is_in ? nodes.insert(node).second : nodes.erase(node) > 0;
+  };
+  const bool has_new_answer = mark(answering_nodes_, is_lost && may_answer);
+  const bool has_changed = mark(lost_nodes_, is_lost) || has_new_answer;
   std::set<ServiceId> services;
   if (!has_changed) return services;
   for (const wire::Endpoint* task : tasks_on(node)) services.insert(task->service);
@@ -342,7 +353,7 @@ std::optional<Answer> NameTable::find_task(const std::vector<NetworkAddress>& at
   if (!matches || address == nullptr) return std::nullopt;
   Answer answer;
   answer.ipv6_prefix = ipv6_prefix(address->network);
-  if (endpoint.is_running) answer.addresses.push_back(address->address);
+  if (endpoint.may_get_traffic()) answer.addresses.push_back(address->address);
   return answer;
 }
 

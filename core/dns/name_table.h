@@ -41,8 +41,8 @@ class NameTable {
       wire::NetworkStateScope scope = wire::NetworkStateScope::kChanges);
 
   // Records that gossip reports a node as lost, or as alive again. Returns the services with tasks
-  // there; none if nothing has changed.
-  std::set<ServiceId> mark_node(NodeId node, bool is_lost);
+  // there; none if nothing has changed. See ports::Runtime::mark_node().
+  std::set<ServiceId> mark_node(NodeId node, bool is_lost, bool may_answer = false);
 
   const std::map<NetworkId, wire::NetworkRange>& networks() const { return ranges_; }
   const std::set<NodeId>& lost_nodes() const { return lost_nodes_; }
@@ -56,8 +56,9 @@ class NameTable {
   // These return null for an unknown ID.
   const wire::ServiceEntry* service(ServiceId id) const;
   const wire::Endpoint* task(TaskId id) const;
-  // Returns the running tasks, without those on lost nodes. If all are on lost nodes, returns all,
-  // because this node may be the one that is isolated.
+  // Returns the tasks that get traffic, which are the first of these that exist: running ones on
+  // nodes that are not lost; fallbacks there; running ones on lost nodes, because this node may be the
+  // one that is isolated; fallbacks on lost nodes that may answer.
   std::vector<const wire::Endpoint*> running_tasks(ServiceId id) const;
   std::vector<const wire::Endpoint*> tasks_on(NodeId node) const;
   // Also those that start or stop. Valid until the next update().
@@ -114,8 +115,9 @@ class NameTable {
   std::vector<Owner> owners_;                                      // by address
   std::vector<wire::Endpoint> replaced_;                           // by the present update
   std::set<NodeId> lost_nodes_;
-  uint64_t rotation_ = 0;  // round robin: each answer starts with another task
-  bool is_ready_ = false;  // no name is missing
+  std::set<NodeId> answering_nodes_;  // among lost_nodes_
+  uint64_t rotation_ = 0;             // round robin: each answer starts with another task
+  bool is_ready_ = false;             // no name is missing
 };
 
 }  // namespace es::dns

@@ -28,7 +28,7 @@ void StaleConnections::update(Instant now, const std::vector<wire::Endpoint>& ea
     if (current != nullptr && current->is_running && !task.is_running && !lost_.empty()) {
       for (const wire::Endpoint* other : names_.tasks_of(task.service)) {
         const auto node = lost_.find(other->node);
-        if (node != lost_.end() && other->is_running) node->second.is_unreplied_due = true;
+        if (node != lost_.end() && other->may_get_traffic()) node->second.is_unreplied_due = true;
       }
     }
     for (const NetworkAddress& one : task.addresses) {
@@ -55,6 +55,12 @@ StaleConnections::Addresses StaleConnections::take_due(Instant now) {
   std::erase_if(due.removed, [this](uint32_t address) { return names_.has_task_at(address); });
   std::erase_if(lost_, [this](const auto& node) { return names_.tasks_on(node.first).empty(); });
   for (auto& [id, node] : lost_) {
+    const auto is_in_use = [this](const wire::Endpoint* task) {
+      return task->is_fallback && std::ranges::count(names_.running_tasks(task->service), task) > 0;
+    };
+    // The node has lost only the control plane.
+    if (now >= node.timeout_at && std::ranges::any_of(names_.tasks_on(id), is_in_use))
+      node.timeout_at = now + kLostNodeConnectionTimeout;
     const bool has_timed_out = now >= node.timeout_at;
     if (has_timed_out) node.timeout_at = kNever;
     std::erase_if(node.replaced, [this](TaskId task) { return names_.task(task) == nullptr; });
@@ -75,7 +81,7 @@ StaleConnections::Addresses StaleConnections::take_due(Instant now) {
 bool StaleConnections::is_replaced(const wire::Endpoint& task) const {
   if (task.slot == 0) return false;  // of a global service
   return std::ranges::any_of(names_.running_tasks(task.service), [&](const wire::Endpoint* other) {
-    return other->slot == task.slot && !lost_.contains(other->node);
+    return other->slot == task.slot && other->is_running && !lost_.contains(other->node);
   });
 }
 

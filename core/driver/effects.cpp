@@ -203,7 +203,7 @@ void Driver::execute(agent::UpdateNetwork& effect) {
 }
 
 void Driver::execute(agent::MarkNode& effect) {
-  ports_.runtime.mark_node(effect.node, effect.is_lost);
+  ports_.runtime.mark_node(effect.node, effect.is_lost, effect.may_answer);
 }
 
 void Driver::execute(node::ProbePaths& effect) {

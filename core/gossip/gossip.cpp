@@ -165,7 +165,7 @@ void Gossip::send(const SocketAddress& to, NodeId recipient, Body body, std::vec
   Packet packet{options_.cluster, self_.node, std::move(body), std::move(first), 0, 0};
   if (start_ != 0) {
     packet.start = start_;
-    packet.number = ++last_datagram_number_;
+    packet.number = datagram_guard_.next_number();
   }
   std::string bytes = wire::encode(packet);
   if (!queue_.empty() && pacer_.paused_until() <= now_) {

@@ -79,6 +79,7 @@ struct Output {
   // Each accepted change of another member's state, incarnation or address, in order.
   std::vector<MemberRecord> events;
   std::vector<NodeId> extra_timeouts;  // the members whose Member::extra_timeout has changed
+  std::vector<NodeId> missed_acks;     // the members that have not answered a direct probe in time
 };
 
 struct Counters {
@@ -268,8 +269,6 @@ class Gossip {
   bool prefers_acked_ = false;  // for the next probe
   ReplayGuard datagram_guard_;
   ReplayGuard sync_guard_;
-  uint64_t last_datagram_number_ = 0;
-  uint64_t last_sync_number_ = 0;
 
   Instant now_;
   Instant next_probe_;

@@ -190,6 +190,7 @@ void Gossip::run_probe_timeouts(Instant now) {
 // SWIM §3.1: k members probe for this node, so that one bad link does not cause a suspicion.
 void Gossip::send_indirect_probes(Instant now, Probe& probe) {
   record_missed_ack(now, probe.target);
+  output_.missed_acks.push_back(probe.target);
   record_overdue(probe);
   probe.indirect = true;
   probe.deadline = now + health_.scale(options_.timing.indirect_timeout);

@@ -27,6 +27,8 @@ class ReplayGuard {
   static constexpr uint64_t kWindow = 64;
   static constexpr size_t kMaxSenders = kMaxMembers;  // above it, the longest silent is dropped
 
+  // Returns the number for this node's next message.
+  uint64_t next_number() { return ++last_sent_; }
   // Returns true if the message is new. Number 0 means that the sender does not number its
   // messages. The guard accepts it until it sees a number from this sender.
   bool accept(Instant now, NodeId sender, uint64_t start, uint64_t number);
@@ -49,6 +51,7 @@ class ReplayGuard {
   void evict_if_full();
 
   std::map<NodeId, Sender> senders_;
+  uint64_t last_sent_ = 0;
 };
 
 }  // namespace es::gossip

@@ -8,7 +8,7 @@ namespace es::gossip {
 
 void Gossip::send_table(const SocketAddress& to, bool reply_wanted, uint64_t sequence) {
   TableSync sync{options_.cluster, self_.node, reply_wanted, {self_}, start_, 0, sequence};
-  if (start_ != 0) sync.number = ++last_sync_number_;
+  if (start_ != 0) sync.number = sync_guard_.next_number();
   for (const auto& [node, member] : table_.all()) {
     if (sync.members.size() == kMaxMembers) break;
     sync.members.push_back(member.record);

@@ -106,7 +106,8 @@ inline std::string path_failure_text(PathState state, const std::string& nodes, 
            "the same MTU";
   }
   return "no data path to " + nodes + ": firewalls must accept " + std::to_string(port) +
-         "/udp and forward the packets of tasks, and there must be no NAT between nodes";
+         "/udp and forward the packets of tasks, and there must be no NAT between nodes; encrypted "
+         "networks need 4790/udp";
 }
 constexpr const char* kLanFailureText =
     "no data path to the LAN: the node reaches it, but its tasks do not; a firewall must forward "

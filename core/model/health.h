@@ -12,6 +12,12 @@
 
 namespace es {
 
+// A container label. With "report", a check that fails ends no task, as in Compose; the default is
+// "restart", as in Swarm.
+constexpr const char* kUnhealthyLabel = "edgeswarm.unhealthy";
+// How long the task of such a service may be unhealthy before a deploy or an update has failed.
+constexpr Duration kUnhealthyDeployTimeout = minutes(1);
+
 // In a service, empty and zero members mean "as in the image"; there, they mean Docker's default.
 struct HealthCheck {
   // {"CMD", program, argument…}, {"CMD-SHELL", line}, or {"NONE"} for no check

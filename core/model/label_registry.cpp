@@ -17,6 +17,7 @@
 #include "core/model/job_schedule.h"
 #include "core/model/manager_policy.h"
 #include "core/model/stack.h"
+#include "core/model/static_address.h"
 #include "core/model/task_settings.h"
 #include "core/model/volume.h"
 #include "core/model/volume_mirror.h"
@@ -45,7 +46,18 @@ Status check_binds_label(std::string_view name, std::string_view value) {
   return value == "shared" ? Status() : invalid(std::string(name) + " can only be \"shared\"");
 }
 
+Status check_unhealthy_label(std::string_view, std::string_view value) {
+  return value == "report" || value == "restart" ? Status() : invalid("use report or restart");
+}
+
+Status check_address_list(std::string_view, std::string_view value) {
+  ES_CHECK(parse_address_list(value));
+  return {};
+}
+
 constexpr KnownLabel kKnownLabels[] = {
+    // An older node restarts the task, so the label need not keep tasks from it.
+    {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
     {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
     {kDevicesLabel, LabelPlace::kContainer, check_task_setting},
@@ -67,6 +79,10 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
     {kPlaceAfterLabel, LabelPlace::kService, nullptr, since(10)},
+    {kAddressesLabel, LabelPlace::kService, check_address_list, since(10)},
+
+    // Of networks
+    {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list, since(10)},
 
     // Of the cluster
     {"edgeswarm.bundle.", LabelPlace::kCluster},

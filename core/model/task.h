@@ -14,6 +14,7 @@
 #include "core/model/endpoint.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
+#include "core/model/stack.h"
 #include "core/model/task_spec.h"
 
 namespace es {
@@ -161,7 +162,7 @@ inline bool container_runs(const TaskStatus& status) {
          (status.state == TaskState::kStarting && status.container.pid != 0);
 }
 
-// The health check has failed, so the agent stops the task.
+// The health check has failed. Unless it is advisory, the agent stops the task.
 inline bool is_unhealthy(const TaskStatus& status) {
   return status.container.health == HealthState::kUnhealthy;
 }
@@ -211,6 +212,8 @@ struct Task {
   TaskId replaces;
   // Only in assignments: why no container may start yet (core/model/dependency.h); empty: it may
   std::string waits_for = {};
+  // Only in assignments, with `waits_for`: a task with this specification has run before.
+  bool has_spec_run = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -229,9 +232,27 @@ struct Task {
         field(14, "ServiceLabels", &T::service_labels), field(15, "Addresses", &T::addresses),
         field(16, "HostPorts", &T::host_ports), field(17, "Connectivity", &T::connectivity),
         field(18, "HomeNodeID", &T::home_node), field(19, "Replaces", &T::replaces),
-        field(24, "WaitsFor", &T::waits_for));
+        field(24, "WaitsFor", &T::waits_for), field(25, "SpecHasRun", &T::has_spec_run, since(10)));
   }
   bool operator==(const Task&) const = default;
 };
+
+inline bool has_advisory_health(const Task& task) {
+  const Labels& labels = task.spec->container.labels;
+  return !labels.empty() && label_value(labels, kUnhealthyLabel) == "report";
+}
+
+// Returns true if the task is being stopped because of its health check. `status`: its own, or a
+// newer one.
+inline bool is_stopped_as_unhealthy(const Task& task, const TaskStatus& status) {
+  return is_unhealthy(status) && !has_advisory_health(task);
+}
+
+// Returns true if sending a client to the task is better than refusing it. A task that the user has
+// removed gets no more traffic.
+inline bool may_answer(const Task& task, const TaskStatus& status) {
+  return task.desired_state <= TaskState::kShutdown && container_runs(status) &&
+         (is_serving(status) || has_advisory_health(task));
+}
 
 }  // namespace es

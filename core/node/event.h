@@ -200,6 +200,8 @@ struct ShutdownChanged {
 
 // Another program has changed a route, an address or a firewall rule of this machine.
 struct HostNetworkChanged {};
+// Since the last such event, tasks or clients have sent packets to tasks on other nodes.
+struct TunnelUsed {};
 // A client wants all data paths probed; see PathMonitor::begin_check().
 struct PathCheckRequested {};
 // The result of ProbePaths.
@@ -226,7 +228,7 @@ using EventBody = std::variant<
     BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
     ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested,
     ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned, MirrorsChanged,
-    PassChanged, EvictionRequested, DiskChecked, PathsScanned>;
+    PassChanged, EvictionRequested, DiskChecked, PathsScanned, TunnelUsed>;
 
 struct Event {
   Instant now;

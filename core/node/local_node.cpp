@@ -11,20 +11,23 @@ namespace es::node {
 
 void LocalNode::step(const Event& event, Effects& out) {
   Step step{event.now, event.wall, membership().node, prng_, out, {}, membership_.incarnation()};
+  Instant agent_deadline = kNever;
   if (!left_) {
     route(step, event.body);
-    run_to_completion(step);
+    agent_deadline = run_to_completion(step);
     router_.route(step);
   }
-  out.wake_at = left_ ? announce_leave(step) : next_deadline();
+  out.wake_at = left_ ? announce_leave(step) : next_deadline(agent_deadline);
 }
 
-// Runs until this node has no more messages to itself.
-void LocalNode::run_to_completion(Step& step) {
+// Runs until this node has no more messages to itself. Returns the agent's deadline.
+Instant LocalNode::run_to_completion(Step& step) {
+  Instant agent_deadline = kNever;
   if (fence_reason()) {
-    agent_deadline_ = agent_.tick(step.now, step.wall);
+    agent_deadline = agent_.tick(step.now, step.wall);
     pump_agent(step);
-    return disk_.advance(step);
+    disk_.advance(step);
+    return agent_deadline;
   }
   const PeerIdentity self{membership().cluster, membership().node, membership().role};
   do {
@@ -33,7 +36,7 @@ void LocalNode::run_to_completion(Step& step) {
       step.to_self.pop_front();
       receive(step, self, membership().address, message);
     }
-    if (left_) return;
+    if (left_) return kNever;
     if (fence_reason()) return run_to_completion(step);
     gossip_.tick(step.now);
     gossip_.watch(step.now, followed_leader(replica(), session_.link()));
@@ -45,23 +48,26 @@ void LocalNode::run_to_completion(Step& step) {
     }
     arbiter_.advance(step);
     ownership_.advance(step);
-    agent_deadline_ = agent_.tick(step.now, step.wall);
+    agent_deadline = agent_.tick(step.now, step.wall);
     pump_agent(step);
   } while (!step.to_self.empty());
   election_.configure(step, membership().cluster, membership().floating_address);
   if (election_.is_configured()) election_.advance(step, holder_priority());
   disk_.advance(step);
+  return agent_deadline;
 }
 
-// If only some paths have failed, the fault may be at their other end, so that does not count.
+// If only some paths have failed, the fault may be at their other end. That counts only if clients of
+// published ports need such a path.
 HolderPriority LocalNode::holder_priority() const {
   if (agent_.is_shutting_down()) return HolderPriority::kLeaving;
   const bool has_peer = std::ranges::any_of(gossip_.members(), [this](const auto& one) {
     return one.first != membership().node && one.second.record.live();
   });
   const NodeDescription& own = description();
-  const bool paths_work =
-      !own.paths.is_lan_dead && (own.paths.failed.empty() || own.paths.reaches_other_node);
+  const bool paths_work = !own.paths.is_lan_dead &&
+                          (own.paths.failed.empty() ||
+                           (own.paths.reaches_other_node && paths_.reaches_published_tasks()));
   const bool has_mesh = own.task_networks && own.overlay_networks && own.refused_ports.empty();
   return has_peer && paths_work && has_mesh ? HolderPriority::kHealthy : HolderPriority::kDegraded;
 }
@@ -104,8 +110,8 @@ void LocalNode::describe(Step& step, NodeDescription description) {
   session_.reopen(step, "the description of this node changed");
 }
 
-Instant LocalNode::next_deadline() const {
-  const Instant next = earlier(agent_deadline_, disk_.next_deadline());
+Instant LocalNode::next_deadline(Instant agent_deadline) const {
+  const Instant next = earlier(agent_deadline, disk_.next_deadline());
   if (fence_reason()) return next;
   return std::min({next, disk_.hang_deadline(), membership_.next_deadline(),
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),

@@ -114,11 +114,11 @@ class LocalNode {
   LocalNode(LocalNodeOptions options, wire::Membership record, const Starts& starts, Instant now);
 
   // local_node.cpp: what follows every event
-  void run_to_completion(Step& step);
+  Instant run_to_completion(Step& step);
   void pump_agent(Step& step);
   void describe(Step& step, NodeDescription description);
   HolderPriority holder_priority() const;
-  Instant next_deadline() const;
+  Instant next_deadline(Instant agent_deadline) const;
   void fence_self(Step& step);
   void end_membership(Step& step, std::string reason);
   Instant announce_leave(Step& step);
@@ -140,6 +140,7 @@ class LocalNode {
   void receive_raft(Step& step, NodeId from, const SocketAddress& address,
                     const raft::Message& message, uint64_t incarnation);
   void receive_register(Step& step, NodeId from, const wire::Register& registration, NodeId relay);
+  void receive_leader_hello(Step& step, NodeId from, const LeaderHello& hello);
   void receive_session_info(Step& step, NodeId from, const wire::SessionInfo& info,
                             uint64_t incarnation, NodeId relay);
   void receive_restored(Step& step, const PeerIdentity& from, const wire::ClusterRestored& notice,
@@ -168,7 +169,6 @@ class LocalNode {
   SessionRouter router_{session_, manager_};
   RestoreProtocol restore_{membership_, writes_, agent_, session_, manager_, discovery_};
   OwnershipCheck ownership_{membership_, writes_, gossip_, agent_, manager_};
-  Instant agent_deadline_ = kNever;
   bool left_ = false;
 };
 

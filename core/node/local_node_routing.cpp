@@ -75,6 +75,7 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const AddressChanged& event) { discovery_.own_address_changed(step, event.address); },
           [&](const DescriptionChanged& event) { describe(step, event.description); },
           [&](const HostNetworkChanged&) { paths_.host_changed(step.now); },
+          [&](const TunnelUsed&) { paths_.check_in_use(step.now, {}); },
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
           [&](const LanChanged& event) { election_.lan_changed(step, event.link); },
@@ -249,11 +250,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           [&](const wire::CertificateReply& body) {
             if (is_followed) renewer_.receive(step, body);
           },
-          [&](const LeaderHello& body) {
-            if (body.leader.node != sender) return;
-            discovery_.set_manager_address(step.now, sender, body.leader.address);
-            follow_leader_hint(step, body.term, body.leader);
-          },
+          [&](const LeaderHello& body) { receive_leader_hello(step, sender, body); },
           [&](const NotLeader& body) {
             router_.leader_named(step, sender, body.leader.node);
             follow_leader_hint(step, body.term, body.leader);
@@ -274,6 +271,12 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           },
       },
       message.body);
+}
+
+void LocalNode::receive_leader_hello(Step& step, NodeId from, const LeaderHello& hello) {
+  if (hello.leader.node != from) return;
+  discovery_.set_manager_address(step.now, from, hello.leader.address);
+  follow_leader_hint(step, hello.term, hello.leader);
 }
 
 void LocalNode::receive_raft(Step& step, NodeId from, const SocketAddress& address,

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "core/model/task_devices.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
@@ -31,6 +32,7 @@ struct ControlLoop::Impl {
   WorkQueue<ServiceId> services;
   WorkQueue<NodeId> nodes;
   std::set<ServiceId> global_services;             // they depend on every node
+  std::set<ServiceId> device_users;                // so do these: a device may appear on any
   std::set<ServiceId> scheduled_jobs;              // they depend on the wall clock
   std::vector<RestartDecision> restart_decisions;  // of the last run
   std::set<std::string> names_of_removed;  // a new service with such a name may wait for its tasks
@@ -101,6 +103,10 @@ struct ControlLoop::Impl {
       reconcile_devices(round, restarts, id);
       reconcile_mode(round, *service);
     }
+    if (service && names_devices(*service->spec.task))
+      device_users.insert(id);
+    else
+      device_users.erase(id);
     if (const auto schedule = service ? schedule_of(service->spec) : std::nullopt) {
       scheduled_jobs.insert(id);
       if (start_due_run(round, id, *schedule)) reconcile_mode(round, *service);
@@ -182,6 +188,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   }
   if (!nodes.empty()) {
     for (const ServiceId id : impl.global_services) impl.services.add(id);
+    for (const ServiceId id : impl.device_users) impl.services.add(id);
     for (const ServiceId id : impl.updates.in_progress()) impl.services.add(id);
   }
   for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);

@@ -7,6 +7,7 @@
 #include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
 #include "core/orchestrator/dirty.h"
+#include "core/placement/filter.h"
 #include "core/state/device_bindings.h"
 #include "core/state/reservations.h"
 
@@ -20,13 +21,21 @@ void record_devices(state::Draft& draft, NodeId id, const DeviceInventory& repor
   draft.put(std::move(node));
 }
 
-bool has_lost_device(const state::Draft& draft, const Task& task) {
+bool has_lost_device(const Round& round, const Task& task) {
+  const state::Draft& draft = round.draft;
   if (!names_devices(*task.spec) || !state::holds_reservation(task) ||
       task.desired_state > TaskState::kComplete ||
       (runs_once(task) && task.status.state >= TaskState::kStarting))
     return false;
   const state::Ref<Node> node = draft.node(task.node_id);
-  return node && missing_device(node->devices, devices_of(*task.spec)) != nullptr;
+  if (!node || missing_device(node->devices, devices_of(*task.spec)) == nullptr) return false;
+  if (!container_runs(task.status)) return true;
+  const placement::Request request = placement::request_for(draft, task);
+  return task.slot != 0 &&
+         std::ranges::any_of(
+             placement::Candidates(draft, round.liveness).all(), [&](const auto& other) {
+               return !placement::first_failure(request, other, {placement::Filter::kVolumes});
+             });
 }
 
 void reconcile_devices(Round& round, RestartSupervisor& restarts, ServiceId id) {
@@ -37,7 +46,7 @@ void reconcile_devices(Round& round, RestartSupervisor& restarts, ServiceId id) 
     return;
   std::map<uint64_t, state::Ref<Task>> staying;  // the newest one of each slot
   for (const state::Ref<Task>& task : round.draft.tasks_of_service(id)) {
-    if (has_lost_device(round.draft, *task)) {
+    if (has_lost_device(round, *task)) {
       if (is_global(*service))
         round.evict(*task);
       else

@@ -10,9 +10,10 @@ namespace es::orchestrator {
 // Writes the devices that a node has reported, if they have changed.
 void record_devices(state::Draft& draft, NodeId id, const DeviceInventory& reported);
 
-// Returns true if the task must leave its node, which reports one of its devices as missing. A task
-// that runs only once keeps its container: a job that writes firmware may reset its device.
-bool has_lost_device(const state::Draft& draft, const Task& task);
+// Returns true if the task must leave its node, which reports one of its devices as missing. A
+// container that runs stays until the device appears on a node that suits it apart from its volumes. That of a task that runs only once always
+// stays: a job that writes firmware may reset its device.
+bool has_lost_device(const Round& round, const Task& task);
 
 // Replaces the tasks of the service that have lost a device. Binds those that stay where they are
 // after a change of the placement.

@@ -21,6 +21,14 @@ bool is_wanted_on(const Round& round, const Service& service, const Node& node) 
          state::meets_constraints(service.spec.task->placement.constraints, node);
 }
 
+// Returns true if a container of the slot was started with these devices, and should go on.
+bool runs_with(const Slot& slot, const DeviceList& devices) {
+  return std::ranges::any_of(slot.tasks, [&](const Ref<Task>& task) {
+    return task->desired_state <= TaskState::kRunning && container_runs(task->status) &&
+           devices_of(*task->spec) == devices;
+  });
+}
+
 // Tasks on a paused node are left alone, whatever happens to the service or to the node's labels.
 bool is_paused_node(const Round& round, const Node& node) {
   return node.spec.availability == NodeAvailability::kPause && !is_invalid_node(round, &node);
@@ -59,7 +67,11 @@ void reconcile_global(Round& round, RestartSupervisor& restarts, UpdateSuperviso
       slots.erase(node->id);
       continue;
     }
-    if (!is_wanted_on(round, *service, *node) || missing_device(node->devices, devices)) continue;
+    if (!is_wanted_on(round, *service, *node)) continue;
+    if (missing_device(node->devices, devices)) {
+      if (it != slots.end() && runs_with(it->second, devices)) slots.erase(it);
+      continue;
+    }
     Slot slot = it == slots.end() ? Slot{{id, 0, node->id}, {}} : std::move(it->second);
     if (it != slots.end()) slots.erase(it);
     if (std::ranges::any_of(slot.tasks, &Task::may_resume)) continue;  // until the node reports

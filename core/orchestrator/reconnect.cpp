@@ -28,10 +28,15 @@ bool has_replacement(const Round& round, const Slot& slot, Predicate has) {
 }
 
 // The service's constraints count, because a change of only these does not replace a task.
-bool may_stay(const Round& round, const Service& service, Task task, const Ref<Node>& node) {
+// Without a replacement, has_lost_device() decides about a task whose device has gone.
+bool may_stay(const Round& round, const Service& service, const Slot& slot, Task task,
+              const Ref<Node>& node) {
   task.spec.own().placement.constraints = service.spec.task->placement.constraints;
-  return placement::may_stay(placement::request_for(round.draft, task),
-                             placement::candidate_without(round.draft, node, task));
+  const placement::Request request = placement::request_for(round.draft, task);
+  const placement::Candidate candidate = placement::candidate_without(round.draft, node, task);
+  return has_replacement(round, slot, state::holds_reservation) || !container_runs(task.status)
+             ? placement::may_stay(request, candidate)
+             : placement::may_stay(request, candidate, {placement::Filter::kDevices});
 }
 
 // An original that does not serve, as after a reboot, still has its node's data and images. It
@@ -44,8 +49,8 @@ bool should_resume(const Round& round, const Service& service, const Slot& slot,
   const bool is_only_one_that_works =
       is_update_paused(service) && serves(task) && !has_replacement(round, slot, serves);
   if (is_dirty(service, task, node.get()) && !is_only_one_that_works) return false;
-  if (is_unhealthy(task.status) && !is_terminal(task.status.state)) return false;
-  if (!may_stay(round, service, task, node)) return false;
+  if (is_stopped_as_unhealthy(task, task.status) && !is_terminal(task.status.state)) return false;
+  if (!may_stay(round, service, slot, task, node)) return false;
   const auto has_completed = [&](const Ref<Task>& other) {
     return other->status.state == TaskState::kComplete &&
            other->job_iteration == task.job_iteration;

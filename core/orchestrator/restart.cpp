@@ -52,7 +52,7 @@ bool is_restart_requested(const Round& round, const Task& task) {
   const bool follows_volume = task.desired_state <= TaskState::kComplete &&
                               !is_terminal(task.status.state) &&
                               state::move_phase_of(round.draft, task) >= MovePhase::kStopping;
-  return was_restart_requested(task.status) || has_lost_device(round.draft, task) || follows_volume;
+  return was_restart_requested(task.status) || has_lost_device(round, task) || follows_volume;
 }
 
 // Returns until when a task that should stop delays the others of its slot. `since`: when the wait

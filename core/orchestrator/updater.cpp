@@ -87,7 +87,16 @@ bool was_stopped(const Service& service, const Task& task) {
 bool has_failed(const Service& service, const Task& task) {
   if (was_stopped(service, task)) return false;
   return task.status.state == TaskState::kComplete || task.status.state == TaskState::kFailed ||
-         task.status.state == TaskState::kRejected || is_unhealthy(task.status);
+         task.status.state == TaskState::kRejected || is_stopped_as_unhealthy(task, task.status);
+}
+
+// Keeps `since`, and returns true if a task has been unhealthy for kUnhealthyDeployTimeout.
+bool lasts_too_long(Round& round, bool is_unhealthy_now, Instant& since) {
+  since = is_unhealthy_now ? earlier(since, round.now) : kNever;
+  if (!is_unhealthy_now) return false;
+  if (round.now >= since + kUnhealthyDeployTimeout) return true;
+  round.wake_at(since + kUnhealthyDeployTimeout);
+  return false;
 }
 
 // During a rollback, some tasks with its spec may be older than the rollback.
@@ -139,9 +148,12 @@ void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
 
   const Duration monitor = config.monitor.value_or(kDefaultMonitorPeriod);
   for (auto next = progress.monitored.begin(); next != progress.monitored.end();) {
-    const auto [task_id, since] = next->second;
+    const TaskId task_id = next->second.task;
+    const std::optional<Instant> since = next->second.running_since;
     const Ref<Task> task = round.draft.task(task_id);
-    if (!task || !has_failed(service, *task)) {
+    const bool is_sick = task && is_unhealthy(task->status) && !was_stopped(service, *task);
+    if (!lasts_too_long(round, is_sick, next->second.unhealthy_since) &&
+        (!task || !has_failed(service, *task))) {
       ++next;
       continue;
     }

@@ -54,6 +54,7 @@ class UpdateSupervisor {
   struct Monitored {
     TaskId task;
     std::optional<Instant> running_since;  // as seen by this leader
+    Instant unhealthy_since = kNever;
   };
   struct Progress {
     Version spec_version;     // of the new spec

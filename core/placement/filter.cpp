@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "core/base/amount.h"
 #include "core/model/label_registry.h"
 #include "core/model/limits.h"
 #include "core/model/platform.h"
@@ -45,7 +46,8 @@ bool has_networks(const Request& request, const Candidate& candidate) {
 }
 
 bool has_data_path(const Request& request, const Candidate& candidate) {
-  return !candidate.is_isolated || !has_own_network(*request.task.spec);
+  if (!candidate.is_isolated || !has_own_network(*request.task.spec)) return true;
+  return !request.needs_tunnel && !candidate.node->description.paths.is_lan_dead;
 }
 
 bool can_encrypt(const Request& request, const Candidate& candidate) {
@@ -181,6 +183,41 @@ const char* why_unavailable(const Candidate& candidate) {
 std::string why_ineligible(Filter failed, const Request& request, const Candidate& candidate) {
   if (failed == Filter::kAvailable) return why_unavailable(candidate);
   return kFilters[static_cast<size_t>(failed)].fault + (" service " + request.task.service_name);
+}
+
+static std::string shortage_text(const Resources& wanted, const Resources& free,
+                                 const std::string& node) {
+  const auto text = [&](const std::string& reserved, const std::string& left) {
+    return "it reserves " + reserved + ", but " + node + " has " + left + " free";
+  };
+  const auto memory = [](int64_t bytes) {
+    return human_memory(static_cast<uint64_t>(std::max<int64_t>(bytes, 0)));
+  };
+  const auto cpus = [](int64_t nano) {
+    return std::to_string(std::max<int64_t>(nano, 0) / 10'000'000) + " %";
+  };
+  if (wanted.memory_bytes > std::max<int64_t>(free.memory_bytes, 0))
+    return text(memory(wanted.memory_bytes) + " of memory", memory(free.memory_bytes));
+  for (const auto& [kind, count] : wanted.generic) {
+    const int64_t left = free.generic.contains(kind) ? free.generic.at(kind) : 0;
+    if (count > left) return text(std::to_string(count) + " " + kind, std::to_string(left));
+  }
+  return text(cpus(wanted.cpu_nano) + " of a CPU", cpus(free.cpu_nano));
+}
+
+std::string missing_resources(const Request& request, const Candidates& candidates) {
+  const Task& task = request.task;
+  const Candidate* best = nullptr;
+  for (const Candidate& one : candidates.all()) {
+    if ((task.node_id.empty() || task.node_id == one.node->id) &&
+        first_failure(request, one) == Filter::kResources &&
+        !first_failure(request, one, {Filter::kResources}) &&
+        (best == nullptr || one.free.memory_bytes > best->free.memory_bytes))
+      best = &one;
+  }
+  if (best == nullptr) return {};
+  return ": " + shortage_text(task.spec->resources.reservations, best->free,
+                              best->node->description.hostname);
 }
 
 Request request_for(const state::Draft& draft, const Task& task) {

@@ -84,4 +84,8 @@ class FilterPipeline {
   std::array<size_t, kFilterCount> rejections_{};
 };
 
+// Returns ": it reserves 2GiB of memory, but pi-1 has 512MiB free", about the node with the most free
+// memory among those that lack only resources. Empty if there is no such node.
+std::string missing_resources(const Request& request, const Candidates& candidates);
+
 }  // namespace es::placement

@@ -116,7 +116,13 @@ Copies copies_for(const Draft& draft, const Service& service, const Task& task, 
     });
   }
 
-  copies = bound.empty() ? in_state(all, CopyState::kUnbound) : bound;
+  // Any worker can claim to have a volume. That must not block a task that may not run there.
+  const auto counts = [&](const VolumeCopy& copy) {
+    const Ref<Node> node = draft.node(copy.node_id);
+    return !node || node->manager || !copy.claims.empty() ||
+           state::meets_constraints(task.spec->placement.constraints, *node);
+  };
+  copies = bound.empty() ? filtered(in_state(all, CopyState::kUnbound), counts) : bound;
   if (copies.size() <= 1) return copies;
   const auto narrow = [&](auto keep) {
     Copies kept = filtered(copies, keep);

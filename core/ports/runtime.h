@@ -138,7 +138,8 @@ class Runtime {
                               const std::vector<wire::NetworkStateId>& removed,
                               wire::NetworkStateScope scope) = 0;
   // Containers on this node no longer connect to those on a lost node, if there are others.
-  virtual void mark_node(NodeId node, bool is_lost) = 0;
+  // Unless it `may_answer`, they never connect to those with wire::Endpoint::is_fallback.
+  virtual void mark_node(NodeId node, bool is_lost, bool may_answer) = 0;
   // Sends packets as a container would, to the LAN and to these nodes. Unless `all_have_tunnels`,
   // only to those with a running task that this node reaches through the tunnel. Calls `done` on
   // the loop's thread, with a state for each node: possibly at once, but only after about a second

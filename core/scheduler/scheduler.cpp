@@ -13,6 +13,7 @@
 #include "core/placement/data_group.h"
 #include "core/placement/filter.h"
 #include "core/scheduler/ranking.h"
+#include "core/state/constraint.h"
 #include "core/state/device_bindings.h"
 #include "core/state/prefetch.h"
 #include "core/state/reservations.h"
@@ -351,6 +352,45 @@ class Round {
            "; to use that of another node, change the service's placement constraints";
   }
 
+  // Any node can claim to have a device. So a slot stays on the node of its last task while that has
+  // the devices, is not down, and is wanted for it.
+  std::optional<size_t> holder_of_devices(const Request& request) const {
+    const Task& task = request.task;
+    if (request.devices.devices.empty() || request.devices.binding) return std::nullopt;
+    Ref<Task> last;
+    for (const Ref<Task>& other : draft_.tasks_of_service(task.service_id)) {
+      if (other->status.state > TaskState::kAssigned &&
+          (other->slot == task.slot || task.job_iteration) &&
+          (!last || creation_index(*other) > creation_index(*last)))
+        last = other;
+    }
+    const auto index = last ? candidates_.index_of(last->node_id) : std::nullopt;
+    if (!index || !request.volumes.allows(last->node_id)) return std::nullopt;
+    const Candidate& one = candidates_.all()[*index];
+    const bool holds = one.state != NodeState::kDown &&
+                       one.node->spec.availability != NodeAvailability::kDrain &&
+                       request.devices.is_present_on(*one.node) &&
+                       state::meets_constraints(task.spec->placement.constraints, *one.node);
+    return holds ? index : std::nullopt;
+  }
+
+  // A slot that can go nowhere else stays on a node that has lost its data path, or an update or a
+  // crash would end what still serves there.
+  void stay_without_data_path(const Request& request, FilterResult& found) const {
+    const Task& task = request.task;
+    for (size_t i = 0; i < candidates_.all().size(); ++i) {
+      const Candidate& one = candidates_.all()[i];
+      if (!one.is_isolated || (!task.node_id.empty() && task.node_id != one.node->id)) continue;
+      const bool has_run_there =
+          std::ranges::any_of(draft_.tasks_of_node(one.node->id), [&](const Ref<Task>& other) {
+            return other->service_id == task.service_id && other->slot == task.slot &&
+                   other->status.state >= TaskState::kRunning;
+          });
+      if (has_run_there && !placement::first_failure(request, one, {placement::Filter::kDataPath}))
+        found.passing = {i};
+    }
+  }
+
   // A task of a global service already has its node, but this node must pass, too.
   FilterResult filter_nodes(const Task& task) const {
     FilterResult found;
@@ -361,6 +401,7 @@ class Round {
     };
     if (!task.node_id.empty()) {
       if (const auto index = candidates_.index_of(task.node_id)) check(*index);
+      if (found.passing.empty()) stay_without_data_path(request, found);
       if (found.passing.empty()) found.pending_reason.text = pipeline.explanation();
       if (request.devices.in_use.contains(task.node_id))
         found.pending_reason.text = "the node " + request.devices.in_use.at(task.node_id);
@@ -370,6 +411,15 @@ class Round {
     if (waits_.for_reports && request.devices.awaits_report(candidates_.all())) return found;
     if (!is_tied && awaits_data(task)) return found;
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
+    if (found.passing.empty()) stay_without_data_path(request, found);
+    if (const auto holder = holder_of_devices(request)) {
+      std::erase_if(found.passing, [&](size_t i) { return i != *holder; });
+      const NodeId node = candidates_.all()[*holder].node->id;
+      if (found.passing.empty() && !is_tied)
+        return {{},
+                {"no suitable node (" + request.devices.text() + " on " + hostname_of(node) +
+                 ", which " + fault_of(request, node) + ")"}};
+    }
     const auto last = candidates_.index_of(request.devices.last_node);
     if (last && std::ranges::count(found.passing, *last) > 0) found.passing = {*last};
     if (!is_tied && !found.passing.empty()) follow_data(request, found);

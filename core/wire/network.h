@@ -43,11 +43,13 @@ struct PeerPaths {
   bool answers_probes = false;          // its version and its kernel can, if its tunnel is open
   bool needs_tunnels = false;           // see PathReport; so all nodes have theirs open
   bool has_failed_to_receiver = false;  // it reports that its path to the receiver has failed
+  bool answers_encrypted_probes = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "AnswersProbes", &PeerPaths::answers_probes),
                       field(2, "NeedsTunnels", &PeerPaths::needs_tunnels),
-                      field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver));
+                      field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver),
+                      field(4, "AnswersEncryptedProbes", &PeerPaths::answers_encrypted_probes));
   }
   bool operator==(const PeerPaths&) const = default;
 };
@@ -117,13 +119,19 @@ struct Endpoint {
   std::vector<NetworkAddress> addresses;
   std::vector<PublishedPort> host_ports;  // only of tasks of the receiver
   std::string hostname = {};              // in lower case; empty: the service sets none
+  // It is not `is_running`, but may still answer: it is being stopped, its node has lost the leader,
+  // or its health check is only advisory. It gets traffic while its service has no other task.
+  bool is_fallback = false;
+
+  bool may_get_traffic() const { return is_running || is_fallback; }
 
   static constexpr auto fields() {
     using E = Endpoint;
     return field_list(field(1, "ID", &E::id), field(2, "Node", &E::node),
                       field(3, "Service", &E::service), field(4, "Slot", &E::slot),
                       field(5, "Addresses", &E::addresses), field(6, "IsRunning", &E::is_running),
-                      field(7, "HostPorts", &E::host_ports), field(8, "Hostname", &E::hostname));
+                      field(7, "HostPorts", &E::host_ports), field(8, "Hostname", &E::hostname),
+                      field(9, "IsFallback", &E::is_fallback));
   }
   bool operator==(const Endpoint&) const = default;
 };

@@ -101,6 +101,7 @@ struct SessionInfo {
   std::vector<NodeId> absent_nodes = {};
   std::string floating_address = {};  // the cluster's label
   uint32_t feature_level = 0;         // the cluster's; 0 from a leader below level 10
+  uint32_t hash = 0;  // of all this, except the time floor; 0 from a leader below level 10
 
   static constexpr auto fields() {
     using S = SessionInfo;
@@ -111,7 +112,7 @@ struct SessionInfo {
         field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
         field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash),
         field(24, "AbsentNodes", &S::absent_nodes), field(25, "FloatingAddr", &S::floating_address),
-        field(26, "FeatureLevel", &S::feature_level));
+        field(26, "FeatureLevel", &S::feature_level), field(27, "Hash", &S::hash));
   }
 };
 
@@ -331,11 +332,13 @@ struct SessionCheck {
   uint64_t session = 0;
   uint64_t report_sequence = 0;      // of the last report sent
   uint64_t assignment_sequence = 0;  // repeats the last AssignmentsAck, which may be lost
+  uint32_t info_hash = 0;            // of the last SessionInfo that has arrived
 
   static constexpr auto fields() {
     return field_list(field(1, "Session", &SessionCheck::session),
                       field(2, "ReportSequence", &SessionCheck::report_sequence),
-                      field(3, "AssignmentSequence", &SessionCheck::assignment_sequence));
+                      field(3, "AssignmentSequence", &SessionCheck::assignment_sequence),
+                      field(4, "InfoHash", &SessionCheck::info_hash));
   }
 };
 

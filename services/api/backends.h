@@ -53,6 +53,7 @@ struct LocalStatus {
   std::vector<ManagerAddress> managers;  // as far as this node knows
   FloatingStatus floating = {};
   Reason reason = Reason::kNone;  // of `error`
+  ClusterId cluster = {};         // empty while inactive
 };
 
 struct InitOptions {
@@ -117,6 +118,8 @@ class ImageLoad {
     std::function<void(bool paused)> flow;  // true: stop calling feed(); false: continue
     // The names of the loaded images, "busybox:latest", or ids of images without a name
     Done<std::vector<std::string>> done;
+    // If it is not empty, an image keeps only the names for which it has an element NAME@DIGEST.
+    std::vector<std::string> allowed_names = {};
   };
   virtual ~ImageLoad() = default;
   virtual void feed(std::string_view chunk) = 0;

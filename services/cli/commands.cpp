@@ -186,7 +186,7 @@ constexpr std::array kCommands{
     Command{"context ls", "context list", "[OPTIONS]", "List contexts", context_ls, false},
     Command{"context use", "", "NAME", "Send later commands to the boards of a context",
             context_use, false},
-    Command{"context update", "", "NAME URL [URL...]", "Replace the boards of a context",
+    Command{"context update", "", "[OPTIONS] NAME [URL...]", "Replace the boards of a context",
             context_update, false},
     Command{"context rm", "context remove", "NAME [NAME...]", "Remove contexts", context_rm, false},
     Command{"provision", "", "[OPTIONS]", "Set up host name, network and SSH keys at boot",

@@ -1,5 +1,6 @@
 // The edgeswarm program: the daemon, and the command line that controls it.
 
+#include "platform/linux/crypto/self_test.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/cli.h"
 #include "services/daemon/run.h"
@@ -11,6 +12,7 @@ namespace {
 es::Result<int> run_daemon(es::cli::Call& call) {
   es::config::Settings settings;
   if (const auto code = es::cli::read_daemon_flags(call, settings)) return *code;
+  ES_CHECK(es::crypto::run_self_test());
   const auto* begin = reinterpret_cast<const char*>(es_embedded_shim_begin);
   const auto* end = reinterpret_cast<const char*>(es_embedded_shim_end);
   return es::daemon::run(std::move(settings), {begin, static_cast<size_t>(end - begin)});

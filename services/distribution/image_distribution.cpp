@@ -140,7 +140,8 @@ void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status 
     fetched = {};
   }
   if (!fetched.ok())
-    fetched = not_found("No such image: " + reference + " (" + fetched.error().message + ")");
+    fetched = not_found("No such image: " + reference + " (" + fetched.error().message +
+                        "); check its name, or load it with `edgeswarm image load`");
   for (const auto& [task, done] : ended.tasks) done(fetched);
 }
 

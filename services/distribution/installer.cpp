@@ -10,6 +10,15 @@ namespace {
 
 using Step = ports::LayerProgress::Step;
 
+// Returns how much a source may send for a layer whose blob has this size in the manifest. A peer sends
+// the tar archive, which is up to `ratio` times as large. An image without a manifest has no bound.
+uint64_t allowed_bytes(const images::LayerBlob& blob, uint64_t ratio) {
+  constexpr uint64_t kSlackBytes = 16 << 20;
+  return blob.size_bytes == 0 ? UINT64_MAX : blob.size_bytes * ratio + kSlackBytes;
+}
+constexpr uint64_t kMaxCompressionRatio = 1'032;  // of DEFLATE
+constexpr uint64_t kUsualCompressionRatio = 8;    // real layers stay below it
+
 }  // namespace
 
 // Reports progress ten times a second, and fails if the layer exceeds the size limit.
@@ -21,6 +30,8 @@ class Installer::ProgressSource final : public layers::ByteSource {
         installation_(installation),
         announcement_(announcement),
         from_(installation.request.source.layer(blob)),
+        max_bytes_(
+            allowed_bytes(blob, installation.request.source.is_peer() ? kMaxCompressionRatio : 1)),
         progress_{blob.digest, Step::kDownloading, 0, blob.size_bytes},
         done_before_bytes_(installation.progress.done_bytes) {}
 
@@ -30,12 +41,15 @@ class Installer::ProgressSource final : public layers::ByteSource {
     announcement_.advance();  // the last chunk is unpacked
     ES_TRY(const std::string_view chunk, from_->next());
     progress_.done_bytes += chunk.size();
+    if (progress_.done_bytes > max_bytes_) return invalid("it is larger than its manifest says");
     if (const Instant now = os::steady_now(); now >= next_report_) {
       next_report_ = now + milliseconds(100);
       report();
     }
     return chunk;
   }
+
+  uint64_t done_bytes() const { return progress_.done_bytes; }
 
  private:
   void report() {
@@ -51,6 +65,7 @@ class Installer::ProgressSource final : public layers::ByteSource {
   Installation& installation_;
   BlobServer::Announcement& announcement_;
   std::unique_ptr<layers::ByteSource> from_;
+  uint64_t max_bytes_;
   ports::LayerProgress progress_;
   uint64_t done_before_bytes_;  // of the image
   Instant next_report_;
@@ -166,13 +181,15 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
   const Request& request = installation.request;
   layers::LayerLimits limits;
   limits.objects = images_.store().objects_for_new_layers();
-  limits.reclaim_space = [&] {
-    return request.job.call<void>([this](const auto& done) { images_.evict_oldest(done); }).ok();
-  };
   ES_TRY(layers::TemporaryDirectory temporary, images_.store().make_temporary());
   ES_TRY(const std::string directory, temporary.add_directory());
   BlobServer::Announcement announcement(server_, {blob.diff_id, {}, directory});
   ProgressSource source(*this, installation, blob, announcement);
+  // Nothing is verified yet, so only a size that the manifest explains may cost other images.
+  limits.reclaim_space = [&] {
+    return source.done_bytes() <= allowed_bytes(blob, kUsualCompressionRatio) &&
+           request.job.call<void>([this](const auto& done) { images_.evict_oldest(done); }).ok();
+  };
   ES_TRY(const layers::UnpackedLayer layer, layers::unpack_blob(source, directory, limits));
   // Other nodes send the tar archive, not the registry's blob.
   const bool is_blob = layer.blob_digest == blob.digest || layer.blob_digest == blob.diff_id;

@@ -52,6 +52,7 @@ class Connection final : public Exchange, private RequestParser::Events {
   void refuse(int status, std::string_view message);
   void close();
   bool is_closed() const { return phase_ == Phase::kClosed; }
+  bool is_idle() const { return phase_ == Phase::kReading || phase_ == Phase::kLingering; }
 
  private:
   enum class Phase {

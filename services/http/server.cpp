@@ -1,5 +1,7 @@
 #include "services/http/server.h"
 
+#include <algorithm>
+
 #include <unistd.h>
 
 #include <utility>
@@ -54,7 +56,14 @@ void Server::on_client(int status) {
 
 void Server::accept(const loop::Handle<uv_pipe_t>& listener) {
   if (!listener_.open()) return;
-  const size_t others = connections_.size();
+  size_t others = connections_.size();
+  if (options_.drops_idle_clients && others >= options_.max_connections) {
+    if (const auto idle = std::ranges::find_if(connections_, &Connection::is_idle);
+        idle != connections_.end()) {
+      (*idle)->close();
+      others = options_.max_connections - 1;
+    }
+  }
   Connection& client = *connections_.emplace_back(new Connection(loop_, *this));
   if (!client.accept(listener) || others >= options_.max_connections + kMaxRefusedConnections)
     client.close();

@@ -23,6 +23,9 @@ struct ServerOptions {
   std::optional<unsigned> group;  // owns the socket file, which has mode 0660
   // Further clients get status 503. Limits the memory for buffers (see kMaxQueuedBytes).
   size_t max_connections = 128;
+  // Instead, the oldest client that waits for no response is dropped, so that strangers on a network
+  // cannot lock others out.
+  bool drops_idle_clients = false;
   Timeouts timeouts;
   Headers common_headers;  // in every response
 };

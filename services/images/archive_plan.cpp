@@ -364,6 +364,18 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
       "(OCI)");
 }
 
+void keep_allowed_names(const std::vector<std::string>& allowed, ports::Image& image) {
+  std::erase_if(image.tags, [&](const std::string& tag) {
+    const auto is_allowed = [&](const std::string& digest) {
+      return std::ranges::count(allowed, tag + "@" + digest.substr(digest.find('@') + 1)) > 0;
+    };
+    return !is_allowed(image.id) && std::ranges::none_of(image.digests, is_allowed);
+  });
+  std::erase_if(image.indexed_tags, [&](const std::string& one) {
+    return std::ranges::count(image.tags, one.substr(0, one.find('@'))) == 0;
+  });
+}
+
 Result<UnpackedArchive> unpack_archive(layers::ByteSource& archive, const layers::LayerStore& store,
                                        const Platform& node, const layers::ArchiveLimits& limits) {
   ES_TRY(layers::TemporaryDirectory directory, store.make_temporary());

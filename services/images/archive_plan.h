@@ -27,6 +27,9 @@ struct PlannedImage {
 Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& contents,
                                               const Platform& node);
 
+// Removes each name of the image unless `allowed` has NAME@DIGEST with its ID, or with its index.
+void keep_allowed_names(const std::vector<std::string>& allowed, ports::Image& image);
+
 // UnpackedArchive: an image archive in the store's temporary directory, verified and durable. The
 // library only has to add it (ImageLibrary::add_images).
 struct UnpackedArchive {

@@ -288,7 +288,8 @@ Status LocalImages::apply(const std::function<Status(ImageLibrary&)>& change) {
   return changed;
 }
 
-std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
+std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events,
+                                               std::vector<std::string> allowed_names) {
   auto listener = std::make_shared<ImageUpload::Listener>();
   listener->events = std::move(events);
   auto pipe = std::make_shared<layers::ChunkPipe>([this, listener] {
@@ -296,12 +297,13 @@ std::unique_ptr<ImageUpload> LocalImages::load(ImageUpload::Events events) {
       if (!listener->closed && listener->events.flow) listener->events.flow(false);
     }));
   });
-  start_load(pipe, listener);
+  start_load(pipe, listener, std::move(allowed_names));
   return std::unique_ptr<ImageUpload>(new ImageUpload(std::move(pipe), std::move(listener)));
 }
 
 void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
-                             const std::shared_ptr<ImageUpload::Listener>& listener) {
+                             const std::shared_ptr<ImageUpload::Listener>& listener,
+                             std::vector<std::string> allowed_names) {
   // The sender may be paused, so it must be resumed before it gets the error.
   const auto fail = [this, pipe, listener](const Error& error) {
     pipe->close_reader();
@@ -312,8 +314,8 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
                                    " archives; try again when one of them has finished"});
   }
   loads_[pipe] = loaders_.start<std::vector<std::string>>(
-      [this, pipe](const loop::Job& job) {
-        auto loaded = read_load(job, *pipe);
+      [this, pipe, allowed = std::move(allowed_names)](const loop::Job& job) {
+        auto loaded = read_load(job, *pipe, allowed);
         pipe->close_reader();
         return loaded;
       },
@@ -325,14 +327,17 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
 }
 
 // Runs on the load's own thread. That thread also deletes the temporary files, which can take long.
-Result<std::vector<std::string>> LocalImages::read_load(const loop::Job& job,
-                                                        layers::ByteSource& source) {
+Result<std::vector<std::string>> LocalImages::read_load(
+    const loop::Job& job, layers::ByteSource& source,
+    const std::vector<std::string>& allowed_names) {
   layers::ArchiveLimits limits = options_.limits;
   limits.layer.reclaim_space = [&] {
     return job.call<void>([this](const Done<void>& done) { evict_oldest(done); }).ok();
   };
-  ES_TRY(const UnpackedArchive archive,
-         unpack_archive(source, library_.layers(), options_.node, limits));
+  ES_TRY(UnpackedArchive archive, unpack_archive(source, library_.layers(), options_.node, limits));
+  for (PlannedImage& planned : archive.images) {
+    if (!allowed_names.empty()) keep_allowed_names(allowed_names, planned.image);
+  }
   std::vector<std::string> names;
   ES_CHECK(change_and_wait([&](ImageLibrary& library) -> Status {
     ES_TRY(names, library.add_images(archive.images));

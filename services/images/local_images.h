@@ -103,7 +103,8 @@ class LocalImages final : public ports::Images {
   // At most kMaxLoads archives can be loaded at a time; another one fails with kLimit. Each takes a
   // thread, a pipe and the buffers of its decompressors.
   static constexpr size_t kMaxLoads = 4;
-  std::unique_ptr<ImageUpload> load(ImageUpload::Events events);
+  std::unique_ptr<ImageUpload> load(ImageUpload::Events events,
+                                    std::vector<std::string> allowed_names = {});
 
   // For other threads. Makes the change on the library's thread, and waits for it. Errors: those
   // of `change` and of loop::Jobs::run_and_wait().
@@ -125,8 +126,10 @@ class LocalImages final : public ports::Images {
               const std::function<void(Status)>& done);
   Status apply(const std::function<Status(ImageLibrary&)>& change);
   void start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
-                  const std::shared_ptr<ImageUpload::Listener>& listener);
-  Result<std::vector<std::string>> read_load(const loop::Job& job, layers::ByteSource& source);
+                  const std::shared_ptr<ImageUpload::Listener>& listener,
+                  std::vector<std::string> allowed_names);
+  Result<std::vector<std::string>> read_load(const loop::Job& job, layers::ByteSource& source,
+                                             const std::vector<std::string>& allowed_names);
   std::function<void()> on_loop(std::function<void()> function);
 
   // Mounts are numbered: a task can be mounted again while its last root is still being removed.

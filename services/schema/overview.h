@@ -162,6 +162,19 @@ struct UpdateOverview {
   }
 };
 
+// By the clock of the manager that was asked.
+struct JobOverview {
+  bool has_clock = true;  // false: the clock is not set, so no run is due
+  bool is_running = false;
+  int64_t overdue_s = 0;  // for how long the next run has been due without starting
+
+  static constexpr auto fields() {
+    using J = JobOverview;
+    return field_list(field(1, "HasClock", &J::has_clock), field(2, "Running", &J::is_running),
+                      field(3, "OverdueSeconds", &J::overdue_s));
+  }
+};
+
 enum class Mode : uint8_t { kUnknown, kReplicated, kGlobal, kReplicatedJob, kGlobalJob };
 constexpr auto enum_names(Mode) {
   using enum Mode;
@@ -185,6 +198,12 @@ struct ServiceOverview {
   std::optional<SlotCount> starting;
   std::optional<SlotCount> exited;       // with status 0
   std::optional<UpdateOverview> update;  // the last update, if there was one
+  std::optional<SlotCount> unhealthy;    // the task runs, but fails its health check
+  std::optional<JobOverview> job;        // of a job with a schedule
+  // "/dev/serial/by-id/… is on pi-1, pi-2": a name that should be unique is on several ready nodes
+  std::optional<std::string> duplicate_device;
+  // "DEVICE on NODE" for a task that runs although its device has gone.
+  std::optional<std::string> missing_device;
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -196,7 +215,10 @@ struct ServiceOverview {
                       field(7, "Completed", &S::completed), field(8, "Pending", &S::pending),
                       field(9, "CrashLooping", &S::crash_looping), field(10, "Failed", &S::failed),
                       field(11, "Stranded", &S::stranded), field(12, "Starting", &S::starting),
-                      field(13, "Exited", &S::exited), field(14, "Update", &S::update));
+                      field(13, "Exited", &S::exited), field(14, "Update", &S::update),
+                      field(15, "Unhealthy", &S::unhealthy), field(16, "Job", &S::job),
+                      field(17, "DuplicateDevice", &S::duplicate_device),
+                      field(18, "MissingDevice", &S::missing_device));
   }
 };
 

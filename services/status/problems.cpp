@@ -21,6 +21,8 @@ constexpr int64_t kAmpleMemoryBytes = 64 << 20;
 // Kubernetes has the same deadline for the progress of a deployment.
 constexpr int64_t kMaxUpdateIdleSeconds = 600;
 
+constexpr int64_t kMaxJobDelaySeconds = 10;  // above the time in which a leader notices a new time
+
 // Collects the problems of one object.
 class Findings {
  public:
@@ -281,8 +283,34 @@ bool check_update(const UpdateOverview& update, const Findings& found) {
   return false;
 }
 
+void check_job(const JobOverview& job, const Findings& found) {
+  const std::string age = age_text(seconds(job.overdue_s));
+  if (!job.has_clock)
+    found.error("clock-not-set",
+                "it does not run, because the manager's clock is not set; it needs NTP or a "
+                "real-time clock",
+                "on the managers: timedatectl");
+  else if (job.overdue_s > kMaxJobDelaySeconds && job.is_running)
+    found.error("job-overrun",
+                "its last run has not ended, and the next one was due " + age + " ago",
+                kServiceLogs);
+  else if (job.overdue_s > kMaxJobDelaySeconds)
+    found.error("job-overdue",
+                "its run was due " + age + " ago, and has not started; check the leader's clock",
+                "on the leader: timedatectl");
+}
+
 void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
   const Findings found(all, "service", service.name);
+  if (service.duplicate_device)
+    found.warn("device-duplicate",
+               "its device " + *service.duplicate_device +
+                   "; if one of them is not trusted, add a constraint",
+               "edgeswarm device ls");
+  if (service.missing_device)
+    found.error("device-missing",
+                "its device " + *service.missing_device + " has gone; the task runs without it",
+                "edgeswarm device ls");
   const size_t count_before = all.size();
   found.error("crash-loop",
               slots_text(service.crash_looping, "is in a crash loop", "are in a crash loop"),
@@ -295,6 +323,9 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
               slots_text(service.stranded, "waits for a node that is down",
                          "wait for nodes that are down, among them"),
               kServiceTasks);
+  found.error("task-unhealthy", slots_text(service.unhealthy, "is unhealthy", "are unhealthy"),
+              kServiceLogs);
+  if (service.job) check_job(*service.job, found);
   const bool is_updating = service.update && check_update(*service.update, found);
   if (all.size() > count_before || service.is_job()) return;
 

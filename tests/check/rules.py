@@ -86,7 +86,7 @@ PREFERRED_FILE_LINES = 400
 MAX_FUNCTION_LINES = 70
 MAX_DATA_MEMBERS = 20
 # A class that is one algorithm may have more: its variables are those of its paper, and every rule reads most of them.
-MAX_DATA_MEMBERS_OF_ALGORITHM = {"Raft": 35, "Gossip": 31}
+MAX_DATA_MEMBERS_OF_ALGORITHM = {"Raft": 35, "Gossip": 30}
 # These classes were over the limit when members in private structs began to count. They may only shrink.
 MAX_DATA_MEMBERS_OF_UNSPLIT = {"ImageDownload": 29, "PathMonitor": 26, "Connection": 27}
 PREFERRED_COLUMNS = 100

@@ -29,6 +29,11 @@ es_fuzz(task_settings SOURCES services/cdi/specification.cpp platform/linux/runt
 es_fuzz(schedule LIBS es_model)
 es_fuzz(pattern SOURCES services/api/pattern.cpp LIBS es_base)
 es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
+es_fuzz(http_response SOURCES services/http/response_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
+es_fuzz(discovery SOURCES platform/linux/transport/discovery_message.cpp LIBS es_wire es_linux_crypto)
+es_fuzz(tree_extractor LIBS es_linux_layers)
+es_fuzz(stream_relay SOURCES services/daemon/streams/stream_relay.cpp services/daemon/streams/relayed_socket.cpp
+        LIBS es_driver es_linux_loop es_linux_crypto)
 es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body

@@ -27,6 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string message = input.rest();
   for (const size_t at : dns::ttl_offsets(message).value_or(std::vector<size_t>()))
     ES_ASSERT(at + 4 <= message.size());
+  ES_ASSERT(dns::addresses_in(message).size() <= message.size());
   const auto response = names.respond(kClient, message, max_size);
   if (!response || response->empty()) return 0;
   ES_ASSERT(response->size() >= 12 && response->size() <= std::max<size_t>(max_size, 4'096));

@@ -32,7 +32,8 @@ struct ScratchStore {
 
   // In memory, if /dev/shm exists.
   TemporaryDirectory directory =
-      TemporaryDirectory::make(std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp").value();
+      TemporaryDirectory::make(std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp", {})
+          .value();
   LayerStore store = LayerStore::open(directory.add_directory().value()).value();
   std::shared_ptr<const ChunkIndex> index;
 };

@@ -44,9 +44,9 @@ void feed(const std::string& bytes, Reader reader) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size > kMaxInputBytes) return 0;
-  static auto temporary =
-      layers::TemporaryDirectory::make(std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp")
-          .value();
+  static auto temporary = layers::TemporaryDirectory::make(
+                              std::filesystem::exists("/dev/shm") ? "/dev/shm" : "/tmp", {})
+                              .value();
   static const std::string top = temporary.add_directory().value();
   const std::string bytes(fuzz::Input(data, size).view());
   const std::string source = top + "/source";

@@ -11,6 +11,8 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,4 +77,14 @@ int fsync(int fd) {
 int fdatasync(int fd) {
   delay_sync(fd);
   return fails(fd, "sync") ? -1 : REAL(fdatasync)(fd);
+}
+
+/* The real device works for other programs. Its counters would make a slow sync look like a busy disk. */
+int open64(const char* path, int flags, ...) {
+  va_list rest;
+  va_start(rest, flags);
+  mode_t mode = va_arg(rest, mode_t);
+  va_end(rest);
+  int is_counters = fnmatch("/sys/dev/block/*/stat", path, 0) == 0;
+  return REAL(open64)(is_counters ? "/dev/null" : path, flags, mode);
 }

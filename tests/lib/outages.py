@@ -47,6 +47,16 @@ def unplugged(board):
         board.lab.lan.replug(board.port)
 
 
+@contextlib.contextmanager
+def firewall(machine, hook, rule, family="inet"):
+    machine.run("nft", f"add table {family} wall; add chain {family} wall c {{ type filter hook {hook} priority 0; }};"
+                f"add rule {family} wall c {rule}")
+    try:
+        yield
+    finally:
+        machine.run("nft", f"delete table {family} wall")
+
+
 def power_off_site(lab):
     for board in lab.boards.values():
         board.power_off()

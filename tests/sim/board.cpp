@@ -16,6 +16,7 @@ constexpr Duration kShutdownPollInterval = milliseconds(100);
 // Must exceed the daemon's own timeout for a request (15 s), so that it only fires if the daemon
 // died.
 constexpr Duration kCommandTimeout = seconds(20);
+constexpr Duration kBusyCommandTimeout = node::kBusyRequestTimeout + seconds(5);
 constexpr Duration kSimulatedLeaveGracePeriod = milliseconds(1);
 // Nobody waits for the result of a membership request, so all have this ID.
 constexpr membership::RequestId kMembershipRequest = 1;
@@ -346,7 +347,7 @@ void Board::command(orchestrator::Command command, CommandCallback done) {
   const auto complete = [waiting, exists = exists_](Result<orchestrator::CommandResult> outcome) {
     if (*exists && *waiting) std::exchange(*waiting, nullptr)(std::move(outcome));
   };
-  world_.schedule.after(kCommandTimeout,
+  world_.schedule.after(disk_.is_busy() ? kBusyCommandTimeout : kCommandTimeout,
                         [complete] { complete(Error{Errc::kTimeout, "no response"}); });
   driver_->submit(std::move(command), complete);
 }

@@ -29,6 +29,12 @@ Cluster::Cluster(const ClusterOptions& options)
   world_->network.on_break([this](size_t at, size_t peer, ports::Channel channel) {
     boards_[at]->on_connection_lost(peer, channel);
   });
+  world_->script.is_connected = [this](NodeId a, NodeId b) {
+    const auto from = std::ranges::find(boards_, a, &Board::id);
+    const auto to = std::ranges::find(boards_, b, &Board::id);
+    return from != boards_.end() && to != boards_.end() && (*to)->has_power() &&
+           world_->network.reaches((*from)->index(), (*to)->index());
+  };
   world_->network.on_stall([this](size_t at, size_t peer) { boards_[at]->on_stalled(peer); });
 }
 

@@ -42,6 +42,7 @@ class Disk final : public ports::Store {
   void set_sync_time(Duration time) { sync_time_ = time; }
   // Other programs write, too: the device completes requests unless it stalls.
   void set_busy() { is_busy_ = true; }
+  bool is_busy() const { return is_busy_; }
   uint64_t completed_writes() const override {
     return is_busy_ && schedule_.now() >= stalled_until_ ? static_cast<uint64_t>(schedule_.now().ns)
                                                          : 0;

@@ -402,6 +402,12 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     const NodeState reported = leader->node()->liveness(board->id());
     const NodeState actual = board->is_up() ? NodeState::kReady : NodeState::kDown;
     if (reported == actual) continue;
+    // It is more patient with a board whose link was slow (core/gossip/round_trip.cpp).
+    const auto& members = leader->node()->gossip().members();
+    if (const auto member = members.find(board->id());
+        !board->is_up() && member != members.end() &&
+        now - board->changed_at() < kMaxLivenessLag + member->second.extra_timeout)
+      continue;
     // The leader waits for boards after the site has started, and after its own link was gone.
     const Duration grace = FailoverPolicy().startup_grace + seconds(1);
     if (!board->is_up() &&

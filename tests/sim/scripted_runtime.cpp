@@ -227,7 +227,7 @@ bool ScriptedRuntime::kill(TaskId task, int64_t exit_code) {
 }
 
 Result<std::vector<ports::AdoptedContainer>> ScriptedRuntime::adopt() {
-  is_lost_.clear();
+  marks_.clear();
   network_state_.clear();  // the first update of the new daemon removes them
   std::vector<ports::AdoptedContainer> found;
   for (const auto& [task, state] : containers_) {
@@ -289,17 +289,22 @@ std::set<TaskId> ScriptedRuntime::running() const {
 void ScriptedRuntime::probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
                                   std::function<void(ProbedPaths)> done) {
   NodeId self;
+  const auto is_lost = [this](NodeId node) {
+    return marks_.contains(node) && marks_.at(node).first;
+  };
+  const bool has_lost_node = std::ranges::any_of(nodes, is_lost);
   std::set<NodeId> with_tasks;
   for (const auto& [id, state] : network_state_) {
-    if (all_have_tunnels && script_.paths.empty()) break;  // the result does not depend on them
+    if (all_have_tunnels && script_.paths.empty() && !has_lost_node) break;  // they do not matter
     const auto* peer = std::get_if<wire::PeerRecord>(&state);
     if (peer != nullptr && peer->is_self) self = peer->id;
     const auto* endpoint = std::get_if<wire::Endpoint>(&state);
-    if (endpoint != nullptr && endpoint->is_running) with_tasks.insert(endpoint->node);
+    if (endpoint != nullptr && endpoint->may_get_traffic()) with_tasks.insert(endpoint->node);
   }
   Duration time = kProbeTime;
   const auto state_of = [&](NodeId other) {
     const auto fault = script_.paths.find({std::min(self, other), std::max(self, other)});
+    if (is_lost(other) && !script_.is_connected(self, other)) return PathState::kDead;
     if (fault == script_.paths.end()) return PathState::kWorks;
     if (has_failed(fault->second)) time = seconds(1);
     return fault->second;
@@ -313,13 +318,17 @@ void ScriptedRuntime::probe_paths(const std::vector<NodeId>& nodes, bool all_hav
 }
 
 size_t ScriptedRuntime::count_backends() const {
-  size_t count = 0;
+  std::map<ServiceId, std::pair<size_t, size_t>> counts;  // running, fallbacks
   for (const auto& [id, state] : network_state_) {
     const auto* endpoint = std::get_if<wire::Endpoint>(&state);
-    if (endpoint == nullptr || !endpoint->is_running) continue;
-    const auto lost = is_lost_.find(endpoint->node);
-    count += lost == is_lost_.end() || !lost->second;
+    if (endpoint == nullptr) continue;
+    const auto [is_lost, may_answer] =
+        marks_.contains(endpoint->node) ? marks_.at(endpoint->node) : std::pair(false, false);
+    counts[endpoint->service].first += endpoint->is_running && !is_lost;
+    counts[endpoint->service].second += endpoint->is_fallback && (!is_lost || may_answer);
   }
+  size_t count = 0;
+  for (const auto& [service, one] : counts) count += one.first > 0 ? one.first : one.second;
   return count;
 }
 

@@ -41,6 +41,7 @@ struct Script {
   std::vector<TaskId> started;  // every container that ever started, in order
   // The faults of data paths, by their two ends in ascending order. An empty ID is the LAN.
   std::map<std::pair<NodeId, NodeId>, PathState> paths;
+  std::function<bool(NodeId, NodeId)> is_connected;  // both boards are on, and reach each other
   int64_t volume_count = 0;  // ever created; gives each one another time of creation
 };
 
@@ -82,10 +83,13 @@ class ScriptedRuntime final : public ports::Runtime {
   void update_network(const std::vector<wire::NetworkState>& put,
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
-  void mark_node(NodeId node, bool is_lost) override { is_lost_[node] = is_lost; }
+  void mark_node(NodeId node, bool is_lost, bool may_answer) override {
+    marks_[node] = {is_lost, may_answer};
+  }
   void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
                    std::function<void(ProbedPaths)> done) override;
-  // Counts the tasks that get connections: running, and not on a lost node.
+  // Counts the tasks that get connections: running, and not on a lost node; and the fallbacks of
+  // services without such a task.
   size_t count_backends() const;
   void set_volume_aside(const std::string& name, const std::string& new_name) override;
 
@@ -168,7 +172,7 @@ class ScriptedRuntime final : public ports::Runtime {
   uint64_t started_total_ = 0;
   Faults faults_;
   std::map<wire::NetworkStateId, wire::NetworkState> network_state_;
-  std::map<NodeId, bool> is_lost_;
+  std::map<NodeId, std::pair<bool, bool>> marks_;  // see mark_node()
   std::map<std::string, Volume> volumes_;
   std::function<void(std::vector<VolumeSummary>)> on_volumes_;
   std::vector<VolumeOpening> openings_;

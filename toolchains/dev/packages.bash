@@ -67,6 +67,16 @@ fetch_example_programs() {
   fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/examples"
 }
 
+# Two servers that name their files after the host, and their clients.
+fetch_stateful_programs() {
+  local programs needed directory
+  programs=(mariadb-client-core mariadb-server mariadb-server-core python3-pika rabbitmq-server)
+  mapfile -t needed < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
+    awk '/^Inst (lib|erlang)/ && !/perl/ { print $2 }')
+  directory=$EDGESWARM_CACHE/stateful-$(b2sum --length=32 <<<"${programs[*]} ${needed[*]}" | cut -c1-8)
+  fetch_packages "$directory" "${programs[@]}" "${needed[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/stateful"
+}
+
 # Programs that share a board with edgeswarm (tests/lib/host_programs.py), and the libraries for them that this machine lacks.
 fetch_host_programs() {
   local libraries programs directory
@@ -139,6 +149,7 @@ fetch_e2e_tools() {
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
+  fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.

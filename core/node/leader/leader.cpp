@@ -121,7 +121,7 @@ void Leader::update_liveness(Step& step) {
 }
 
 bool Leader::has_work(Instant now) const {
-  return reconciler_.has_work(now) || commands_.has_work() || sessions_.has_work() ||
+  return reconciler_.has_work(now) || commands_.has_work() || now >= sessions_.next_deadline() ||
          registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
          upgrades_.has_work() || now >= gossip_keys_.next_deadline();
 }
@@ -159,7 +159,8 @@ Instant Leader::next_deadline() const {
       std::min({liveness_.next_deadline(), announcer_.next_deadline(), proposer_.next_deadline()});
   if (!proposer_.can_begin()) return next;
   return std::min({next, reconciler_.next_deadline(), registrar_.next_deadline(),
-                   gossip_keys_.next_deadline(), managers_.next_deadline()});
+                   sessions_.next_deadline(), gossip_keys_.next_deadline(),
+                   managers_.next_deadline()});
 }
 
 }  // namespace es::node

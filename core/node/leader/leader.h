@@ -115,8 +115,9 @@ class Leader {
   UpgradeController upgrades_;
   RoleManager roles_{replica_};
   CommandQueue commands_{replica_, liveness_.states(), roles_};
-  SessionServer sessions_{replica_, liveness_};
-  NodeRegistrar registrar_{replica_};
+  WriteLimit write_limit_;
+  SessionServer sessions_{replica_, liveness_, write_limit_};
+  NodeRegistrar registrar_{replica_, write_limit_};
   CertificateIssuer certificates_{replica_};
   Announcer announcer_{replica_, liveness_.states()};
   Proposer proposer_{replica_};

@@ -34,7 +34,7 @@ bool NodeRegistrar::leaving(NodeId from, const Leaving& message) {
 void NodeRegistrar::forget(NodeId node) {
   held_registrations_.erase(node);
   never_started_.erase(node);
-  registration_limiter_.forget(node);
+  limit_.forget(node);
 }
 
 bool NodeRegistrar::has_work(Instant now) const {
@@ -114,8 +114,8 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
                               {{"node", id}, {"error", size.error()}});
       continue;
     }
-    if (!registration_limiter_.allow(step.now, id)) {
-      held_until_ = earlier(held_until_, registration_limiter_.next_allowed(id));
+    if (!limit_.allow(step.now, id)) {
+      held_until_ = earlier(held_until_, limit_.next_allowed(id));
       held_registrations_[id] = std::move(registration);
       continue;
     }

@@ -5,8 +5,8 @@
 #include <map>
 #include <set>
 
-#include "core/base/rate_limiter.h"
 #include "core/node/leader/completion.h"
+#include "core/node/leader/write_limit.h"
 #include "core/node/manager/replica.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
@@ -16,15 +16,10 @@ namespace es::node {
 // Limit for the registrations of unknown nodes that wait for a batch. Senders retry.
 constexpr size_t kMaxUnknownNodes = 256;
 
-// The burst and the interval for changes of one node's description, which wear out the managers'
-// cards. The latest one waits for its turn. An honest node stays far below (docs/decisions/0005).
-constexpr int kRegistrationBurst = 8;
-constexpr Duration kRegistrationInterval = seconds(5);
-
 class NodeRegistrar {
  public:
-  // `replica` outlives the registrar.
-  explicit NodeRegistrar(const Replica& replica) : replica_(replica) {}
+  // Both arguments outlive the registrar.
+  NodeRegistrar(const Replica& replica, WriteLimit& limit) : replica_(replica), limit_(limit) {}
 
   // Queues the registration. A node that is not in the tables gets Removed after the next batch,
   // unless it may have joined after the backup from which they were restored.
@@ -53,11 +48,11 @@ class NodeRegistrar {
   void process_departures(state::Draft& draft, Completions& completions);
 
   const Replica& replica_;
+  WriteLimit& limit_;
   std::map<NodeId, wire::Register> registrations_;
   // Registrations that wait until the node may have another one written
   std::map<NodeId, wire::Register> held_registrations_;
   Instant held_until_ = kNever;
-  RateLimiter<NodeId> registration_limiter_{kRegistrationBurst, kRegistrationInterval};
   std::set<NodeId> unknown_;  // registered, but are not in the tables
   std::map<NodeId, wire::SurvivorReport> survivor_reports_;
   std::set<NodeId> departures_;

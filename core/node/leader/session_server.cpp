@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/hash.h"
 #include "core/model/floating_address.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
@@ -15,9 +16,12 @@ namespace es::node {
 namespace {
 
 // A new time floor alone is not sent.
-std::string comparable_bytes(wire::SessionInfo info) {
-  info.time_floor = {};
-  return wire::encode(info);
+void add_hash(wire::SessionInfo& info) {
+  const WallTime time_floor = std::exchange(info.time_floor, {});
+  Hash64 hash;
+  hash.add(wire::encode(info));
+  info.hash = static_cast<uint32_t>(hash.value() >> 32) | 1;
+  info.time_floor = time_floor;
 }
 
 // Corrects the time in a node's report about its task. A board's clock may start in 1970, but no
@@ -47,7 +51,7 @@ void SessionServer::open(Step& step, NodeId from, const wire::Register& registra
   const uint64_t session = dispatcher_.open(from);
   dispatcher_.dependencies().session_opened(replica_.tables(), from);
   const wire::SessionInfo info = session_info(from, session);
-  sent_infos_[from] = comparable_bytes(info);
+  sent_infos_[from] = info.hash;
   step.send(from, registration.address, info);
 }
 
@@ -61,12 +65,16 @@ bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& re
   }
   Report received{report.session, report.sequence, {}, report.inventory, report.images};
   received.devices = report.devices;
+  received.is_exempt = replica_.tables().managers().contains(from);
   for (const wire::TaskObservation& seen : report.observations) {
     // Deleted in the meantime, or not a task of this node.
     const auto task = replica_.tables().task(seen.task);
     if (!task || task->node_id != from) continue;
     TaskStatus& status = received.seen[seen.task];
     status = seen.status;
+    // The order among the ends means nothing.
+    received.is_exempt = received.is_exempt ||
+                         (status.state > task->status.state && !is_terminal(task->status.state));
     for (std::string* text : {&status.message, &status.err, &status.container.container_id}) {
       if (text->size() > kMaxObservedTextBytes) text->resize(kMaxObservedTextBytes);
     }
@@ -94,10 +102,28 @@ void SessionServer::queue_report(NodeId from, Report&& report) {
   if (report.images && (newer || !kept.images)) kept.images = std::move(report.images);
   if (report.devices && (newer || !kept.devices)) kept.devices = std::move(report.devices);
   kept.sequence = std::max(kept.sequence, report.sequence);
+  kept.is_exempt = kept.is_exempt || report.is_exempt;
+}
+
+// The delay gives a description that waits for the same limit its turn first.
+Instant SessionServer::due_at(NodeId from, const Report& report) const {
+  const Instant allowed_at = report.is_exempt ? Instant{0} : limit_.next_allowed(from);
+  return allowed_at <= Instant{0} ? Instant{0} : allowed_at + milliseconds(100);
+}
+
+Instant SessionServer::next_deadline() const {
+  Instant next = kNever;
+  for (const auto& [from, report] : reports_) next = earlier(next, due_at(from, report));
+  return next;
 }
 
 void SessionServer::process(Step& step, state::Draft& draft, Completions& completions) {
   for (auto& [from, report] : std::exchange(reports_, {})) {
+    if (step.now < due_at(from, report)) {
+      reports_[from] = std::move(report);
+      continue;
+    }
+    const bool causes_commit = draft.empty() && !report.is_exempt;
     for (const auto& [id, reported] : report.seen) {
       if (const auto known = draft.task(id);
           known && known->connectivity == Connectivity::kDisconnected) {
@@ -109,9 +135,6 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       if (!task) continue;
       const TaskStatus seen = recorded(*task, reported, step.wall);
       if (seen.state < task->status.state || seen == task->status) continue;
-      const bool is_progress =
-          seen.state > task->status.state || seen.container.health > task->status.container.health;
-      if (!is_progress && !status_message_limiter_.allow(step.now, from)) continue;
       Task observed = *task;
       observed.status = seen;
       draft.put(std::move(observed));
@@ -124,6 +147,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     }
     if (report.images) orchestrator::record_images(draft, from, report.images->images);
     if (report.devices) orchestrator::record_devices(draft, from, *report.devices);
+    if (causes_commit && !draft.empty()) limit_.allow(step.now, from);
     auto done = [this, to = from, kept = std::move(report)](Step& later,
                                                             const Status& written) mutable {
       if (!written.ok()) return queue_report(to, std::move(kept));
@@ -150,12 +174,16 @@ bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCh
     dispatcher_.acknowledged(step.now, from, check.assignment_sequence);
   }
   step.send(from, {}, current ? dispatcher_.state(step.now, from, check) : wire::SessionState{});
-  // If the certificate does not match the role, an earlier session info may be lost: send it again.
+  if (!current) return false;
+  // A session info may be lost. For a node below level 10, only the role of its certificate shows that.
+  wire::SessionInfo info = session_info(from, check.session);
   const auto node = replica_.tables().node(from);
-  const NodeRole role = node && node->manager ? NodeRole::kManager : NodeRole::kWorker;
-  if (current && node && node->certificate_role != role)
-    step.send(from, {}, session_info(from, check.session));
-  return current;
+  if ((check.info_hash != 0 && check.info_hash != info.hash) ||
+      (node && node->certificate_role != info.role)) {
+    sent_infos_[from] = info.hash;
+    step.send(from, {}, std::move(info));
+  }
+  return true;
 }
 
 void SessionServer::probe(Step& step, NodeId node) {
@@ -188,7 +216,7 @@ void SessionServer::on_event(Step& step, const state::Event& event) {
   incarnations_.erase(id);
   sent_infos_.erase(id);
   session_limiter_.forget(id);
-  status_message_limiter_.forget(id);
+  reports_.erase(id);
   dispatcher_.close(id);
   step.send(id, node->before->address, Removed{});
 }
@@ -234,6 +262,7 @@ wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) con
     info.raft_id = known->manager->raft_id;
     info.node_statuses = liveness_.node_statuses();
   }
+  add_hash(info);
   return info;
 }
 
@@ -245,10 +274,7 @@ void SessionServer::send_session_infos(Step& step) {
   for (const auto& [node, session] : dispatcher_.sessions()) {
     if (!to_all && !replica_.tables().managers().contains(node)) continue;
     wire::SessionInfo info = session_info(node, session);
-    std::string encoded = comparable_bytes(info);
-    std::string& sent = sent_infos_[node];
-    if (sent == encoded) continue;
-    sent = std::move(encoded);
+    if (std::exchange(sent_infos_[node], info.hash) == info.hash) continue;
     step.send(node, {}, std::move(info));
   }
 }

@@ -11,6 +11,7 @@
 #include "core/dispatcher/dispatcher.h"
 #include "core/node/leader/completion.h"
 #include "core/node/leader/node_liveness.h"
+#include "core/node/leader/write_limit.h"
 #include "core/node/manager/replica.h"
 #include "core/state/draft.h"
 
@@ -20,20 +21,16 @@ namespace es::node {
 // identity::kMaxStatusBytes, which applies first.
 constexpr size_t kMaxObservedTextBytes = 4'096;
 
-// Limits for the work that one node can cause, each as the burst and the interval of a RateLimiter.
-// An honest node stays far below them (docs/decisions/0005).
-// For new sessions: in each, the leader sends all tasks of the node.
+// The rate limit for the new sessions of a node: in each, the leader sends all its tasks. An honest
+// node stays far below it (docs/decisions/0005).
 constexpr int kNewSessionBurst = 16;
 constexpr Duration kNewSessionInterval = seconds(1);
-// For new messages about a task whose state stays the same: they wear out the managers' cards.
-constexpr int kStatusMessageBurst = agent::kMaxTasks;
-constexpr Duration kStatusMessageInterval = seconds(1);
 
 class SessionServer {
  public:
-  // `replica` leads. Both outlive the server.
-  SessionServer(const Replica& replica, NodeLiveness& liveness)
-      : replica_(replica), liveness_(liveness), dispatcher_(replica.raft().term()) {}
+  // `replica` leads. All arguments outlive the server.
+  SessionServer(const Replica& replica, NodeLiveness& liveness, WriteLimit& limit)
+      : replica_(replica), liveness_(liveness), limit_(limit), dispatcher_(replica.raft().term()) {}
 
   // Replaces the node's session, unless it asks too often. Pre: the node is in the tables.
   void open(Step& step, NodeId from, const wire::Register& registration);
@@ -62,8 +59,9 @@ class SessionServer {
   // Sends the assignments and session infos that have changed.
   void flush(Step& step);
 
-  bool has_work() const { return !reports_.empty(); }
-  // Writes the queued reports. Their completions acknowledge them, or queue them again.
+  // When process() has a report to write; it may be in the past.
+  Instant next_deadline() const;
+  // Writes the queued reports that are due. Their completions acknowledge them, or queue them again.
   void process(Step& step, state::Draft& draft, Completions& completions);
 
  private:
@@ -75,8 +73,12 @@ class SessionServer {
     std::optional<wire::VolumeInventory> inventory = {};
     std::optional<wire::ImageInventory> images = {};
     std::optional<DeviceInventory> devices = {};
+    // It is from a manager, or has a new state of a task. The leader has ordered these, and each task
+    // has only a few.
+    bool is_exempt = false;
   };
 
+  Instant due_at(NodeId from, const Report& report) const;
   void queue_report(NodeId from, Report&& report);
   wire::SessionInfo session_info(NodeId node, uint64_t session) const;
   void send_session_infos(Step& step);
@@ -84,14 +86,14 @@ class SessionServer {
 
   const Replica& replica_;
   NodeLiveness& liveness_;
+  WriteLimit& limit_;
   dispatcher::Dispatcher dispatcher_;
   std::map<NodeId, Report> reports_;
-  std::map<NodeId, uint64_t> incarnations_;   // of the boards that have the sessions
-  std::map<NodeId, std::string> sent_infos_;  // encoded, without the time floor
-  bool infos_dirty_ = false;                  // the SessionInfo of some nodes may have changed
-  bool statuses_dirty_ = false;               // only managers need a new SessionInfo
+  std::map<NodeId, uint64_t> incarnations_;  // of the boards that have the sessions
+  std::map<NodeId, uint32_t> sent_infos_;    // SessionInfo::hash
+  bool infos_dirty_ = false;                 // the SessionInfo of some nodes may have changed
+  bool statuses_dirty_ = false;              // only managers need a new SessionInfo
   RateLimiter<NodeId> session_limiter_{kNewSessionBurst, kNewSessionInterval};
-  RateLimiter<NodeId> status_message_limiter_{kStatusMessageBurst, kStatusMessageInterval};
 };
 
 }  // namespace es::node

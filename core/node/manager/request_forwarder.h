@@ -128,7 +128,8 @@ class RequestForwarder {
 // Swarm's message, which users of the CLI and the API know, and then the way out.
 constexpr const char* kNoLeader =
     "The swarm does not have a leader. It's possible that too few managers are online. Make sure "
-    "more than half of the managers are online. Start, connect or unlock the missing managers; if "
+    "more than half of the managers are online. Start, connect or unlock the missing managers, to "
+    "regain the quorum; if "
     "they are lost for good, run `edgeswarm init --force-new-cluster` on one remaining manager.";
 
 }  // namespace es::node

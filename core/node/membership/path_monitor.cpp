@@ -7,7 +7,7 @@ namespace es::node {
 
 namespace {
 
-// The limits for the phases of a check. The first must exceed kRegistrationInterval, for which the
+// The limits for the phases of a check. The first must exceed kNodeWriteInterval, for which the
 // leader may hold the request back, and the second kUnseenPathFailureThreshold probes.
 constexpr Duration kOpenTunnelsTimeout = seconds(7);
 constexpr Duration kPathCheckTimeout = seconds(15);
@@ -45,6 +45,25 @@ void PathMonitor::host_changed(Instant now) {
   for (auto& [node, path] : paths_) changed(now, path);
 }
 
+void PathMonitor::check_in_use(Instant now, NodeId node) {
+  for (const auto& [task, backend] : backends_.all()) {
+    const auto path =
+        node.empty() || backend.node == node ? paths_.find(backend.node) : paths_.end();
+    if (path != paths_.end() && !has_failed(path->second.state) && !is_silent(backend.node))
+      schedule(path->second, std::max(now, path->second.probed_at + kMinPathProbeInterval));
+  }
+}
+
+bool PathMonitor::reaches_published_tasks() const {
+  std::map<ServiceId, bool> is_reached;
+  for (const auto& [task, backend] : backends_.all()) {
+    if (!backends_.is_published(backend.service)) continue;
+    const auto path = paths_.find(backend.node);
+    is_reached[backend.service] |= path == paths_.end() || !path->second.is_avoided;
+  }
+  return std::ranges::all_of(is_reached, [](const auto& one) { return one.second; });
+}
+
 // The first task may be the first user of the firewall and of forwarding.
 void PathMonitor::container_changed(Instant now) {
   if (gateway_ == GatewayState::kUnknown) changed(now, lan_);
@@ -53,7 +72,7 @@ void PathMonitor::container_changed(Instant now) {
 void PathMonitor::update(Step& step, const agent::UpdateNetwork& change) {
   if (change.scope == wire::NetworkStateScope::kDnsOnly) return;
   for (const wire::NetworkStateId id : change.removed) {
-    publishing_.erase(ServiceId{id.bits});
+    backends_.remove(id);
     if (NodeId{id.bits} == step.self) {
       self_ = {};
       changed(step.now, lan_);
@@ -63,24 +82,28 @@ void PathMonitor::update(Step& step, const agent::UpdateNetwork& change) {
       set_avoided(step, gone.key(), gone.mapped());
     }
   }
-  const bool was_publishing = !publishing_.empty();
+  const bool was_publishing = backends_.has_published_ports();
   for (const wire::NetworkState& state : change.put) {
     if (const auto* peer = std::get_if<wire::PeerRecord>(&state)) {
       update(step, *peer);
     } else if (const auto* service = std::get_if<wire::ServiceEntry>(&state)) {
-      if (service->ports.empty())
-        publishing_.erase(service->id);
-      else
-        publishing_.insert(service->id);
+      backends_.put(*service);
     } else if (const auto* task = std::get_if<wire::Endpoint>(&state)) {
-      const auto found = paths_.find(task->node);
-      if (!task->is_running || found == paths_.end()) continue;
-      Path& path = found->second;
-      const bool is_old = path.failures == 0 && step.now >= path.probed_at + kPathProbeMaxAge;
-      if (can_probe(path) && (path.state == PathState::kUnknown || is_old)) changed(step.now, path);
+      update(step, *task);
     }
   }
-  if (!was_publishing && !publishing_.empty()) host_changed(step.now);
+  if (!was_publishing && backends_.has_published_ports()) host_changed(step.now);
+}
+
+void PathMonitor::update(Step& step, const wire::Endpoint& task) {
+  backends_.put(task);
+  const auto found = paths_.find(task.node);
+  if (found == paths_.end() || !task.may_get_traffic()) return;
+  Path& path = found->second;
+  if (task.is_fallback && lost_.contains(task.node)) schedule(path, step.now);
+  const bool is_old = path.failures == 0 && step.now >= path.probed_at + kPathProbeMaxAge;
+  if (task.is_running && can_probe(path) && (path.state == PathState::kUnknown || is_old))
+    changed(step.now, path);
 }
 
 void PathMonitor::update(Step& step, const wire::PeerRecord& record) {
@@ -102,11 +125,12 @@ void PathMonitor::update(Step& step, const wire::PeerRecord& record) {
 
 // A lost node is avoided anyway, and its silence says nothing about the path.
 void PathMonitor::mark_node(Step& step, NodeId node, bool is_lost) {
-  const bool was_lost = lost_.erase(node) > 0;
-  if (is_lost && lost_.size() < gossip::kMaxMembers) lost_.insert(node);
-  bool is_avoided = false;
+  const bool was_lost = lost_.contains(node);
+  if (!is_lost) lost_.erase(node);
+  if (is_lost && lost_.size() < gossip::kMaxMembers) lost_.emplace(node, false);
   if (const auto found = paths_.find(node); found != paths_.end()) {
     Path& path = found->second;
+    if (is_lost && backends_.has_fallback(node)) schedule(path, step.now);
     if (!is_silent(node)) path.silent_since = kNever;
     if (is_lost && !is_confirmed(path)) {
       record_result(step.now, node, path, PathState::kUnknown);
@@ -115,16 +139,24 @@ void PathMonitor::mark_node(Step& step, NodeId node, bool is_lost) {
     } else if (was_lost && !is_lost) {
       changed(step.now, path);
     }
-    is_avoided = path.is_avoided;
   }
-  step.out.add(agent::MarkNode{node, is_lost || is_avoided});
+  mark(step, node);
+}
+
+void PathMonitor::mark(Step& step, NodeId node) const {
+  const auto found = paths_.find(node);
+  const Path* const path = found == paths_.end() ? nullptr : &found->second;
+  const bool is_avoided = path != nullptr && path->is_avoided;
+  const auto lost = lost_.find(node);
+  const bool may_answer =
+      lost != lost_.end() && !lost->second && path != nullptr && can_probe(*path) && !is_avoided;
+  step.out.add(agent::MarkNode{node, lost != lost_.end() || is_avoided, may_answer});
 }
 
 void PathMonitor::set_avoided(Step& step, NodeId node, Path& path) {
   is_report_stale_ = true;
   const bool is_avoided = is_unusable(path.state, path.peer.has_failed_to_receiver);
-  if (std::exchange(path.is_avoided, is_avoided) != is_avoided)
-    step.out.add(agent::MarkNode{node, is_avoided || lost_.contains(node)});
+  if (std::exchange(path.is_avoided, is_avoided) != is_avoided) mark(step, node);
 }
 
 void PathMonitor::start_probe(Step& step) {
@@ -133,7 +165,7 @@ void PathMonitor::start_probe(Step& step) {
     path.probed_at = step.now;
     path.is_in_doubt = false;
   };
-  ProbePaths probe{{}, !publishing_.empty() || self_.paths.needs_tunnels};
+  ProbePaths probe{{}, backends_.has_published_ports() || self_.paths.needs_tunnels};
   // The longest wait first, or paths that keep failing would starve the others.
   std::multimap<Instant, NodeId> due;
   std::multimap<Instant, NodeId> paced;
@@ -141,7 +173,7 @@ void PathMonitor::start_probe(Step& step) {
   for (auto& [node, path] : paths_) {
     probe.all_have_tunnels = probe.all_have_tunnels || path.peer.needs_tunnels;
     if (path.probe_at > step.now) continue;
-    if (can_probe(path) && !is_gone(node)) {
+    if (can_probe(path) && (!is_gone(node) || backends_.has_fallback(node))) {
       if (is_pacing && path.failures == 0 && !has_failed(path.state) &&
           !path.peer.has_failed_to_receiver)
         paced.emplace(path.probed_at, node);
@@ -201,6 +233,12 @@ void PathMonitor::probed(Step& step, const ProbedPaths& result) {
     apply(one.node, found->second, one.state);
     set_avoided(step, one.node, found->second);
     has_new_failure = has_new_failure || found->second.failures == 1;
+    // Only the data path tells a dead node from one that has lost the control plane.
+    if (!lost_.contains(one.node) || !backends_.has_fallback(one.node)) continue;
+    const bool is_unreachable = one.state != PathState::kWorks;
+    if (std::exchange(lost_.at(one.node), is_unreachable) != is_unreachable) mark(step, one.node);
+    schedule(found->second,
+             step.now + (is_unreachable ? kMaxPathProbeBackoff : kMinPathProbeInterval));
   }
   if (!has_new_failure) return;
   // The cause may be on this side, and the report must not say that other paths still work.
@@ -231,6 +269,8 @@ void PathMonitor::record_result(Instant now, NodeId node, Path& path, PathState 
   }
   int threshold = is_seen || node.empty() ? kPathFailureThreshold : kUnseenPathFailureThreshold;
   if (path.peer.has_failed_to_receiver) threshold = kConfirmedPathFailureThreshold;
+  // On a full link, the replies arrive during later probes.
+  if (is_seen) threshold += static_cast<int>(member->second.extra_timeout.ms() / 1'000);
   if (++path.failures < threshold) {
     path.is_in_doubt = true;
     return schedule(path, now);
@@ -243,7 +283,7 @@ void PathMonitor::begin_check(Instant now, bool has_session) {
   if (phase_ == Phase::kOpening || phase_ == Phase::kProbing) return;
   phase_ = Phase::kOpening;
   phase_deadline_ = now + kOpenTunnelsTimeout;
-  requests_tunnels_ = has_session && publishing_.empty();
+  requests_tunnels_ = has_session && !backends_.has_published_ports();
   is_report_stale_ = true;
 }
 

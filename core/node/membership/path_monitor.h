@@ -2,7 +2,7 @@
 // PathMonitor: decides when this node probes its data paths, when a path has failed, and which
 // nodes its balancers and names avoid. See decision 0033.
 //
-// A path is probed after a change that may affect it, and repeatedly while it fails. Otherwise,
+// A path is probed after a change that may affect it, while it is in use, and while it fails. Otherwise,
 // nothing is sent. One probe runs at a time; it covers the LAN and some of the other nodes.
 
 #include <cstddef>
@@ -13,6 +13,7 @@
 #include "core/base/backoff.h"
 #include "core/gossip/gossip.h"
 #include "core/model/data_path.h"
+#include "core/node/membership/backend_table.h"
 #include "core/node/step.h"
 
 namespace es::node {
@@ -51,6 +52,9 @@ class PathMonitor {
   void mark_node(Step& step, NodeId node, bool is_lost);
   // A route, an address or a firewall rule of this machine has changed.
   void host_changed(Instant now);
+  // There is traffic, or `node` has missed a probe of gossip. Probes the path to it if it leads to
+  // tasks; an empty `node` means all.
+  void check_in_use(Instant now, NodeId node);
   // A container of this node has started or ended.
   void container_changed(Instant now);
   // The result of ProbePaths.
@@ -68,6 +72,8 @@ class PathMonitor {
     return earlier(phase_deadline_, is_probing_ ? kNever : next_probe_);
   }
   const PathReport& report() const { return report_; }
+  // Returns false if all tasks of some service with a published port are behind paths that are avoided.
+  bool reaches_published_tasks() const;
 
  private:
   struct Path {
@@ -86,6 +92,8 @@ class PathMonitor {
   enum class Phase : uint8_t { kIdle, kOpening, kProbing, kClosing };
 
   void update(Step& step, const wire::PeerRecord& record);
+  void update(Step& step, const wire::Endpoint& task);
+  void mark(Step& step, NodeId node) const;
   bool can_probe(const Path& path) const {
     return self_.paths.answers_probes && path.peer.answers_probes;
   }
@@ -108,10 +116,11 @@ class PathMonitor {
 
   const gossip::Gossip& gossip_;
   std::map<NodeId, Path> paths_;  // to other nodes
+  BackendTable backends_;
   Path lan_;
   wire::PeerRecord self_;
-  std::set<NodeId> lost_;           // at most gossip::kMaxMembers
-  std::set<ServiceId> publishing_;  // they have ports on all nodes
+  // At most gossip::kMaxMembers. True if the last probe of the path has failed, too.
+  std::map<NodeId, bool> lost_;
   GatewayState gateway_ = GatewayState::kUnknown;
   Instant next_probe_ = kNever;  // not after any Path::probe_at
   bool is_probing_ = false;

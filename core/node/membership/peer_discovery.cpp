@@ -127,6 +127,7 @@ void PeerDiscovery::pump_gossip(Step& step) {
   for (gossip::SyncTo& sync : output.syncs)
     step.out.add(SendSync{std::move(sync.to), std::move(sync.bytes)});
   for (const gossip::MemberRecord& member : output.events) member_changed(step, member);
+  for (const NodeId node : output.missed_acks) paths_.check_in_use(step.now, node);
   for (const NodeId node : output.extra_timeouts) {
     const auto member = gossip_.members().find(node);
     const Duration extra =

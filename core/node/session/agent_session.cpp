@@ -13,6 +13,7 @@ AgentSession::InfoResult AgentSession::receive(Step& step, NodeId from,
   if (!(is_new ? open(step, from, info) : link_.follows(from))) return InfoResult::kIgnored;
   if (node_statuses_ != info.node_statuses) step.out.node_statuses_changed = true;
   node_statuses_ = info.node_statuses;
+  info_hash_ = info.hash;
   return is_new ? InfoResult::kOpened : InfoResult::kUpdated;
 }
 
@@ -143,6 +144,7 @@ bool AgentSession::advance(Step& step) {
   if (!link_.check_due(step.now)) return false;
   wire::SessionCheck check = agent_.session_check();
   check.assignment_sequence = acknowledged_assignments_;
+  check.info_hash = info_hash_;
   late_ack_bytes_ = 0;
   step.send(*link_.leader(), check);
   return true;

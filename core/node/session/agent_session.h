@@ -76,6 +76,7 @@ class AgentSession {
   agent::Agent& agent_;
   LeaderLink link_;
   std::vector<wire::NodeStatus> node_statuses_;
+  uint32_t info_hash_ = 0;    // of the last SessionInfo
   bool ack_pending_ = false;  // assignments arrived that are not acknowledged yet
   uint64_t acknowledged_assignments_ = 0;
   size_t late_ack_bytes_ = 0;  // of those whose acknowledgement goes with the next session check

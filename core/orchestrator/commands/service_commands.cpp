@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/allocator/allocator.h"
 #include "core/allocator/ports.h"
 #include "core/base/ascii.h"
 #include "core/base/result.h"
@@ -188,6 +189,7 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   ES_CHECK(check_networks(draft, command.spec));
   ES_CHECK(check_files(draft, command.spec));
   ES_CHECK(check_dependencies(draft, command.spec));
+  ES_CHECK(allocator::check_static_addresses(draft, {}, command.spec));
   if (command.spec.endpoint) ES_CHECK(allocator::check_ports(draft, {}, *command.spec.endpoint));
   for (const Ref<Service>& other : draft.services()) {
     const bool is_taken = equal_ignoring_case(other->spec.name, command.spec.name);
@@ -227,6 +229,7 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   ES_CHECK(check_dependencies(draft, command.spec));
   if (command.spec.endpoint)
     ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
+  ES_CHECK(allocator::check_static_addresses(draft, command.id, command.spec));
   ES_CHECK(check_replica_limit(draft, command.id, command.spec));
 
   Service after = *before;

@@ -256,14 +256,20 @@ class DeviceScanner {
     add_alias(device, name);
   }
 
-  // A directory or a CDI name changes with any of its devices, and uses the serial ones.
+  // A directory or a CDI name uses the serial ones among its devices. It changes with any of them,
+  // unless they are really in the directory, which a container then shares (runtime/devices.cpp).
   void add_group(const std::string& path, const std::string& name,
                  const std::vector<std::string>& members) {
+    const auto is_inside = [&](const std::string& one) {
+      return path_without_links(one).starts_with(path + "/");
+    };
+    const bool is_shared = path != "/dev" && std::ranges::all_of(members, is_inside);
     Hash64 instance;
+    struct stat file{};
+    if (is_shared && stat(path.c_str(), &file) == 0) instance.add(file.st_ino);
     for (const std::string& member : members) {
-      struct stat file{};
       if (stat(member.c_str(), &file) != 0) continue;
-      instance.add(instance_of(file));
+      if (!is_shared) instance.add(instance_of(file));
       const auto known = found_.find(path_without_links(member));
       if (known != found_.end() && known->second.device.kind == DeviceClass::kSerial)
         add_alias(known->second.device, name);

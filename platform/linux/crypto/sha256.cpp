@@ -2,6 +2,7 @@
 
 // The replacement of these functions, EVP, would link most of the library.
 #define OPENSSL_SUPPRESS_DEPRECATED
+#include <openssl/opensslv.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -10,6 +11,10 @@
 #include "core/base/text.h"
 
 namespace es::crypto {
+
+// toolchains/third_party/vector_chachapoly.c declares internal functions of the library by hand.
+static_assert(OPENSSL_VERSION_MAJOR == 3 && OPENSSL_VERSION_MINOR == 5,
+              "compare those declarations with this version of OpenSSL, and then change this line");
 
 // OpenSSL selects the fastest code for the processor when the program starts (decision 0043).
 struct Sha256::State {

@@ -130,7 +130,8 @@ void Balancer::release_ports(ServiceId id) {
   if (const wire::ServiceEntry* const service = names_.service(id)) {
     for (const PublishedPort& port : service->ports) gone.erase(key_of(port));
   }
-  for (const wire::Endpoint* task : names_.running_tasks(id)) {
+  for (const wire::Endpoint* task : names_.tasks_of(id)) {
+    if (!task->may_get_traffic()) continue;
     for (const PublishedPort& port : task->host_ports) gone.erase(key_of(port));
   }
   for (const PortKey& port : gone) reserved_.release(port);
@@ -144,7 +145,8 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
     for (const PublishedPort& port : service->ports) add_port(port, id, tasks, rules);
     rules.targets = targets_of(*service);
   }
-  for (const wire::Endpoint* task : tasks) {
+  for (const wire::Endpoint* task : names_.tasks_of(id)) {  // each is the only one behind its ports
+    if (!task->may_get_traffic()) continue;
     for (const PublishedPort& port : task->host_ports) add_port(port, id, {task}, rules);
   }
   std::ranges::sort(rules.hairpins);
@@ -209,6 +211,7 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
       rules.hairpins.emplace_back(own.address, ingress->address);
   }
   frontend.backends.shrink_to_fit();
+  reserved_.set_backends(frontend.port, !frontend.backends.empty(), frontend.has(Family::kIpv6));
   if (!frontend.backends.empty()) rules.frontends.push_back(std::move(frontend));
 }
 

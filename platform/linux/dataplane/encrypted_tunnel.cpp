@@ -36,7 +36,9 @@ void EncryptedTunnel::remove(NodeId node, const IpAddress& address) {
 void EncryptedTunnel::update_peer(const wire::PeerRecord& record) {
   WireGuardPeer& wanted = peers_[record.id].wanted;
   const uint32_t ip = parse_ipv4(record.ip).value_or(0);
-  if (wanted.key == record.tunnel_key && wanted.ip == ip) return;
+  const bool has_same_address =
+      std::exchange(peers_[record.id].own_address, record.address) == record.address;
+  if (wanted.key == record.tunnel_key && wanted.ip == ip && has_same_address) return;
   wanted.key = record.tunnel_key;
   wanted.ip = ip;
   wanted.port = kEncryptedPort;
@@ -73,7 +75,9 @@ Status EncryptedTunnel::reconcile(WireGuard& device, Peer& peer) {
     stale_keys_.insert(std::exchange(peer.installed_key, {}));
   if (!is_reachable) return {};
   stale_keys_.erase(wanted.key);
-  ES_CHECK(device.put(wanted));
+  WireGuardPeer allowed = wanted;
+  if (peer.own_address != 0) allowed.addresses.insert(peer.own_address);
+  ES_CHECK(device.put(allowed));
   peer.installed_key = wanted.key;
   std::vector<Message> routes;
   for (const IpAddress& address : wanted.addresses) routes.push_back(add_route(device_, address));

@@ -39,6 +39,7 @@ class EncryptedTunnel {
  private:
   struct Peer {
     WireGuardPeer wanted;
+    uint32_t own_address = 0;   // in the ingress network; its probes come from there
     std::string installed_key;  // empty: the device does not know it
   };
 

@@ -82,6 +82,9 @@ void add_forward(const Table& table) {
   }
   chain.add(
       chain.rule().ct_mark_any(kResetMark).oifname(kOverlayDevice).l4proto(IPPROTO_TCP).reject());
+  nft::Rule tunnelled = chain.rule().oifname(kOverlayDevice);
+  if (table.family == Family::kIpv4) tunnelled.saddr_not(Subnet{kProbeAddress, 32});
+  chain.add(tunnelled.counter_name(kTunnelCounter));
   if (table.family == Family::kIpv4) {  // the reverse of the rule in add_anti_spoofing()
     nft::Rule reset = chain.rule().iifname(kProbeDevice).l4proto(IPPROTO_TCP).sport(kProbePort);
     chain.add(reset.saddr_set(table.rules.tunnel_address));
@@ -151,6 +154,7 @@ void add_input(const Table& table) {
 void add_output(const Table& table) {
   const Chain chain = table.add_chain("output", {"filter", nft::Hook::kOutput, kFilterPriority});
   for (const IpRange& range : table.of_family(table.rules.ingress)) {
+    chain.add(chain.rule().daddr(range).ct_mark_any(kPublishedMark).counter_name(kTunnelCounter));
     nft::Rule stale = chain.rule().ct_mark_any(kResetMark).ct_direction_original();
     chain.add(stale.daddr(range).l4proto(IPPROTO_TCP).reject());
   }
@@ -211,8 +215,9 @@ void add_dnat(const Table& table) {
 // Marks connections from other nodes, so that their replies return through the same node.
 void add_return_paths(const Table& table) {
   if (!table.rules.keeps_sources.contains(table.family)) return;
-  const Chain inbound =
-      table.add_chain("return_paths", {"filter", nft::Hook::kPreRouting, nft::kManglePriority});
+  // After the rules of Tailscale and wg-quick, which overwrite the whole mark of a packet.
+  const Chain inbound = table.add_chain(
+      "return_paths", {"filter", nft::Hook::kPreRouting, nft::kManglePriority + 10});
   inbound.add(
       inbound.rule().iifname(kTaskDevicePrefix).ct_mark_any(kReturnMark).meta_mark_set_ct_mark());
   // With each packet: a client may go on through another node.
@@ -311,6 +316,7 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
     const Table table{rules, family, messages};
     messages.push_back(nft::new_table(family));
     messages.push_back(nft::new_counter(family, kUdpCounter, has_udp_flows ? 1 : 0));
+    messages.push_back(nft::new_counter(family, kTunnelCounter, 0));
     add_sets(table);
     add_forward(table);
     add_input(table);

@@ -17,6 +17,9 @@
 
 namespace es::dataplane {
 
+// Counts the packets that tasks and clients send to other nodes, without the probes.
+constexpr const char* kTunnelCounter = "tunnelled";
+
 // Everything on which the rules of the firewall depend.
 struct FirewallSpec {
   std::set<IpRange> networks;   // tasks in the same one reach each other

@@ -59,7 +59,8 @@ Status install_sample(uint64_t ipv6_prefix) {
   rules.has_ipv6 = ipv6_prefix != 0;
   rules.keeps_sources = {std::begin(kFamilies), std::end(kFamilies)};
   if (ipv6_prefix != 0)
-    ES_CHECK(change_routes(add_return_rule({ipv6_prefix, kNode}), "cannot add a routing rule"));
+    ES_CHECK(change_routes(add_return_rule({ipv6_prefix, kNode}, return_rule_priority()),
+                           "cannot add a routing rule"));
   NetlinkSocket socket(NETLINK_NETFILTER);
   const auto installed = install_firewall(socket, rules, sample_frontends(ipv6_prefix), false);
   return installed.ok() ? Status() : installed.error();

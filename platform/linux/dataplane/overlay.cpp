@@ -87,7 +87,8 @@ void Overlay::update(const std::vector<wire::NetworkState>& state,
 }
 
 void Overlay::update(wire::PeerRecord peer) {
-  peer.paths = {};  // a change of these must not disturb the tunnel
+  // A change of the others must not disturb the tunnel.
+  peer.paths = {.answers_encrypted_probes = peer.paths.answers_encrypted_probes};
   if (peer.is_self) {
     here_ = peer;
     return;
@@ -219,8 +220,17 @@ void Overlay::add_routes(const wire::Endpoint& task, std::vector<Message>& messa
   }
 }
 
+bool Overlay::reorder_return_rules() {
+  if (return_priority_ == 0 || return_rule_priority() == return_priority_) return false;
+  remove_return_rules();
+  return_priority_ = 0;
+  for (const auto& [id, peer] : peers_) new_peers_.insert(id);
+  return true;
+}
+
 void Overlay::reconcile_return_paths() {
   if (keep_source_services_.empty()) {
+    return_priority_ = 0;
     if (!std::exchange(has_return_rules_, false)) return;
     remove_return_rules();
     for (const auto& [id, peer] : peers_) {
@@ -230,13 +240,18 @@ void Overlay::reconcile_return_paths() {
     return;
   }
   has_return_rules_ = true;
+  if (return_priority_ == 0) return_priority_ = return_rule_priority();
+  for (const Family family : families(has_ipv6_)) {  // the rules below report a kernel without any
+    if (!new_peers_.empty())
+      static_cast<void>(routes_.request(add_tunnel_rule(family, return_priority_), "").ok());
+  }
   std::vector<Message> routes;
   for (const NodeId id : new_peers_) {
     const auto peer = peers_.find(id);
     if (device_ == 0 || peer == peers_.end() || peer->second.address == 0) continue;
     for (const IpAddress& node : addresses_of(peer->second.address, peer->second.ipv6_prefix)) {
-      const Status added =
-          routes_.request(add_return_rule(node), "cannot route to the clients of published ports");
+      const Status added = routes_.request(add_return_rule(node, return_priority_),
+                                           "cannot route to the clients of published ports");
       // A kernel without routing rules has only one table, where this route would replace the
       // default one.
       if (added.ok() || added.error().code == Errc::kConflict)

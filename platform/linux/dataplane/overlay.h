@@ -42,6 +42,9 @@ class Overlay {
   // The next reconcile() also removes routes to tasks that ended while no daemon ran. Call this
   // only with the complete network state from the leader.
   void drop_unknown_routes() { drops_unknown_ = true; }
+  // Returns true if another program's routing rules have changed the place of ours. The next
+  // reconcile() then installs them again.
+  bool reorder_return_rules();
   bool uses(int device) const { return device == device_ || device == encrypted_.device(); }
   // Asks the kernel whether one of those devices is removed or down.
   bool has_failed_device() const;
@@ -86,6 +89,8 @@ class Overlay {
   EncryptedTunnel encrypted_;
   std::set<ServiceId> keep_source_services_;  // with source=keep
   bool has_return_rules_ = true;              // perhaps of an earlier daemon
+
+  uint32_t return_priority_ = 0;  // of those rules; 0: not chosen yet
 
   // Changes that are not in the kernel yet.
   std::vector<Message> removals_;

@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/icmp_echo.h"
+#include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/probe_namespace.h"
 #include "platform/linux/dataplane/tcp_syn.h"
 #include "platform/linux/os/file.h"
@@ -37,11 +38,9 @@ uint32_t default_gateway() {
 }
 
 // A request that cannot be sent is one that gets no answer.
-void send_raw(const loop::Readable& socket, uint32_t to, const std::string& request) {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(to);
-  sendto(socket.file().get(), request.data(), request.size(), 0,
+void send_raw(const os::FileHandle& socket, uint32_t to, const std::string& request) {
+  const sockaddr_in address{AF_INET, 0, {htonl(to)}, {}};
+  sendto(socket.get(), request.data(), request.size(), 0,
          reinterpret_cast<const sockaddr*>(&address), sizeof address);
 }
 
@@ -64,6 +63,7 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
   done_ = std::move(done);
   result_ = {};
   without_reset_.clear();
+  without_encrypted_reply_.clear();
   for (const NodeId node : nodes) result_.nodes.push_back({node, PathState::kUnknown});
   if (!plan) return finish();
   const auto open = [this](std::optional<loop::Readable>& readable, int protocol) -> Status {
@@ -91,6 +91,7 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
     nodes_[address] = index;
   }
   without_reset_ = nodes_;
+  if (!plan->encrypted.empty()) probe_encrypted(*plan);
   lan_hosts_ = std::move(plan->lan_hosts);
   const uint32_t gateway = default_gateway();
   if (gateway != 0) lan_hosts_.insert(lan_hosts_.begin(), gateway);
@@ -100,6 +101,17 @@ void PathProbe::start(const std::vector<NodeId>& nodes, std::optional<ProbePlan>
   attempts_ = 0;
   ++identifier_;
   send_requests();
+}
+
+void PathProbe::probe_encrypted(const ProbePlan& plan) {
+  encrypted_socket_ =
+      os::FileHandle(::socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, IPPROTO_ICMP));
+  const std::string_view device = kEncryptedDevice;
+  const sockaddr_in source{AF_INET, 0, {htonl(plan.own_address)}, {}};
+  if (setsockopt(encrypted_socket_.get(), SOL_SOCKET, SO_BINDTODEVICE, device.data(),
+                 static_cast<socklen_t>(device.size())) == 0 &&
+      bind(encrypted_socket_.get(), reinterpret_cast<const sockaddr*>(&source), sizeof source) == 0)
+    without_encrypted_reply_ = plan.encrypted;
 }
 
 // The first attempt suffices if all is well. The others also find out what is wrong.
@@ -112,9 +124,12 @@ void PathProbe::send_requests() {
   }
   const auto port = static_cast<uint16_t>(identifier_ | 0x8000);  // never kProbePort
   for (const auto& [address, index] : without_reset_) {
-    send_raw(*tcp_socket_, address,
+    send_raw(tcp_socket_->file(), address,
              tcp_syn(kProbeAddress, port, address, kProbePort, static_cast<uint32_t>(cookie_)));
   }
+  for (const uint32_t address : without_encrypted_reply_)
+    send_raw(encrypted_socket_, address,
+             echo_request(static_cast<uint16_t>(~identifier_), cookie_, kMinEchoBytes));
   for (const uint32_t host : lan_hosts_) {
     if (has_first_host_answered_) break;
     send(*task_socket_, host, icmp_bytes_);
@@ -125,7 +140,7 @@ void PathProbe::send_requests() {
 }
 
 void PathProbe::send(const loop::Readable& socket, uint32_t to, size_t icmp_bytes) const {
-  send_raw(socket, to, echo_request(identifier_, cookie_, icmp_bytes));
+  send_raw(socket.file(), to, echo_request(identifier_, cookie_, icmp_bytes));
 }
 
 void PathProbe::receive_resets() {
@@ -149,7 +164,9 @@ void PathProbe::receive() {
       const auto bytes = static_cast<size_t>(size);
       const auto from = echo_reply_source({start.data(), std::min(bytes, start.size())}, cookie_);
       if (!from) continue;
-      if (socket == &*host_socket_) {
+      if (socket == &*host_socket_ && nodes_.contains(*from)) {
+        without_encrypted_reply_.erase(*from);
+      } else if (socket == &*host_socket_) {
         if (result_.lan == PathState::kUnknown) result_.lan = PathState::kDead;
       } else if (const auto node = nodes_.find(*from); node != nodes_.end()) {
         PathState& state = result_.nodes[node->second].state;
@@ -167,6 +184,7 @@ void PathProbe::receive() {
 
 bool PathProbe::is_complete() const {
   return (lan_hosts_.empty() || has_first_host_answered_) && without_reset_.empty() &&
+         without_encrypted_reply_.empty() &&
          std::ranges::none_of(result_.nodes, has_failed, &NodePath::state);
 }
 
@@ -176,6 +194,9 @@ void PathProbe::finish() {
   task_socket_.reset();
   host_socket_.reset();
   tcp_socket_.reset();
+  encrypted_socket_ = {};
+  for (const uint32_t address : without_encrypted_reply_)
+    result_.nodes[nodes_.at(address)].state = PathState::kDead;
   for (const auto& [address, index] : without_reset_) result_.nodes[index].state = PathState::kDead;
   std::exchange(done_, nullptr)(std::move(result_));
 }

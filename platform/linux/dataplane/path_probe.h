@@ -28,6 +28,7 @@ class PathProbe {
  private:
   void send_requests();
   void send(const loop::Readable& socket, uint32_t to, size_t icmp_bytes) const;
+  void probe_encrypted(const ProbePlan& plan);
   void receive();
   void receive_resets();
   bool is_complete() const;
@@ -45,9 +46,13 @@ class PathProbe {
   // In the probe namespace. ufw forwards echo requests even while it drops all else.
   std::optional<loop::Readable> tcp_socket_;
   std::map<uint32_t, size_t> without_reset_;  // those of nodes_ that have not answered a SYN
-  size_t icmp_bytes_ = 0;                     // of a full-size packet
-  std::map<uint32_t, size_t> nodes_;          // by address: the index in result_.nodes
-  std::vector<uint32_t> lan_hosts_;           // the gateway first, if there is one
+  // Sends through WireGuard, to which the probe namespace has no route. The replies take the other
+  // tunnel, to host_socket_; but WireGuard sends nothing without a handshake in both directions.
+  os::FileHandle encrypted_socket_;
+  std::set<uint32_t> without_encrypted_reply_;
+  size_t icmp_bytes_ = 0;             // of a full-size packet
+  std::map<uint32_t, size_t> nodes_;  // by address: the index in result_.nodes
+  std::vector<uint32_t> lan_hosts_;   // the gateway first, if there is one
   bool has_first_host_answered_ = false;
   int attempts_ = 0;
   ProbedPaths result_;

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "core/dns/name_table.h"
@@ -17,6 +18,8 @@ struct ProbePlan {
   uint32_t packet_bytes;                 // of a full-size IP packet
   std::map<uint32_t, NodeId> nodes;      // by their addresses in the ingress network
   std::vector<uint32_t> lan_hosts = {};  // that may answer, besides the default gateway
+  std::set<uint32_t> encrypted = {};     // those of `nodes` that must also answer through WireGuard
+  uint32_t own_address = 0;              // in the ingress network
 };
 
 // Leaves out those of `nodes` that may have no tunnel. See ports::Runtime::probe_paths().

@@ -71,6 +71,21 @@ Availability availability_in(std::string_view table, const PortKey& port) {
   return found;
 }
 
+// A socket that is connected to itself matches no datagram of others. It then reserves the port only
+// against programs that bind all addresses, so it is disconnected when it need not refuse.
+void ReservedPorts::set_backends(const PortKey& port, bool has_ipv4, bool has_ipv6) const {
+  const auto found = sockets_.find(port);
+  if (port.first != PortProtocol::kUdp || found == sockets_.end()) return;
+  for (const os::FileHandle& socket : found->second) {
+    sockaddr_storage address{};
+    auto* const own = reinterpret_cast<sockaddr*>(&address);
+    socklen_t size = sizeof address;
+    getsockname(socket.get(), own, &size);  // to connect(2), the wildcard means this host
+    if (address.ss_family == AF_INET ? has_ipv4 : has_ipv6) address.ss_family = AF_UNSPEC;
+    static_cast<void>(connect(socket.get(), own, size));
+  }
+}
+
 Availability ReservedPorts::reserve(const PortKey& port) {
   if (sockets_.contains(port)) return Availability::kFree;
   std::vector<os::FileHandle> sockets = bound_sockets(port);

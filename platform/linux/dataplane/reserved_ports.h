@@ -21,6 +21,9 @@ class ReservedPorts {
  public:
   // Binds the port if it is free. Idempotent.
   Availability reserve(const PortKey& port);
+  // A bound UDP socket swallows the datagrams that no DNAT takes, and their sender waits in vain.
+  // This makes the kernel refuse them in a family without a backend.
+  void set_backends(const PortKey& port, bool has_ipv4, bool has_ipv6) const;
   void release(const PortKey& port) { sockets_.erase(port); }
 
  private:

@@ -18,8 +18,15 @@ constexpr uint32_t kReturnMark = 1u << 28;
 // Packets with the mark for `node` go there. `node`: its address in the tunnel.
 Message add_return_route(int device, const IpAddress& node);
 Message remove_return_route(const IpAddress& node);
+
+// Returns the priority that the rules need to precede those of other programs. wg-quick puts its own
+// in front of the first that exists, so the result changes when a VPN starts or stops.
+uint32_t return_rule_priority();
 // The policy routing rule that selects this route. Fails with kConflict if it exists.
-Message add_return_rule(const IpAddress& node);
+Message add_return_rule(const IpAddress& node, uint32_t priority);
+// Keeps packets from the tunnel out of these routes; it must precede the other rules. They have the
+// mark beside wg-quick, and so has the kernel's check of a reply's source with src_valid_mark.
+Message add_tunnel_rule(Family family, uint32_t priority);
 Message remove_return_rule(const IpAddress& node);
 // Removes the rules for all nodes. Their routes disappear with the device.
 void remove_return_rules();

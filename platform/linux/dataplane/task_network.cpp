@@ -117,7 +117,12 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
     for (const NetworkAddress& one : addresses) {
       for (const IpAddress& own : addresses_of(one)) {
         if (own.family != gateway.family) continue;
-        messages.push_back(add_address(device, own));
+        // dnsmasq and BIND answer only clients in the prefixes of their devices.
+        NetworkAddress in_network = one;
+        const auto& networks = names_.names().networks();
+        if (const auto range = networks.find(one.network); range != networks.end())
+          in_network.prefix_bits = static_cast<uint16_t>(range->second.subnet.prefix_bits);
+        messages.push_back(add_address(device, own, range_of(in_network, own.family).prefix_bits));
         if (!is_shared(one)) {
           default_source = own;
           continue;
@@ -346,12 +351,15 @@ Status TaskNetwork::serve_names(TaskId task, const NetworkNamespace& netns,
 
 dns::Upstream TaskNetwork::upstream_of(TaskId task, std::string own_servers) const {
   // The node's servers would carry data out of an internal network.
+  const bool has_lan = !is_confined(task);
   if (own_servers.empty())
-    return {is_confined(task) ? "" : os::read_small_file("/etc/resolv.conf").value_or("")};
-  return {std::move(own_servers), [path = path_of(task)](int family, int type) {
+    return {has_lan ? os::read_small_file("/etc/resolv.conf").value_or("") : "", {}, has_lan};
+  return {std::move(own_servers),
+          [path = path_of(task)](int family, int type) {
             const auto netns = NetworkNamespace::open(path);
             return netns.ok() ? netns->open_socket(family, type) : os::FileHandle();
-          }};
+          },
+          has_lan};
 }
 
 void TaskNetwork::adopt(TaskId task, os::FileHandle name_socket) {
@@ -384,8 +392,20 @@ void TaskNetwork::use_tunnel_key(crypto::Secret key) {
     log_.error("cannot set the WireGuard key", {{"error", used.error()}});
 }
 
-void TaskNetwork::mark_node(NodeId node, bool is_lost) {
-  const std::set<ServiceId> services = names_.mark_node(node, is_lost);
+void TaskNetwork::routing_changed() {
+  if (has_state_ && overlay_.reorder_return_rules()) reconcile_or_log();
+}
+
+uint64_t TaskNetwork::tunnel_packets() {
+  if (!installed_ || installed_->nodes.empty()) return 0;
+  uint64_t packets = 0;
+  for (const Family family : families(has_ipv6_))
+    packets += nft::counted_packets(netfilter_, family, kTunnelCounter);
+  return packets;
+}
+
+void TaskNetwork::mark_node(NodeId node, bool is_lost, bool may_answer) {
+  const std::set<ServiceId> services = names_.mark_node(node, is_lost, may_answer);
   balancer_.mark_changed(services);
   reaper_.mark_node(node, is_lost);
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are

@@ -2,7 +2,7 @@
 // TaskNetwork: gives each task a network namespace with one veth device, which has the task's
 // addresses. The node routes packets to and from this device. See decision 0012.
 //
-// Each address has a host route and a permanent neighbour entry, so there is no subnet and no ARP.
+// Each address has a host route and a permanent neighbour entry, so there is no ARP.
 
 #include <functional>
 #include <optional>
@@ -58,7 +58,11 @@ class TaskNetwork {
 
   // Connections no longer go to tasks on a node that this one has lost, as long as there are
   // others. Those that exist end as dns::StaleConnections decides.
-  void mark_node(NodeId node, bool is_lost);
+  void mark_node(NodeId node, bool is_lost, bool may_answer = false);
+  // The packets that tasks or clients have sent to other nodes. New rules count from 0.
+  uint64_t tunnel_packets();
+  // Call this when another program has changed a routing rule.
+  void routing_changed();
   // Sets up the probe namespace, which then stays as long as the firewall. Returns nothing if the
   // node has no networks and no tasks, or after an error. See ports::Runtime::probe_paths().
   std::optional<ProbePlan> plan_probe(const std::vector<NodeId>& nodes, bool all_have_tunnels);

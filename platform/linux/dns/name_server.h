@@ -55,8 +55,8 @@ class NameServer {
                                      wire::NetworkStateScope scope) {
     return names_.update(state, removed, scope);
   }
-  std::set<ServiceId> mark_node(NodeId node, bool is_lost) {
-    return names_.mark_node(node, is_lost);
+  std::set<ServiceId> mark_node(NodeId node, bool is_lost, bool may_answer) {
+    return names_.mark_node(node, is_lost, may_answer);
   }
   const NameTable& names() const { return names_; }
   const Counters& counters() const { return counters_; }

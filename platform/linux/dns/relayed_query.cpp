@@ -2,10 +2,12 @@
 
 #include <algorithm>
 
+#include "core/model/ipv4.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/dns/stream_frame.h"
 #include "platform/linux/loop/stream.h"
+#include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/native_address.h"
 
 namespace es::dns {
@@ -18,6 +20,22 @@ constexpr size_t kIdSize = 2;
 // Per server. Must stay below the 5 s after which clients retry (resolv.conf(5)), so that the next
 // server is tried before that.
 constexpr Duration kUpstreamTimeout = seconds(2);
+
+constexpr uint16_t kMulticastPort = 5353;
+constexpr uint32_t kMulticastGroup = 0xe00000fb;  // 224.0.0.251
+// Multicast on Wi-Fi is often lost, and a device that saves power answers late.
+constexpr int kLanAttempts = 3;
+constexpr Duration kLanTimeout = milliseconds(400);
+
+// Names with more labels belong to unicast DNS, as for nss-mdns.
+std::optional<Query> query_for_lan(std::string_view message) {
+  const auto parsed = parse_query(message);
+  const Query* const query = std::get_if<Query>(&parsed);
+  if (query == nullptr || (query->type != kTypeA && query->type != kTypeAaaa) ||
+      !query->name.ends_with(".local") || std::ranges::count(query->name, '.') != 1)
+    return std::nullopt;
+  return *query;
+}
 
 std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) {
   constexpr std::string_view kKeyword = "nameserver";
@@ -49,8 +67,35 @@ RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string mess
       id_(message_.substr(0, kIdSize)),
       transport_(transport),
       done_(std::move(done)),
-      timeout_(loop, [this] { try_next_server(); }) {
+      lan_query_(upstream.has_lan ? query_for_lan(message_) : std::nullopt),
+      timeout_(loop, [this] { lan_query_ ? ask_lan() : try_next_server(); }) {
   timeout_.after({});
+}
+
+void RelayedQuery::ask_lan() {
+  // Tasks do not reach link-local IPv6 addresses. musl would take an NXDOMAIN of the upstream servers
+  // for the whole name.
+  if (lan_query_->type == kTypeAaaa)
+    return finish(make_response(message_, *lan_query_, {}, kMaxPlainUdpBytes));
+  const std::vector<transport::Interface> lans = transport::lan_interfaces();
+  if (lans.empty() || lan_attempts_++ == kLanAttempts ||
+      (lan_attempts_ == 1 && !open_datagram_socket(os::FileHandle(::socket(
+                                 AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0))))) {
+    lan_query_.reset();
+    return try_next_server();
+  }
+  if (lan_attempts_ == 1) message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
+  std::string query = message_.substr(0, lan_query_->question_end);
+  query[2] = query[3] = query[10] = query[11] = 0;  // no flags, and no EDNS
+  const uv_buf_t buffer = uv_buf_init(query.data(), static_cast<unsigned>(query.size()));
+  const sockaddr_in group{AF_INET, htons(kMulticastPort), {htonl(kMulticastGroup)}, {}};
+  uv_udp_set_multicast_ttl(udp_.get(), 255);
+  for (const transport::Interface& lan : lans) {
+    if (uv_udp_set_multicast_interface(udp_.get(), ipv4_text(ntohl(lan.address.s_addr)).c_str()) ==
+        0)
+      uv_udp_try_send(udp_.get(), &buffer, 1, reinterpret_cast<const sockaddr*>(&group));
+  }
+  timeout_.after(kLanTimeout);
 }
 
 // Each server gets a query from a new port and with a new ID, which a forger would have to guess.
@@ -75,26 +120,34 @@ os::FileHandle RelayedQuery::open_socket(int family, int type) const {
   return open_socket_ ? open_socket_(family, type) : os::FileHandle(::socket(family, type, 0));
 }
 
-bool RelayedQuery::send_datagram(const sockaddr* server) {
+bool RelayedQuery::open_datagram_socket(os::FileHandle socket) {
   udp_ = loop::Handle<uv_udp_t>(loop_.native(), this, uv_udp_init);
-  os::FileHandle socket = open_socket(server->sa_family, SOCK_DGRAM);
   if (!socket || uv_udp_open(udp_.get(), socket.get()) != 0) return false;
   socket.release();
-  if (uv_udp_connect(udp_.get(), server) != 0) return false;
   const auto received = [](uv_udp_t* handle, ssize_t size, const uv_buf_t* buffer, const sockaddr*,
                            unsigned) noexcept {
     loop::call_owner(handle, &RelayedQuery::on_datagram, size, buffer->base);
   };
+  return uv_udp_recv_start(udp_.get(), loop::Loop::alloc_read_buffer, received) == 0;
+}
+
+bool RelayedQuery::send_datagram(const sockaddr* server) {
+  os::FileHandle socket = open_socket(server->sa_family, SOCK_DGRAM);
+  const socklen_t size = server->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
   const uv_buf_t buffer = uv_buf_init(message_.data(), static_cast<unsigned>(message_.size()));
-  return uv_udp_recv_start(udp_.get(), loop::Loop::alloc_read_buffer, received) == 0 &&
+  return ::connect(socket.get(), server, size) == 0 && open_datagram_socket(std::move(socket)) &&
          uv_udp_try_send(udp_.get(), &buffer, 1, nullptr) >= 0;
 }
 
 void RelayedQuery::on_datagram(ssize_t size, const char* bytes) {
-  if (size < 0) return try_next_server();  // ICMP port unreachable
+  if (size < 0) return lan_query_ ? void() : try_next_server();  // ICMP port unreachable
   const std::string_view response(bytes, static_cast<size_t>(size));
-  if (response.substr(0, kIdSize) == std::string_view(message_).substr(0, kIdSize))
-    finish(response);
+  if (response.substr(0, kIdSize) != std::string_view(message_).substr(0, kIdSize)) return;
+  if (!lan_query_) return finish(response);
+  // Small responders omit the question, or set flags that resolvers reject.
+  const Answer answer{Rcode::kNoError, addresses_in(response), {}};
+  if (!answer.addresses.empty())
+    finish(make_response(message_, *lan_query_, answer, kMaxPlainUdpBytes));
 }
 
 bool RelayedQuery::connect_stream(const sockaddr_storage& server) {

@@ -1,12 +1,14 @@
 #pragma once
 // RelayedQuery: a task's query for a name outside the cluster. It is forwarded unchanged (RFC 5625)
-// to one upstream server after the other, until one responds.
+// to one upstream server after the other, until one responds. For NAME.local, the node's LANs are
+// asked first, with a one-shot query of multicast DNS (RFC 6762 §5.1).
 
 #include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "core/dns/message.h"
 #include "core/model/address.h"
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/loop/loop.h"
@@ -23,6 +25,7 @@ struct Upstream {
   // Opens a socket in the task's network namespace, as socket(2) does, for the servers of `--dns`.
   // Empty for the node's own servers, which the task itself may not be able to reach.
   std::function<os::FileHandle(int family, int type)> open_socket = {};
+  bool has_lan = false;  // the task may ask the hosts of the node's LANs
 };
 
 class RelayedQuery {
@@ -39,6 +42,8 @@ class RelayedQuery {
 
  private:
   void try_next_server();
+  void ask_lan();
+  bool open_datagram_socket(os::FileHandle socket);
   os::FileHandle open_socket(int family, int type) const;
   bool send_datagram(const sockaddr* server);
   bool connect_stream(const sockaddr_storage& server);
@@ -55,7 +60,9 @@ class RelayedQuery {
   const std::string id_;  // that the task chose
   const Transport transport_;
   OnResponse done_;
-  size_t next_ = 0;  // index of the next server
+  size_t next_ = 0;                 // index of the next server
+  std::optional<Query> lan_query_;  // until the LAN has had its chances
+  int lan_attempts_ = 0;
   std::string received_;
   loop::Handle<uv_udp_t> udp_;
   loop::Handle<uv_tcp_t> tcp_;

@@ -38,12 +38,13 @@ std::string block_counters_file(const std::string& path) {
 }
 
 std::optional<BlockCounters> read_block_counters(const std::string& file) {
-  constexpr size_t kWrites = 4, kIoTicks = 9;
+  constexpr size_t kWrites = 4, kInFlight = 8, kIoTicks = 9;
   const std::string text = read_small_file(file).value_or("");
   const auto columns = split_nonempty(text, ' ');
   if (columns.size() <= kIoTicks) return std::nullopt;
   return BlockCounters{leading_number<uint64_t>(columns[kWrites]),
-                       leading_number<uint64_t>(columns[kIoTicks])};
+                       leading_number<uint64_t>(columns[kIoTicks]),
+                       leading_number<uint64_t>(columns[kInFlight])};
 }
 
 }  // namespace es::os

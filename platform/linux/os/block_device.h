@@ -8,10 +8,11 @@
 
 namespace es::os {
 
-// Both count since the boot, and may wrap around on a 32-bit kernel.
+// The first two count since the boot, and may wrap around on a 32-bit kernel.
 struct BlockCounters {
   uint64_t completed_writes = 0;
   uint64_t busy_ms = 0;  // time with requests in flight
+  uint64_t requests_in_flight = 0;
 };
 
 // Returns the file in sysfs for the device of the file system that has `path`; empty if that has no

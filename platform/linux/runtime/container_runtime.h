@@ -55,7 +55,9 @@ class ContainerRuntime final : public ports::Runtime {
   void update_network(const std::vector<wire::NetworkState>& states,
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
-  void mark_node(NodeId node, bool is_lost) override { network_.mark_node(node, is_lost); }
+  void mark_node(NodeId node, bool is_lost, bool may_answer) override {
+    network_.mark_node(node, is_lost, may_answer);
+  }
   void probe_paths(const std::vector<NodeId>& nodes, bool all_have_tunnels,
                    std::function<void(ProbedPaths)> done) override {
     path_probe_.start(nodes, network_.plan_probe(nodes, all_have_tunnels), std::move(done));

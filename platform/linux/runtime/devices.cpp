@@ -4,7 +4,10 @@
 #include <sys/sysmacros.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <climits>
+#include <cstdlib>
 #include <utility>
 
 #include "platform/linux/os/directory.h"
@@ -26,8 +29,6 @@ class DeviceSearch {
  public:
   DeviceSearch(const std::string& permissions, ContainerEdits& edits)
       : permissions_(permissions), edits_(edits) {}
-
-  size_t found() const { return found_; }
 
   Status add_directory(const std::string& host, const std::string& container, int depth) {
     os::DirectoryReader directory(host);
@@ -52,26 +53,53 @@ class DeviceSearch {
     node.path = std::move(container);
     node.rule.permissions = permissions_;
     edits_.add(std::move(node));
-    ++found_;
   }
 
  private:
   const std::string& permissions_;
   ContainerEdits& edits_;
   size_t entries_ = 0;
-  size_t found_ = 0;
 };
 
+std::string resolved_path(const std::string& path) {
+  std::array<char, PATH_MAX> resolved;
+  return realpath(path.c_str(), resolved.data()) == nullptr ? "" : resolved.data();
+}
+
+// Binds the directory itself, so that devices come and go there without a restart. It may then open
+// all devices of the same drivers, except where a major number has unrelated ones: mem, tty and misc.
+// Returns false for /dev, and for a directory of links, which would lead nowhere in the container.
+bool share_directory(const DeviceMapping& device, const std::vector<DeviceNode>& nodes,
+                     ContainerEdits& edits) {
+  const std::string directory = resolved_path(device.host);
+  const auto is_inside = [&](const DeviceNode& node) {
+    return resolved_path(node.host_path).starts_with(directory + "/");
+  };
+  if (directory == "/dev" || !std::ranges::all_of(nodes, is_inside)) return false;
+  edits.mounts.push_back({"bind", directory, device.container, {"bind", "private", "ro", "dev"}});
+  for (const DeviceNode& node : nodes) {
+    DeviceRule rule = node.rule;
+    if (rule.type == 'c' &&
+        std::ranges::count(std::array{1u, 4u, 5u, 10u}, *rule.major_number) == 0)
+      rule.minor_number.reset();
+    if (std::ranges::count(edits.rules, rule) == 0) edits.rules.push_back(std::move(rule));
+  }
+  return true;
+}
+
 Status add_mapped_devices(const DeviceMapping& device, ContainerEdits& edits) {
-  DeviceSearch search(device.permissions, edits);
+  ContainerEdits found;
+  DeviceSearch search(device.permissions, found);
   struct stat info = {};
   if (stat(device.host.c_str(), &info) == 0 && S_ISDIR(info.st_mode)) {
     ES_CHECK(search.add_directory(device.host, device.container, 0));
-    if (search.found() == 0) return not_found("there is no device in " + device.host);
-    return {};
+    if (found.nodes.empty()) return not_found("there is no device in " + device.host);
+    if (share_directory(device, found.nodes, edits)) return {};
+  } else {
+    ES_TRY(DeviceNode node, inspect_device(device.host));
+    search.add(std::move(node), device.container);
   }
-  ES_TRY(DeviceNode node, inspect_device(device.host));
-  search.add(std::move(node), device.container);
+  for (DeviceNode& node : found.nodes) edits.add(std::move(node));
   return {};
 }
 
@@ -115,6 +143,14 @@ Result<ContainerEdits> resolve_devices(const TaskSettings& settings, CdiResolver
     ES_CHECK(resolve_cdi(cdi_names, edits));
   }
   if (settings.privileged) ES_CHECK(add_mapped_devices({"/dev", "/dev"}, edits));
+  // No node can be made in a shared directory.
+  std::erase_if(edits.nodes, [&](const DeviceNode& node) {
+    const bool is_shared = std::ranges::any_of(edits.mounts, [&](const auto& mount) {
+      return mount.type == "bind" && node.path.starts_with(mount.target + "/");
+    });
+    if (is_shared) edits.rules.push_back(node.rule);
+    return is_shared;
+  });
   return edits;
 }
 

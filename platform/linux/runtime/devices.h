@@ -40,6 +40,7 @@ struct ContainerEdits {
   std::vector<Mount> mounts;
   std::vector<Hook> hooks;
   std::vector<std::string> groups;  // numbers
+  std::vector<DeviceRule> rules;    // for devices that are not among `nodes`
 
   // No effect if there is a node with that path.
   void add(DeviceNode node);

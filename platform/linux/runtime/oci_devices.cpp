@@ -75,6 +75,7 @@ void write_device_rules(JsonWriter& out, const TaskSettings& settings, const Bun
   if (!settings.privileged) {
     for (const auto& numbers : kDefaults) write_allowed_device(out, {'c', numbers[0], numbers[1]});
     for (const DeviceNode& node : info.edits.nodes) write_allowed_device(out, node.rule);
+    for (const DeviceRule& rule : info.edits.rules) write_allowed_device(out, rule);
     for (const DeviceRule& rule : settings.device_rules) write_allowed_device(out, rule);
   }
   out.end_array();

@@ -75,7 +75,9 @@ class SqliteStore final : public ports::Store {
   void write(ports::Batch batch, std::function<void(Status)> done) override;
   void reopen(std::function<void(Result<ports::Loaded>)> done) override;
   uint64_t completed_writes() const override {
-    return os::read_block_counters(counters_file_).value_or(os::BlockCounters()).completed_writes;
+    // An idle device is not what a late write waits for, whatever it has written for others.
+    const auto counters = os::read_block_counters(counters_file_);
+    return counters && counters->requests_in_flight > 0 ? counters->completed_writes : 0;
   }
 
   StoreCounters counters() const;

@@ -142,8 +142,12 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   NetworkForm form;
   ES_CHECK(json::read(in, form, json::Path(unknown)));
   if (!form.driver.empty() && form.driver != "overlay") {
-    return Error{Errc::kUnsupported, "network driver " + shortened(form.driver) +
-                                         " is not supported; use --driver overlay"};
+    const bool is_on_lan = form.driver == "macvlan" || form.driver == "ipvlan";
+    return Error{Errc::kUnsupported,
+                 "network driver " + shortened(form.driver) + " is not supported; " +
+                     (is_on_lan ? "to put a task on the LAN, use the host's network (network_mode: "
+                                  "host, or --network host)"
+                                : "use --driver overlay")};
   }
   if (!form.scope.empty() && form.scope != "swarm")
     return Error{Errc::kUnsupported, "networks always have the scope swarm"};

@@ -152,6 +152,7 @@ Json task_document(const Task& task) {
     for (const PublishedPort& port : task.host_ports)
       out["Status"]["PortStatus"]["Ports"].push_back(json::write(port));
   }
+  if (is_unhealthy(task.status) && container_runs(task.status)) out["Status"]["Unhealthy"] = true;
   // Docker has no Restarts. A task that was never restarted has none either.
   if (const uint64_t count = task.attempt + task.status.restarts.local_count; count > 0)
     out["Status"]["Restarts"]["Count"] = count;

@@ -3,8 +3,14 @@
 #include <algorithm>
 #include <map>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/job_schedule.h"
+#include "core/model/task_devices.h"
 #include "core/orchestrator/dirty.h"
+#include "core/orchestrator/reconcile.h"
+#include "core/placement/filter.h"
+#include "core/state/constraint.h"
 #include "services/api/views.h"
 #include "services/json/lenient.h"
 
@@ -59,6 +65,7 @@ std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> clas
       was_restarted_locally ? status.restarts.last_error : slot.last_failed->status.err;
   if (status.restarts.failure_streak >= kMinCrashLoopFailures)
     return {&ServiceOverview::crash_looping, last_error};
+  if (is_unhealthy(status)) return {&ServiceOverview::unhealthy, reason};
   if (status.state == TaskState::kRunning) return {nullptr, ""};
   return {&ServiceOverview::starting,
           status.restarts.failure_streak > 0 ? "restarts after " + last_error : reason};
@@ -96,7 +103,58 @@ schema::UpdateOverview update_overview(const Backends& backends, const Service& 
   return out;
 }
 
+// A service with several tasks may mean several devices of one model, without serial numbers.
+std::optional<std::string> duplicate_device(const ClusterBackend& cluster, const Service& service) {
+  const ServiceMode& mode = service.spec.mode;
+  if (mode.global || mode.global_job ||
+      (mode.replicated && mode.replicated->replicas.value_or(1) > 1))
+    return std::nullopt;
+  for (const DeviceMapping& device : devices_of(*service.spec.task)) {
+    std::vector<std::string> names;
+    for (const auto& [id, node] : cluster.tables()->rows<Node>()) {
+      if (has_identity(device.host) && find_device(node->devices, device.host) != nullptr &&
+          cluster.liveness(id) == NodeState::kReady &&
+          state::meets_constraints(service.spec.task->placement.constraints, *node))
+        names.push_back(node->description.hostname);
+    }
+    if (names.size() > 1)
+      return shortened(device.host + " is on " + joined_with(names, ", "), kMaxReasonBytes);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> device_gone(const ClusterBackend& cluster,
+                                       const std::vector<Task>& tasks) {
+  for (const Task& task : tasks) {
+    const auto node = cluster.tables()->node(task.node_id);
+    if (!node || task.desired_state != TaskState::kRunning || !container_runs(task.status))
+      continue;
+    const DeviceList devices = devices_of(*task.spec);
+    if (const DeviceMapping* const device = missing_device(node->devices, devices))
+      return shortened(device->host + " on " + node->description.hostname, kMaxReasonBytes);
+  }
+  return std::nullopt;
+}
+
+schema::JobOverview job_overview(const JobSchedule& schedule, const JobStatus& status,
+                                 const std::vector<Task>& tasks, WallTime now) {
+  const bool is_running = std::ranges::any_of(tasks, orchestrator::may_still_complete);
+  // A run that is skipped because of the last one counts as handled.
+  const std::optional<WallTime> due =
+      is_running ? schedule.next(status.last_execution) : next_run_of(schedule, status);
+  return {now >= kMinScheduleTime, is_running, due && *due < now ? (now - *due).ms() / 1'000 : 0};
+}
+
 }  // namespace
+
+// The amounts are not in the task's error, which is Swarm's, and would be written at each change.
+std::string missing_resources(const ClusterBackend& cluster, const Task& task) {
+  state::Liveness liveness;
+  for (const auto& [id, node] : cluster.tables()->rows<Node>())
+    liveness.set(id, cluster.liveness(id));
+  const state::Draft draft(*cluster.tables());
+  return placement::missing_resources(placement::request_for(draft, task), {draft, liveness});
+}
 
 void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
                  const ClusterBackend& cluster) {
@@ -108,9 +166,11 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
     if (has_task_failed(task) && supersedes(task, slot.last_failed)) slot.last_failed = &task;
   }
   for (const auto& [key, slot] : slots) {
-    const auto [member, reason] = classify_slot(slot, cluster);
+    auto [member, reason] = classify_slot(slot, cluster);
     if (member == nullptr) continue;
     std::optional<schema::SlotCount>& counted = out.*member;
+    if (!counted && member == &ServiceOverview::pending)
+      reason += missing_resources(cluster, *slot.newest);
     if (!counted) counted = {0, shortened(reason, kMaxReasonBytes), *slot.newest->status.advice};
     ++counted->count;
   }
@@ -136,6 +196,10 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   out.desired = json::number_at(counts, "/DesiredTasks");
   out.completed = json::number_at(counts, "/CompletedTasks");
   count_slots(out, tasks, backends.cluster);
+  if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
+    out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());
+  out.duplicate_device = duplicate_device(backends.cluster, service);
+  out.missing_device = device_gone(backends.cluster, tasks);
   if (service.update_status) out.update = update_overview(backends, service, tasks);
   return out;
 }

@@ -292,9 +292,10 @@ struct Shape<TaskStatus> {
 template <>
 struct Shape<Task> {
   static constexpr std::array<std::string_view, 3> kAlways{"Spec", "Status", "DesiredState"};
-  static constexpr std::array<std::string_view, 12> kHidden{
-      "SpecVersion", "ServiceName", "JobIteration", "Attempt",    "StartDelay", "ServiceLabels",
-      "Addresses",   "HostPorts",   "Connectivity", "HomeNodeID", "Replaces",   "WaitsFor"};
+  static constexpr std::array<std::string_view, 13> kHidden{
+      "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration", "Attempt",
+      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",    "Connectivity",
+      "HomeNodeID", "Replaces",      "WaitsFor"};
 };
 
 }  // namespace es::json

@@ -1,5 +1,6 @@
 // /_ping, /version, /info
 
+#include "core/base/text.h"
 #include "services/api/documents/documents.h"
 #include "services/api/routes/routes.h"
 #include "services/api/views.h"
@@ -15,13 +16,22 @@ std::string swarm_header(const LocalStatus& status) {
   return status.is_manager ? "active/manager" : "active/worker";
 }
 
+// The last three headers are for the contexts of our client.
 void ping(const CallPtr& call) {
+  const LocalStatus status = call->membership.status();
+  const bool is_member = !status.node.empty();
+  std::vector<std::string> managers;
+  for (const ManagerAddress& manager : status.managers)
+    managers.push_back(manager.node.to_string());
   call->responder.send({200,
                         {{"Content-Type", "text/plain; charset=utf-8"},
                          {"Cache-Control", "no-cache, no-store, must-revalidate"},
                          {"Pragma", "no-cache"},
                          {"Builder-Version", "1"},
-                         {"Swarm", swarm_header(call->membership.status())}},
+                         {"Swarm", swarm_header(status)},
+                         {"Edgeswarm-Cluster", is_member ? status.cluster.to_string() : ""},
+                         {"Edgeswarm-Node", is_member ? status.node.to_string() : ""},
+                         {"Edgeswarm-Managers", joined_with(managers, ",")}},
                         "OK"});
 }
 

@@ -1,5 +1,7 @@
 #include "services/api/streams/image_upload.h"
 
+#include "core/base/text.h"
+
 #include "core/model/platform.h"
 
 namespace es::api {
@@ -41,7 +43,8 @@ std::string progress_lines(const Backends& backends, EventLog& events,
 
 class Upload : public http::BodySink {
  public:
-  Upload(const Backends& backends, EventLog& log, const http::Responder& responder)
+  Upload(const Backends& backends, EventLog& log, const http::Responder& responder,
+         const std::vector<std::string_view>& allowed_names)
       : system_(backends.system), responder_(responder) {
     ImageLoad::Events events;
     events.flow = [responder, throughput = throughput_](bool paused) {
@@ -59,6 +62,7 @@ class Upload : public http::BodySink {
       responder.send(
           {200, {{"Content-Type", "application/json"}}, progress_lines(backends, log, *loaded)});
     };
+    events.allowed_names = {allowed_names.begin(), allowed_names.end()};
     load_ = backends.storage.load_image(std::move(events));
     schedule_rate_check();
   }
@@ -99,7 +103,8 @@ class Upload : public http::BodySink {
 }  // namespace
 
 std::unique_ptr<http::BodySink> upload_image(const CallPtr& call) {
-  return std::make_unique<Upload>(*call, call->events, call->responder);
+  return std::make_unique<Upload>(*call, call->events, call->responder,
+                                  split_nonempty(call->query("names"), ','));
 }
 
 }  // namespace es::api

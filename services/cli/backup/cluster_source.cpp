@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/state/image_catalog.h"
 #include "services/cli/backup/backup_source.h"
+#include "services/cli/backup/image_check.h"
 #include "services/cli/backup/summary.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
@@ -40,7 +41,7 @@ class ClusterCopy {
   // Writes the body of the response as `part`. Returns the error of the request; empty: none.
   // Unless `is_required`, a request that fails before its first byte leaves no part.
   Result<std::string> copy_response(EngineClient engine, const std::string& target, Part part,
-                                    bool is_required);
+                                    bool is_required, ImageCheck* check = nullptr);
   Status copy_volume(const VolumeCopy& copy, bool with_binds);
   // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
   // is down gets none.
@@ -102,7 +103,7 @@ bool ClusterCopy::should_retry(const Part& part, const Error& error) {
 }
 
 Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::string& target,
-                                               Part part, bool is_required) {
+                                               Part part, bool is_required, ImageCheck* check) {
   part.read_at = console_.now();
   bool has_begun = false;
   Status written;
@@ -111,6 +112,7 @@ Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::s
   request.on_body = [&](std::string_view chunk) {
     if (!std::exchange(has_begun, true)) written = out_.begin_part(part);
     if (written.ok()) written = out_.write(chunk);
+    if (check != nullptr) check->add(chunk);
     return written.ok();
   };
   auto response = engine.request(request);
@@ -118,7 +120,10 @@ Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::s
     response = engine.request(request);
   ES_CHECK(written);
   if (!has_begun && is_required) ES_CHECK(out_.begin_part(part));
-  const std::string error = response.ok() ? "" : response.error().message;
+  const Status received = !response.ok()     ? response.error()
+                          : check != nullptr ? check->finish()
+                                             : Status();
+  const std::string error = received.ok() ? "" : received.error().message;
   if (has_begun || is_required) ES_CHECK(out_.end_part(error));
   return error;
 }
@@ -136,6 +141,7 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
     std::vector<std::pair<std::string, std::string>> parameters{{"digests", "1"}};
     std::vector<std::string> keys;
     std::vector<std::string> names;
+    std::vector<std::string> digests;
     for (; image != node.images.end() && parameters.size() <= kMaxReferencesPerArchive; ++image) {
       const bool has_name = owns_name(catalog, *image) && !copied_images_.contains(image->name);
       if (image->state == ImageState::kFailed ||
@@ -143,13 +149,17 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
         continue;
       parameters.emplace_back("names", has_name ? image->name : image->digest);
       keys.push_back(image_key(*image));
+      digests.push_back(image->digest);
       if (has_name) names.push_back(image->name);
     }
     if (keys.empty()) break;
     const Part part{PartKind::kImages, names.empty() ? "<none>" : joined_with(names, ", "), node.id,
                     node.description.hostname};
-    ES_TRY(const std::string error,
-           copy_response(engine_of(node.id), "/images/get" + query(parameters), part, false));
+    ES_TRY(os::SocketPair pipe, os::socket_pair(0));
+    ImageCheck check(std::move(digests), std::move(pipe));
+    ES_TRY(
+        const std::string error,
+        copy_response(engine_of(node.id), "/images/get" + query(parameters), part, false, &check));
     if (!error.empty()) {
       console_.err("Cannot read the images of " + one_line(part.hostname) + ": " + one_line(error) +
                    "\n");

@@ -10,6 +10,8 @@
 #include "core/model/unlock_key.h"
 #include "core/state/change.h"
 #include "core/state/draft.h"
+#include "core/state/image_catalog.h"
+#include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/cli/args/cluster_settings.h"
@@ -72,11 +74,13 @@ Result<bool> is_locked(EngineClient engine) {
 class Restorer {
  public:
   Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
-           const Contents& contents, BackupReader& reader)
+           const Contents& contents, const state::Tables& tables, BackupReader& reader)
       : console_(console),
         endpoint_(endpoint),
         options_(options),
         contents_(contents),
+        tables_(tables),
+        catalog_(tables),
         reader_(reader) {}
 
   Status send_state(const std::string& state) const;
@@ -94,6 +98,7 @@ class Restorer {
   Result<http::Response> upload(http::ClientRequest request);
   Status await_survivors();
   Status import_volume(const Part& part, const std::string& name, const std::string& node);
+  Status restore_images(const ListedPart& listed);
   Status restore_volume(const ListedPart& listed);
   Status import_beside(const ListedPart& listed, const std::string& reason);
 
@@ -101,6 +106,8 @@ class Restorer {
   const std::string& endpoint_;
   const RestoreOptions& options_;
   const Contents& contents_;
+  const state::Tables& tables_;        // of the backup
+  const state::ImageCatalog catalog_;  // likewise
   BackupReader& reader_;
   Status read_;  // of the file
   bool has_waited_ = false;
@@ -177,8 +184,10 @@ Status Restorer::import_beside(const ListedPart& listed, const std::string& reas
 Status Restorer::restore_volume(const ListedPart& listed) {
   const Part& part = listed.part;
   if (part.is_bind) return import_beside(listed, "copy it to its directory yourself");
+  const auto copy = state::copy_on(state::Draft(tables_), part.name, part.node);
   const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
-                             query({{"from", part.node.to_string()}});
+                             query({{"from", part.node.to_string()},
+                                    {"created", copy ? std::to_string(copy->created_at.ns) : ""}});
   const auto plan = read_as<schema::RestorePlan>(engine().get(target));
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
   if (!plan.ok()) return import_beside(listed, plan.error().message);
@@ -216,15 +225,38 @@ Status Restorer::restore_volume(const ListedPart& listed) {
   return {};
 }
 
+// A name on a manager outranks the registry. So an image keeps its name only if a user has loaded it
+// on a manager. Services that are pinned to its digest need none.
+Status Restorer::restore_images(const ListedPart& listed) {
+  std::vector<std::string> allowed{"-"};  // the list is never empty
+  std::vector<std::string> dropped;
+  for (const std::string_view word : split_nonempty(listed.part.name, ',')) {
+    const std::string name(trimmed(word));
+    const state::ImageCatalog::Entry* const named = catalog_.resolve(name);
+    if (named != nullptr && named->is_on_manager() && named->image->state == ImageState::kLoaded)
+      allowed.push_back(name + "@" + named->image->digest);
+    else if (named != nullptr)
+      dropped.push_back("`edgeswarm image tag " + named->image->digest.substr(7, 12) + " " + name +
+                        "`");
+  }
+  http::ClientRequest request = load_request(true);
+  request.target = "/images/load" + query({{"quiet", "1"}, {"names", joined_with(allowed, ",")}});
+  ES_TRY(const http::Response response, upload(std::move(request)));
+  ES_CHECK(print_load_response(console_, response.body, true));
+  say("Restored " + listed.title() + "." +
+      (dropped.empty()
+           ? ""
+           : " Names that no manager had loaded are left out; if you trust the board, run " +
+                 joined_with(dropped, ", ") + "."));
+  return {};
+}
+
 Status Restorer::restore_part(const ListedPart& listed) {
   if (!listed.error.empty()) warn(incomplete_text(listed));
   if (!listed.error.empty() || listed.part.kind == PartKind::kState) return {};
   Status restored;
   if (listed.part.kind == PartKind::kImages) {
-    const auto response = upload(load_request(true));
-    restored =
-        response.ok() ? print_load_response(console_, response->body, true) : response.error();
-    if (restored.ok()) say("Restored " + listed.title() + ".");
+    restored = restore_images(listed);
   } else {
     ES_CHECK(await_survivors());
     restored = restore_volume(listed);
@@ -276,7 +308,7 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
       return board_is_member();
   }
   ES_TRY(const auto unfinished, unfinished_restore(EngineClient(endpoint)));
-  Restorer restorer(console, endpoint, options, contents, reader);
+  Restorer restorer(console, endpoint, options, contents, tables, reader);
   if (!unfinished) {
     ES_TRY(const std::string state, state_with_identity(tables, contents));
     ES_CHECK(restorer.send_state(state));

@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "core/base/text.h"
 #include "platform/linux/os/blocking_socket.h"
 #include "platform/linux/os/socket_pair.h"
 #include "services/http/listen_socket.h"
@@ -112,8 +113,19 @@ Result<bool> PendingConnection::read_answer() {
   return unavailable("no daemon answers at " + endpoint_url(endpoint_));
 }
 
-bool PendingConnection::is_manager() const {
-  return received_.find("\r\nSwarm: active/manager\r\n") != received_.npos;
+BoardIdentity PendingConnection::identity() const {
+  const auto header = [this](const std::string& name) {
+    const size_t at = received_.find("\r\n" + name + ": ");
+    if (at == received_.npos) return std::string();
+    const size_t start = at + name.size() + 4;
+    return received_.substr(start, received_.find('\r', start) - start);
+  };
+  const std::string managers = header("Edgeswarm-Managers");
+  const std::vector<std::string_view> ids = split_nonempty(managers, ',');
+  return {header("Swarm") == "active/manager",
+          header("Edgeswarm-Cluster"),
+          header("Edgeswarm-Node"),
+          {ids.begin(), ids.end()}};
 }
 
 }  // namespace es::cli

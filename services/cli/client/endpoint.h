@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "platform/linux/os/file_handle.h"
 #include "services/cli/client/ssh_process.h"
@@ -24,6 +25,14 @@ inline bool is_ssh_endpoint(const std::string& endpoint) {
 // kUnavailable with advice, kInvalid, kTimeout, kIo.
 Result<os::FileHandle> connect_endpoint(const std::string& endpoint);
 
+// What a board says about itself. The IDs are empty outside a cluster.
+struct BoardIdentity {
+  bool is_manager = false;
+  std::string cluster;
+  std::string node;
+  std::vector<std::string> managers;
+};
+
 // A connection whose daemon has been sent a ping, and has not yet answered. Nothing here waits for
 // the network, so a caller can try several boards at once.
 class PendingConnection {
@@ -37,7 +46,7 @@ class PendingConnection {
   Result<bool> read_answer();
 
   // These two need a complete answer.
-  bool is_manager() const;
+  BoardIdentity identity() const;
   os::FileHandle take_socket() { return std::move(socket_); }
 
  private:

@@ -145,9 +145,8 @@ Result<int> backup_extract(Call& call) {
   std::string key_file;
   std::string node;
   std::vector<std::string> words;
-  Syntax syntax(
-      call, {"backup extract site.backup shop_db shop_db.tar",
-             "backup extract -k site.key site.backup shop_db | edgeswarm volume import old_db"});
+  Syntax syntax(call, {"backup extract site.backup shop_db shop_db.tar",
+                       "backup extract -k site.key site.backup shop_db | tar -t"});
   backup::declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to extract, if there are several");
   syntax.arguments(words, 2, 3);

@@ -17,8 +17,12 @@ namespace {
 
 Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
   std::vector<std::string> words;
-  syntax.arguments(words, 2, SIZE_MAX);
+  bool resets = false;
+  if (!is_new)
+    syntax.flag(resets, "reset", "Trust the cluster and the managers that its boards have now");
+  syntax.arguments(words, is_new ? 2 : 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
+  if (words.size() == 1 && !resets) return syntax.usage_error("name its boards, or use --reset");
   const std::string& name = words.front();
   if (const Status valid = check_context_name(name); !valid.ok())
     return syntax.usage_error("\"" + name + "\": " + valid.error().message);
@@ -34,7 +38,12 @@ Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
   if (!is_new) ES_CHECK(contexts.endpoints_of(name));
   if (is_new && contexts.endpoints.contains(name))
     return invalid("the context " + name + " exists; `edgeswarm context update` changes it");
-  contexts.endpoints[name] = std::move(endpoints);
+  if (!endpoints.empty()) contexts.endpoints[name] = std::move(endpoints);
+  ClusterPin& pin = contexts.pins[name];
+  std::erase_if(pin.nodes, [&](const auto& one) {
+    return std::ranges::count(contexts.endpoints[name], one.first) == 0;
+  });
+  if (resets || pin.nodes.empty()) pin = {};
   ES_CHECK(contexts.save());
   call.console.out(name + "\n");
   return kExitSuccess;
@@ -55,7 +64,8 @@ Result<int> context_create(Call& call) {
 }
 
 Result<int> context_update(Call& call) {
-  Syntax syntax(call, {"context update home ssh://pi@pi-1 ssh://pi@pi-4"});
+  Syntax syntax(call,
+                {"context update home ssh://pi@pi-1 ssh://pi@pi-4", "context update --reset home"});
   return store_context(call, syntax, false);
 }
 

@@ -79,6 +79,7 @@ Result<int> dashboard(Call& call) {
   http::ServerOptions options;
   options.address.ip = "127.0.0.1";
   options.common_headers = dashboard_headers();
+  options.drops_idle_clients = true;
   std::string token_file;
   Syntax syntax(call,
                 {"dashboard", "dashboard --listen 0.0.0.0:8080 --token-file dashboard.token"});

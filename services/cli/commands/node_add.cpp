@@ -81,13 +81,9 @@ Status NodeAddition::find_cluster() {
   }
   ES_CHECK(check_context_name(context_));
   const std::vector<std::string> endpoints = contexts.endpoints_of(context_).value_or({});
-  if (endpoints.size() <= 1) {
-    if (!endpoints.empty() && endpoints.front() != board_) manager_ = endpoints.front();
-    return {};
-  }
-  ES_TRY(const SelectedBoard found, find_manager(context_, endpoints));
-  if (!found.is_manager)
-    return unavailable("no manager of the context " + context_ + " answers; nothing was changed");
+  if (endpoints.empty() || endpoints == std::vector{board_}) return {};
+  ES_TRY(const SelectedBoard found, find_manager(context_));
+  if (!found.refusal.empty()) return unavailable(found.refusal + "; nothing was changed");
   manager_ = found.endpoint;
   return {};
 }
@@ -153,7 +149,11 @@ Status NodeAddition::add_to_context() const {
   // Again, because the installation takes long, and others may have added boards meanwhile.
   ES_TRY(Contexts contexts, Contexts::load());
   std::vector<std::string>& endpoints = contexts.endpoints[context_];
-  if (std::ranges::count(endpoints, board_) > 0) return {};
+  ES_TRY(const Json info, EngineClient(board_).get("/info"));
+  ClusterPin& pin = contexts.pins[context_];
+  if (manager_.empty()) pin = {};  // the board is the whole cluster
+  pin.nodes[board_] = text_at(info, "/Swarm/NodeID");
+  if (std::ranges::count(endpoints, board_) > 0) return contexts.save();
   const bool is_new = endpoints.empty();
   // Managers come first, so that a command seldom has to ask a worker.
   const size_t position =
@@ -183,6 +183,7 @@ Status NodeAddition::run() {
   ES_TRY(const Membership membership, check_membership(info));
   ES_CHECK(enter_cluster(membership, text_at(info, "/Swarm/NodeID")));
   ES_CHECK(add_to_context());
+  if (!context_.empty()) static_cast<void>(find_manager(context_).ok());  // learns the board's role
   if (!is_healthy)
     call_.console.err("WARNING: " + url_.host + " still has the problems marked WRONG above\n");
   return {};

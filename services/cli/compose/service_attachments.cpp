@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/static_address.h"
 #include "core/model/task_settings.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
@@ -85,6 +86,11 @@ Status ServiceBuilder::read_network(const Value& value, const char* flag) {
       definition.ok() ? project_.name_of(**definition) : project_.name + "_default";
   if (value["aliases"] && value["aliases"].kind != Value::Kind::kSequence)
     return value["aliases"].make_error("must be a list");
+  if (const Value& address = value["ipv4_address"]; !address.text.empty()) {
+    if (!parse_ipv4(address.text)) return address.make_error("must be an IPv4 address");
+    Json& addresses = spec_["Labels"][kAddressesLabel];
+    addresses = addresses.is_null() ? address.text : json::text_of(addresses) + "," + address.text;
+  }
   std::string fields = "name=" + csv_field("name", name);
   for (const Value& alias : value["aliases"].children) fields += csv_field("alias", alias.text);
   if (name != "host" && name != "none" && name != "bridge") {

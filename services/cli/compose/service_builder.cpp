@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/health.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
 #include "services/cli/compose/keys.h"
@@ -138,6 +139,11 @@ Result<Json> ServiceBuilder::build() {
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
   container()["Labels"][kStackLabel] = project_.name;
+  // Compose only labels a container as unhealthy, so its users never learn that a check is too
+  // strict. Without the key healthcheck, the image may have one.
+  if (!service_["deploy"] &&
+      (service_["healthcheck"] || service_["restart"] || service_["container_name"]))
+    container()["Labels"].emplace(kUnhealthyLabel, "report");
   sort_lists();
   return std::move(spec_);
 }

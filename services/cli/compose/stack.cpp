@@ -5,6 +5,8 @@
 
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
+#include "core/base/text.h"
+#include "core/model/static_address.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
 #include "services/cli/compose/jobs.h"
@@ -37,6 +39,13 @@ Result<Json> network_spec(Project& project, const Value& network) {
   const std::string& driver = network["driver"].text;
   spec["Driver"] = driver.empty() || driver == "bridge" || driver == "default" ? "overlay" : driver;
   ES_TRY(spec["Labels"], labels_of(project, network));
+  std::vector<std::string> reserved;  // or a service that is created earlier could get them
+  for (const Value& service : project.document["services"].children) {
+    const Value* const attachment = service["networks"].find(network.key);
+    if (attachment != nullptr && parse_ipv4((*attachment)["ipv4_address"].text))
+      reserved.push_back((*attachment)["ipv4_address"].text);
+  }
+  if (!reserved.empty()) spec["Labels"][kReservedAddressesLabel] = joined_with(reserved, ",");
   ES_TRY(spec["Options"], object_of(network["driver_opts"]));
   for (const Value& option : network["driver_opts"].children) {
     if (!option.key.starts_with("com.docker.network.bridge.")) continue;

@@ -1,6 +1,9 @@
 #include "services/cli/progress/convergence.h"
 
+#include <algorithm>
+
 #include "core/model/dependency.h"
+#include "core/model/health.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
 #include "services/json/json.h"
@@ -93,6 +96,10 @@ void Convergence::check_slots(const Json& service, const TaskProgress& progress,
              slot.end_count > old_count)
       fail_step(step, slot.cause);
   }
+  const bool is_unhealthy = std::ranges::any_of(progress.slots, &SlotProgress::is_unhealthy);
+  unhealthy_since_ = is_unhealthy ? earlier(unhealthy_since_, now) : kNever;
+  if (is_unhealthy && now >= unhealthy_since_ + kUnhealthyDeployTimeout)
+    fail_step(step, "it has been unhealthy for a minute, and keeps running: " + progress.summary);
   step.dependency_wait = progress.dependency_wait;
   const bool is_blocked = progress.dependency_wait.find(kWaitObstacle) != std::string::npos;
   if (pending == nullptr && !is_blocked) return pending_since_.reset();

@@ -43,6 +43,7 @@ class Convergence {
   std::optional<Instant> converged_since_;
   std::optional<Instant> stalled_since_;
   std::optional<Instant> pending_since_;
+  Instant unhealthy_since_ = kNever;
   Instant tolerant_until_;
   std::map<std::string, uint64_t> old_end_counts_;  // by slot: the ends that say nothing new
   std::string failure_message_;  // of the update; names the task, but only until a rollback ends

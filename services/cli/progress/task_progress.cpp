@@ -39,11 +39,14 @@ struct TaskView {
   bool was_rejected = false;
   bool has_advice = false;  // the error recommends a command
   bool is_unschedulable = false;
+  bool is_unhealthy = false;
   int desired = 0;   // see step_of()
   int observed = 0;  // see step_of()
   WallTime created;
 
-  bool is_running() const { return desired < kStepOfComplete && state == "running"; }
+  bool is_running() const {
+    return desired < kStepOfComplete && state == "running" && !is_unhealthy;
+  }
 };
 
 std::set<std::string> live_nodes(const Json& nodes) {
@@ -70,7 +73,9 @@ TaskView view_of(const Json& task, const Json& nodes, bool by_node) {
   view.is_unschedulable = view.state == "pending" && !view.error.empty();
   // In these states, the usual message is one word.
   const std::string message = text_at(task, "/Status/Message");
-  if (view.observed >= step_of("preparing") && view.observed < kStepsToRunning &&
+  view.is_unhealthy = flag_at(task, "/Status/Unhealthy");
+  if (view.observed >= step_of("preparing") &&
+      (view.observed < kStepsToRunning || view.is_unhealthy) &&
       message.find(' ') != std::string::npos)
     view.message = message;
   return view;
@@ -157,7 +162,8 @@ void summarize_slots(const std::vector<TaskView>& tasks, TaskProgress& progress)
     const bool is_done = task.is_running() || task.state == "complete";
     const bool has_ended = task.observed >= kStepOfComplete;
     progress.slots.push_back({task.key, task.restart_count + (has_ended ? 1 : 0),
-                              is_done ? "" : task.cause, task.is_unschedulable, task.was_rejected});
+                              is_done ? "" : task.cause, task.is_unschedulable, task.was_rejected,
+                              task.is_unhealthy});
     if (task.message.starts_with(kWaitPrefix)) progress.dependency_wait = task.message;
     const int rank = !task.message.empty() ? 3 : !task.error.empty() ? 2 : 1;
     if (is_done || rank <= note_rank) continue;

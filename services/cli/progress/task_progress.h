@@ -31,6 +31,7 @@ struct SlotProgress {
   std::string cause;
   bool is_pending = false;    // no node can take it
   bool was_rejected = false;  // its last task ended before it had a container
+  bool is_unhealthy = false;  // its task runs, but fails its health check
 };
 
 struct TaskProgress {

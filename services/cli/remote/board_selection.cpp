@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <list>
+#include <map>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
@@ -22,10 +23,12 @@ constexpr int64_t kNextBoardDelayMs = 400;
 constexpr int64_t kManagerTimeoutMs = 1'800;
 // While no board has answered. Above ssh's ConnectTimeout, whose message says more.
 constexpr int64_t kAnyBoardTimeoutMs = 12'000;
+constexpr int64_t kPasswordTimeoutMs = 120'000;  // for the only board
 constexpr size_t kMaxReasonsShown = 5;
 
 enum class CommandScope {
   kCluster,       // any manager gives the same result
+  kStatus,        // the same, but it sends nothing, and another board is better than none
   kReadsBoard,    // the result depends on the board, so the user is told which it is
   kChangesBoard,  // the user must say which board
   kLocal,         // contexts do not apply
@@ -41,6 +44,7 @@ CommandScope scope_of(const Command& command) {
       {CommandScope::kReadsBoard,
        "info,version,system df,container ls,image ls,image inspect,image history,image save,"
        "volume ls,volume inspect"},
+      {CommandScope::kStatus, "status"},
       // Whoever runs it over ssh has chosen this board.
       {CommandScope::kLocal, "system dial-stdio"},
       {CommandScope::kOwn, "node add,completion,logout,stack config"}};
@@ -58,7 +62,8 @@ int64_t monotonic_ms() {
 // Attempts that are given up are not killed: a slow login completes, and serves the next command.
 class ManagerSearch {
  public:
-  explicit ManagerSearch(const std::vector<std::string>& endpoints) : endpoints_(endpoints) {}
+  ManagerSearch(const std::vector<std::string>& endpoints, ClusterPin& pin)
+      : endpoints_(endpoints), pin_(pin), asks_all_(pin.cluster.empty()) {}
 
   // Empty if no board has answered.
   std::optional<SelectedBoard> run();
@@ -72,7 +77,9 @@ class ManagerSearch {
   };
 
   int64_t deadline_ms(const Attempt& attempt) const {
-    return attempt.start_ms + (best_ ? kManagerTimeoutMs : kAnyBoardTimeoutMs);
+    return attempt.start_ms + (!answers_.empty()        ? kManagerTimeoutMs
+                               : endpoints_.size() == 1 ? kPasswordTimeoutMs
+                                                        : kAnyBoardTimeoutMs);
   }
   // When the next board is due; INT64_MAX if there is none.
   int64_t next_start_ms() const;
@@ -81,20 +88,24 @@ class ManagerSearch {
   bool has_ended(Attempt& attempt);
 
   const std::vector<std::string>& endpoints_;
+  ClusterPin& pin_;
+  // At the first contact, all boards get their pins, and the order of the list decides, not their speed.
+  const bool asks_all_;
   size_t started_count_ = 0;
-  std::list<Attempt> attempts_;  // the oldest first
-  std::optional<SelectedBoard> best_;
+  std::list<Attempt> attempts_;                   // the oldest first
+  std::map<std::string, BoardIdentity> answers_;  // by endpoint
+  bool has_manager_ = false;
   std::vector<std::string> reasons_;
 };
 
 int64_t ManagerSearch::next_start_ms() const {
   if (started_count_ == endpoints_.size()) return INT64_MAX;
-  return attempts_.empty() ? 0 : attempts_.back().start_ms + kNextBoardDelayMs;
+  return attempts_.empty() || asks_all_ ? 0 : attempts_.back().start_ms + kNextBoardDelayMs;
 }
 
 void ManagerSearch::start_next() {
   const std::string& endpoint = endpoints_[started_count_++];
-  auto connection = PendingConnection::start(endpoint, false);
+  auto connection = PendingConnection::start(endpoint, endpoints_.size() == 1);
   if (connection.ok())
     attempts_.push_back({endpoint, monotonic_ms(), std::move(*connection)});
   else if (std::ranges::count(reasons_, connection.error().message) == 0)
@@ -114,8 +125,8 @@ bool ManagerSearch::has_ended(Attempt& attempt) {
   if (!has_answer.ok()) {
     reasons_.push_back(has_answer.error().message);
   } else if (*has_answer) {
-    const bool is_manager = attempt.connection.is_manager();
-    if (!best_ || (is_manager && !best_->is_manager)) best_ = {attempt.endpoint, is_manager};
+    const BoardIdentity& board = answers_[attempt.endpoint] = attempt.connection.identity();
+    if (!asks_all_ && pin_.admit(attempt.endpoint, board)) has_manager_ = true;
   } else if (monotonic_ms() >= deadline_ms(attempt)) {
     reasons_.push_back(endpoint_url(attempt.endpoint) + " did not respond in time");
   } else {
@@ -125,7 +136,7 @@ bool ManagerSearch::has_ended(Attempt& attempt) {
 }
 
 std::optional<SelectedBoard> ManagerSearch::run() {
-  while (!(best_ && best_->is_manager)) {
+  while (!has_manager_) {
     if (monotonic_ms() >= next_start_ms()) {
       start_next();
     } else if (attempts_.empty()) {
@@ -135,7 +146,21 @@ std::optional<SelectedBoard> ManagerSearch::run() {
       attempts_.remove_if([this](Attempt& attempt) { return has_ended(attempt); });
     }
   }
-  return best_;
+  std::optional<SelectedBoard> manager;
+  std::optional<SelectedBoard> other;
+  for (const std::string& endpoint : endpoints_) {
+    const auto answer = answers_.find(endpoint);
+    if (answer == answers_.end()) continue;
+    if (pin_.admit(endpoint, answer->second)) {
+      if (!manager) manager = {endpoint, ""};
+      continue;
+    }
+    if (!other) other = {endpoint, ""};
+    if (std::ranges::count(other->refusal, ';') < static_cast<ptrdiff_t>(kMaxReasonsShown))
+      other->refusal +=
+          endpoint_url(endpoint) + " " + pin_.refusal(endpoint, answer->second) + "; ";
+  }
+  return manager ? manager : other;
 }
 
 Status select_for_scope(Call& call, CommandScope scope) {
@@ -146,18 +171,26 @@ Status select_for_scope(Call& call, CommandScope scope) {
   if (name.empty()) name = contexts.selected();
   ES_TRY(const std::vector<std::string> endpoints, contexts.endpoints_of(name));
   call.endpoint = endpoints.front();
-  if (endpoints.size() == 1) return {};
+  // Without a known cluster, a context of one board means that board, also if it is a worker.
+  const bool is_one = endpoints.size() == 1;
+  if (name == kDefaultContext ||
+      (is_one && scope != CommandScope::kCluster && scope != CommandScope::kStatus))
+    return {};
   if (scope == CommandScope::kChangesBoard) {
     return invalid("`" + std::string(call.command.name) + "` acts on one board, but the context " +
                    name + " has " + std::to_string(endpoints.size()) +
                    "; select one, for example with -H " + endpoint_url(call.endpoint));
   }
-  ES_TRY(const SelectedBoard board, find_manager(name, endpoints));
+  ES_TRY(const SelectedBoard board, find_manager(name));
+  if (is_one && (!contexts.pins.contains(name) || contexts.pins.at(name).cluster.empty()))
+    return {};
   call.endpoint = board.endpoint;
   const std::string url = one_line(endpoint_url(board.endpoint));
   if (scope == CommandScope::kReadsBoard)
     call.console.err("Showing " + url + "; -H selects another board.\n");
-  else if (!board.is_manager)
+  else if (!board.refusal.empty() && scope != CommandScope::kStatus)
+    return unavailable(board.refusal);
+  else if (!board.refusal.empty())
     call.console.err("WARNING: no manager of the context " + name + " answers; using " + url +
                      "\n");
   return {};
@@ -165,11 +198,25 @@ Status select_for_scope(Call& call, CommandScope scope) {
 
 }  // namespace
 
-Result<SelectedBoard> find_manager(const std::string& context,
-                                   const std::vector<std::string>& endpoints) {
-  ManagerSearch search(endpoints);
-  if (auto board = search.run()) return std::move(*board);
+Result<SelectedBoard> find_manager(const std::string& context) {
+  ES_TRY(Contexts contexts, Contexts::load());
+  ES_TRY(const std::vector<std::string> endpoints, contexts.endpoints_of(context));
+  ClusterPin pin = contexts.pins[context];
+  ManagerSearch search(endpoints, pin);
+  std::optional<SelectedBoard> board = search.run();
+  if (pin != contexts.pins[context]) {
+    ES_TRY(contexts, Contexts::load());  // another command may have changed them meanwhile
+    contexts.pins[context] = pin;
+    ES_CHECK(contexts.save());
+  }
+  if (board && !board->refusal.empty())
+    board->refusal =
+        "no manager of the context " + context + " answers: " + board->refusal +
+        "after a restore, or if all managers have changed, run `edgeswarm context update --reset " +
+        context + "`";
+  if (board) return std::move(*board);
   std::vector<std::string>& reasons = search.reasons();
+  if (endpoints.size() == 1 && reasons.size() == 1) return unavailable(reasons.front());
   if (reasons.size() > kMaxReasonsShown) {
     reasons.resize(kMaxReasonsShown);
     reasons.emplace_back("...");

@@ -10,14 +10,15 @@ namespace es::cli {
 
 struct SelectedBoard {
   std::string endpoint;
-  bool is_manager = false;
+  // Empty for a manager of the context's cluster. Otherwise, why there is none, with the remedy.
+  std::string refusal;
 };
 
-// Returns the first of `endpoints` that answers as a manager, or else the first that answers at
-// all. ssh asks no questions. Once any board has answered, none is awaited for more than 2 s.
-// `context` is for messages. Errors: kUnavailable, with the reason of each board.
-Result<SelectedBoard> find_manager(const std::string& context,
-                                   const std::vector<std::string>& endpoints);
+// Returns the first board of a stored context that answers and that its ClusterPin admits, or else the
+// first that answers at all. Saves what it has learned. With several boards, ssh asks no questions.
+// Once any board has answered, none is awaited for more than 2 s. Errors: kUnavailable, with the
+// reason of each board; those of Contexts.
+Result<SelectedBoard> find_manager(const std::string& context);
 
 // If a context is to decide, sets the endpoint of `call` as its command requires. Errors: kInvalid
 // (the command changes one board, and the context has several), those of find_manager() and

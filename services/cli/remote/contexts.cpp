@@ -36,8 +36,13 @@ Result<Contexts> parse_contexts(const std::string& text) {
     ES_CHECK(check_context_name(name));
     ES_TRY(std::vector<std::string> urls, json::texts_member(*one, "Endpoints"));
     if (urls.empty()) return invalid(name + " has no endpoint");
+    ClusterPin& pin = contexts.pins[name];
+    ES_TRY(pin.cluster, json::text_member(*one, "Cluster"));
+    ES_TRY(pin.managers, json::texts_member(*one, "Managers"));
     for (std::string& url : urls) {
+      const std::string node = text_of(json::member(json::member(*one, "Nodes"), url.c_str()));
       ES_TRY(url, parse_endpoint(url));
+      if (!node.empty()) pin.nodes[url] = node;
     }
     contexts.endpoints[name] = std::move(urls);
   }
@@ -66,6 +71,12 @@ Status Contexts::save() const {
     Json one;
     one["Name"] = name;
     for (const std::string& endpoint : all) one["Endpoints"].push_back(endpoint_url(endpoint));
+    if (const auto pin = pins.find(name); pin != pins.end()) {
+      if (!pin->second.cluster.empty()) one["Cluster"] = pin->second.cluster;
+      for (const std::string& id : pin->second.managers) one["Managers"].push_back(id);
+      for (const auto& [endpoint, id] : pin->second.nodes)
+        one["Nodes"][endpoint_url(endpoint)] = id;
+    }
     document["Contexts"].push_back(std::move(one));
   }
   ES_CHECK(os::make_directories(directory, 0700));

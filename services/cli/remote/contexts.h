@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "services/cli/remote/cluster_pin.h"
 
 namespace es::cli {
 
@@ -17,6 +18,7 @@ struct Contexts {
   std::string current = kDefaultContext;  // set by `context use`
   // By name. Each has at least one endpoint, in the order in which they are tried.
   std::map<std::string, std::vector<std::string>> endpoints;
+  std::map<std::string, ClusterPin> pins;  // by name; those without `endpoints` are not saved
 
   // Without a file or a home directory, there are no contexts. Errors: kInvalid (the file is
   // damaged), kIo.

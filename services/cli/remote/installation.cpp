@@ -1,5 +1,7 @@
 #include "services/cli/remote/installation.h"
 
+#include <unistd.h>
+
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/directory.h"
@@ -7,6 +9,7 @@
 #include "platform/linux/os/process.h"
 #include "services/cli/client/ssh_process.h"
 #include "services/cli/remote/run_on_board.h"
+#include "services/cli/terminal.h"
 #include "services/version/version.h"
 
 namespace es::cli {
@@ -73,6 +76,13 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
                                            ", which has no dpkg; see docs/boards.md"};
     }
     ES_TRY(file, find_package(package, system.architecture));
+    // It is installed as root, and the current directory may be anybody's.
+    const std::string question =
+        "Install " + one_line(file) + " from the current directory as root? [y/N] ";
+    if (package.empty() && !file.starts_with('/') &&
+        (isatty(STDIN_FILENO) == 0 || prompt(console, question, false) != "y"))
+      return invalid("to install " + file +
+                     " from the current directory, name it with --package; nothing was changed");
     console.out("Installing " + one_line(file) + " on " + url.host + ".\n");
   }
   const std::string doctor = "doctor() { " + edgeswarm_on_board(url) + " doctor --fix; }";

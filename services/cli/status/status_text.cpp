@@ -32,8 +32,25 @@ std::string shown_state(const schema::NodeOverview& node) {
   return std::string(is_silent ? "silent" : to_string(node.state));
 }
 
-std::string headline(const schema::Overview& overview, size_t columns) {
-  const size_t problems = overview.problems->size();
+// Equal problems of several objects are one entry of the list, unless `is_brief` is false.
+struct Entry {
+  const Problem& problem;
+  std::vector<std::string> names;
+};
+
+std::vector<Entry> entries_of(const std::vector<Problem>& problems, bool is_brief) {
+  std::vector<Entry> entries;
+  for (const Problem& problem : problems) {
+    const auto same = std::ranges::find_if(entries, [&](const Entry& one) {
+      return is_brief && one.problem.kind == problem.kind && one.problem.cause == problem.cause;
+    });
+    (same == entries.end() ? entries.emplace_back(Entry{problem, {}}) : *same)
+        .names.push_back(problem.name);
+  }
+  return entries;
+}
+
+std::string headline(const schema::Overview& overview, size_t problems, size_t columns) {
   std::string text = problems == 0 ? "No problems" : count_text(problems, "problem");
   if (overview.scope == schema::Scope::kCluster) {
     size_t ready = 0;
@@ -77,25 +94,16 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
          joined_with(lines, "\n" + std::string(kProblemIndent, ' ')) + "\n";
 }
 
-std::string problems_text(const std::vector<Problem>& problems, size_t columns, size_t rows,
+std::string problems_text(const std::vector<Entry>& entries, size_t columns, size_t rows,
                           bool is_brief) {
   std::string out;
-  std::vector<bool> is_shown(problems.size());
-  size_t left = problems.size();
-  for (size_t i = 0; i < problems.size(); ++i) {
-    if (is_shown[i]) continue;
-    const Problem& problem = problems[i];
-    std::vector<std::string> names{problem.name};
-    for (size_t k = i + 1; is_brief && k < problems.size(); ++k) {
-      if (problems[k].kind != problem.kind || problems[k].cause != problem.cause) continue;
-      is_shown[k] = true;
-      names.push_back(problems[k].name);
-    }
-    const std::string lines = problem_lines(problem, names, columns, is_brief);
-    if (line_count(out) + line_count(lines) + (left > names.size() ? 1 : 0) > rows)
+  size_t left = entries.size();
+  for (const Entry& entry : entries) {
+    const std::string lines = problem_lines(entry.problem, entry.names, columns, is_brief);
+    if (line_count(out) + line_count(lines) + (left > 1 ? 1 : 0) > rows)
       return out + "… and " + std::to_string(left) + " more: edgeswarm status --all\n";
     out += lines;
-    left -= names.size();
+    --left;
   }
   return out;
 }
@@ -166,11 +174,12 @@ std::string brief_table(Table table, const std::vector<Object>& list, const std:
 std::string status_text(const schema::Overview& overview, size_t columns, size_t rows) {
   const std::vector<Problem>& problems = *overview.problems;
   columns = std::max<size_t>(columns, 40);
-  std::string out = headline(overview, columns);
+  const std::vector<Entry> entries = entries_of(problems, rows != SIZE_MAX);
+  std::string out = headline(overview, entries.size(), columns);
   const auto rows_left = [&] { return rows - std::min(rows, line_count(out)); };
   if (!problems.empty()) {
     out += "\n";
-    out += problems_text(problems, columns, rows_left(), rows != SIZE_MAX);
+    out += problems_text(entries, columns, rows_left(), rows != SIZE_MAX);
   }
   const std::vector<schema::ServiceOverview>& services = overview.services;
   const size_t service_rows =

@@ -159,7 +159,8 @@ std::unique_ptr<api::ImageLoad> LocalStorage::load_image(api::ImageLoad::Events 
     loaded_.emplace_back([done, names = std::move(names)] { done(names); });
     finish_loads();
   };
-  return std::make_unique<Load>(node_.images.load({std::move(events.flow), std::move(on_loaded)}));
+  return std::make_unique<Load>(node_.images.load({std::move(events.flow), std::move(on_loaded)},
+                                                  std::move(events.allowed_names)));
 }
 
 void LocalStorage::finish_loads() {

@@ -155,6 +155,7 @@ void MemberSupervisor::route_to_managers(const std::vector<wire::ManagerAddress>
 }
 
 void MemberSupervisor::network_changed() {
+  if (auto* const runtime = node_.containers.runtime()) runtime->network().routing_changed();
   if (Member* const member = node_.member.get())
     member->driver().handle(node::HostNetworkChanged{});
 }
@@ -170,6 +171,9 @@ void MemberSupervisor::poll_host() {
   check_link();  // it also depends on routes, peers and the node's address
   member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
                          own_addresses(), data_ip_of(membership.data_path).value_or(""));
+  const uint64_t packets = node_.containers.runtime()->network().tunnel_packets();
+  if (std::exchange(tunnel_packets_, packets) != packets && packets != 0)
+    member->driver().handle(node::TunnelUsed{});
   member->pressure().poll_disks();
   node_.containers.runtime()->volumes().poll_disk();
   node_.host.read_board();

@@ -46,7 +46,8 @@ class MemberSupervisor {
                                          [this] { network_changed(); }};
   dataplane::KernelWatch routing_watch_{node_.loop, dataplane::routing_changes(),
                                         [this] { network_changed(); }};
-  bool has_link_ = true;  // as the member knows it
+  bool has_link_ = true;         // as the member knows it
+  uint64_t tunnel_packets_ = 0;  // at the last poll
 };
 
 }  // namespace es::daemon

@@ -103,6 +103,7 @@ api::LocalStatus MembershipController::status() const {
   if (const auto error = member->node().service_error()) set_error(error->message, error->reason);
   if (const auto& why = member->node().fence_reason()) set_error(*why, Reason::kFenced);
   status.node = member->node().membership().node;
+  status.cluster = member->node().membership().cluster;
   status.address = member->node().membership().address;
   status.is_manager = member->node().tables() != nullptr;
   status.leader = member->node().leader();

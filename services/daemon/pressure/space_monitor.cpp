@@ -30,6 +30,11 @@ SpaceMonitor::SpaceMonitor(loop::Loop& loop, const loop::Post& post, std::string
       data_dir_(std::move(data_dir)),
       work_(work),
       timer_(loop, [this] { poll(); }),
+      rescan_timer_(loop,
+                    [this] {
+                      scanned_at_bytes_ = INT64_MAX;
+                      poll();
+                    }),
       jobs_(post, 2) {}
 
 SpaceMonitor::~SpaceMonitor() {
@@ -92,6 +97,7 @@ void SpaceMonitor::layers_scanned(const Usage& layers) {
     if (!disk || !task || !work_.find_running(*task)) continue;
     if (disk->available_bytes < critical_bytes(*disk) && layer.bytes >= critical_bytes(*disk) &&
         os::wall_now() < layer.changed_at + kIdleLayerDelay) {
+      rescan_timer_.after(kMaxSpacePollInterval);
       return work_.evict(*task, "the disk was almost full, and its writable layer held " +
                                     human_size(static_cast<uint64_t>(layer.bytes)));
     }

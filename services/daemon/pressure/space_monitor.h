@@ -45,6 +45,7 @@ class SpaceMonitor {
   uint64_t layers_job_ = 0;
   uint64_t volumes_job_ = 0;
   loop::Timer timer_;
+  loop::Timer rescan_timer_;  // after an eviction, whose space may be used up again before a poll
   loop::Jobs jobs_;
 };
 

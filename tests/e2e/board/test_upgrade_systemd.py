@@ -23,7 +23,7 @@ def laptop(lab):
         lab.package = laptop.build_package()
         for name in ("pi-1", "pi-2"):
             FreshBoard(lab, name, laptop).power_on()
-            laptop.sh(f"edgeswarm node add pi@{name}")
+            laptop.sh(f"edgeswarm node add --package . pi@{name}")
             lab[name].sh(f"echo '{lab.builds.settings}' >>/etc/edgeswarm.conf")
         unit = pathlib.Path(ROOT, "config/image/root", CARD_UNIT).read_text()
         lab.write(f"pi-2/{CARD_UNIT}", unit[unit.index("[Service]"):])

@@ -85,8 +85,9 @@ def test_device_nodes(lab):
                                archives.member("log", archives.tarfile.CHRTYPE, device=(1, 11), mode=0o666)])
     board.es("image", "load", "-i", lab.write("devices.tar", archives.archive_of_layers(
         [archives.busybox_layer(lab), archives.gzip_layer(devices)], "hostile:latest")))
-    modes = board.machine.run("find", board.data_dir, "-type", "b,c", "-printf", "%u:%m\n").stdout.split()
-    assert modes == ["root:600"] * 2
+    nodes = board.machine.run("find", board.data_dir, "-type", "b,c", "-exec", "stat", "-c", "%t:%T=%U:%a", "{}", "+").stdout.split()
+    # Device 0:0 is a whiteout of overlayfs.
+    assert sorted(node for node in nodes if not node.startswith("0:0=")) == ["1:b=root:600", "7:0=root:600"]
     assert output_of(board.es, "--constraint", "node.hostname==m1", "hostile", "sh", "-c",
                      "for d in /disk /log; do test -e $d && ! (true <$d) 2>/dev/null && echo closed; done") == ["closed"] * 2
     wait_for("the removal of the image", lambda: board.call("image", "rm", "hostile:latest").returncode == 0, 90)

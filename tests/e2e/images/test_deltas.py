@@ -106,9 +106,10 @@ def test_base_on_another_node(lab):
 def test_damaged_base(lab):
     """The whole archive is sent instead."""
     board = lab["m1"]
-    before = set(glob.glob(f"{board.data_dir}/images/layers/*/file7"))
+    objects = f"{board.data_dir}/images/objects/**"
+    before = set(glob.glob(objects, recursive=True, include_hidden=True))
     load_whole(board, release(lab, "worn", 1))
-    file, = set(glob.glob(f"{board.data_dir}/images/layers/*/file7")) - before
+    file = min(path for path in set(glob.glob(objects, recursive=True, include_hidden=True)) - before if os.path.getsize(path) == 20_000)
     board.request("POST", "/edgeswarm/v1/layers?chunks=1")
     with open(file, "r+b") as damaged:
         damaged.write(b"damage")

@@ -63,7 +63,7 @@ def test_tag_precedence(lab):
 def test_corrupt_copy(lab):
     """A damaged copy is refused, and another node sends the image."""
     load(lab, ["w1"], "notes:3", note_layer("precious"))
-    (path,) = lab["w1"].files_with("precious")
+    (path,) = [one for one in lab["w1"].files_with("precious") if "/images/objects/" in one]
     lab.write(path, "tampered")
     assert "does not match its digest" in read_note_on(lab, "w3", "notes:3")
     load(lab, ["w2"], "notes:3", note_layer("precious"))

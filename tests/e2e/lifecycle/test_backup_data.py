@@ -1,5 +1,6 @@
 """Images and volumes in a backup: they come back when their boards are lost, and never replace those of a board that survives."""
 import os
+import re
 
 import pytest
 
@@ -21,6 +22,7 @@ def lab(lab):
     # With two platforms, services are pinned to an index, which `image save` would lose.
     lab.load_everywhere(lab.image("app:1", "arm64=" + lab.write("arm64", "not a program") + ",amd64"), ["m1"])
     lab.load_everywhere(lab.image("tool:1"), ["w2"])
+    lab.tool = lab["w2"].es("image", "ls", "-q", "tool:1")
     for volume, board in (("db", "w1"), ("files", "w2")):
         with placing_on(lab, board):
             first.es("service", "create", "-d", "--name", volume, *mount(volume, "volume-label=kind=test"), *WRITER)
@@ -34,6 +36,15 @@ def lab(lab):
 def note(lab, board, volume, word):
     with open(f"{lab[board].data_dir}/volumes/{volume}/_data/log", "a") as log:
         print(word, file=log)
+
+
+def remove_copy_of_backup(manager, output, reason):
+    """The restore has imported volume db under another name, for that reason."""
+    found = re.search(rf"is on this node as volume (db\.restored-\w+): {reason}", output)
+    assert found, output
+    with open(f"{manager.data_dir}/volumes/{found[1]}/_data/log") as log:
+        assert log.readline() == "first\n"
+    manager.es("volume", "rm", found[1])
 
 
 def test_contents(lab):
@@ -53,7 +64,8 @@ def test_owner_survives_or_is_lost(lab):
     destroy(lab["m1"])
     shims = lab["w1"].shims()
     output = restore(lab.board("n1"), lab.backup, wait_s=SMALL_WAIT_S)
-    assert "Skipped volume db of w1: that board still has it" in output and "Restored volume files of w2 to n1" in output, output
+    assert "Restored volume files of w2 to n1" in output, output
+    remove_copy_of_backup(lab["n1"], output, "that board still has it")
     wait_for_copies(lab, "files", w2="first newer", n1="first again")
     assert copies_of(lab, "db") == {"w1": ["first", "newer"]} and lab["w1"].shims() == shims
 
@@ -77,7 +89,7 @@ def test_move_after_the_backup(lab):
     wait_for_copies(lab, "db", w2="first newer again")
     destroy(lab["n1"])
     manager = lab.board("n2")
-    assert "Skipped volume db of w1: w2 has a copy that may be newer" in restore(manager, lab.backup, wait_s=SMALL_WAIT_S)
+    remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w2 has a copy that may be newer")
     wait_for_pending(manager, "db", "is on w1 according to the backup, but is no longer there", "w2 has a copy")
     wait_for_copies(lab, "db", w2="first newer again")
     manager.es("volume", "release", "db", "--node", "w1")
@@ -96,7 +108,7 @@ def test_mirror_after_the_backup(lab):
              and "s old" in listed, 60)
     destroy(manager, lab["w2"])
     manager = lab.board("n3")
-    assert "w1 has a mirror that may be newer" in restore(manager, lab.backup, wait_s=SMALL_WAIT_S)
+    remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w1 has a mirror that may be newer")
     wait_for_pending(manager, "db", "volume promote db")
     manager.es("volume", "promote", "db")
     wait_for_copies(lab, "db", w1="first newer again again mirrored again")
@@ -124,7 +136,8 @@ def test_all_boards_are_lost(lab):
         (words,) = copies.values()
         wait_for_copies(lab, volume, n4=" ".join([*words, "again"]))
         assert manager.get(f"/volumes/{volume}")["Labels"]["kind"] == "test"
-    assert manager.es("image", "ls", "-q", "tool:1")
+    # Only a worker had loaded it, so its name must not gain the rank of a manager's.
+    assert lab.tool in manager.es("image", "ls", "-q").split() and not manager.es("image", "ls", "-q", "tool:1")
 
 
 def test_only_manager_is_rescued_in_place(lab):

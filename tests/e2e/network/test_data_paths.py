@@ -1,9 +1,8 @@
 """Nodes find out that the path of tasks is dead, say so, and avoid it (decision 0033)."""
-import contextlib
-
 import pytest
 
 from lib.lan import SWITCH_ADDRESS
+from lib.outages import firewall
 from lib.outside import Outside
 from lib.programs import HOSTNAME_SERVER, SLEEPER
 from lib.status import wait_problem
@@ -16,16 +15,6 @@ def lab(lab):
     lab.form(managers=("m1",), workers=("w1", "w2"))
     lab.outside = Outside(lab)
     return lab
-
-
-@contextlib.contextmanager
-def firewall(machine, hook, rule, family="inet"):
-    machine.run("nft", f"add table {family} wall; add chain {family} wall c {{ type filter hook {hook} priority 0; }};"
-                f"add rule {family} wall c {rule}")
-    try:
-        yield
-    finally:
-        machine.run("nft", f"delete table {family} wall")
 
 
 def doctor(board, verdict):
@@ -62,7 +51,7 @@ def test_without_services(lab):
 
 
 def test_isolated_node(lab):
-    """A node whose firewall drops the tunnel keeps its task, but gets no traffic and no new tasks."""
+    """A node whose firewall drops the tunnel keeps its task, but gets no traffic and no new tasks that need it."""
     manager = lab["m1"]
     tasks = start_everywhere(lab, "web", "--publish", "8080:80", *HOSTNAME_SERVER)
     lab.ids = {name: task["ID"][:12] for name, task in tasks.items()}
@@ -72,7 +61,7 @@ def test_isolated_node(lab):
         assert wait_problem(manager, "data-path", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
         wait_for("only m1 and w1", lambda: answers(lab, "m1") == {lab.ids["m1"], lab.ids["w1"]}, 30)
         assert answers(lab, "w2") == {lab.ids["w2"]}
-        manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", *SLEEPER)
+        manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", "--publish", "8081:80", *SLEEPER)
         manager.wait_running("new", 3)
         assert "w2" not in manager.placement("new")
         manager.es("service", "rm", "new")

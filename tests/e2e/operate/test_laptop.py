@@ -67,10 +67,11 @@ def test_three_commands(lab, laptop):
     """Each board gets the package of its architecture. The first creates the cluster and a context."""
     lab.package = laptop.build_package()
     lab.write("laptop/edgeswarm_armhf.deb", "for other boards")
-    output = laptop.sh("edgeswarm node add pi@pi-1")
+    assert "name it with --package; nothing was changed" in laptop.error_of("edgeswarm node add pi@pi-1")
+    output = at_terminal(laptop, "edgeswarm node add pi@pi-1", "from the current directory as root?", "y")
     assert "pi-1 is the first manager of a new cluster." in output and 'context "cluster"' in output
-    assert "pi-3 joined the cluster as a worker." in laptop.sh("edgeswarm node add root@pi-3")
-    assert "pi-2 joined the cluster as a manager." in laptop.sh("edgeswarm node add --manager pi@pi-2")
+    assert "pi-3 joined the cluster as a worker." in laptop.sh("edgeswarm node add --package . root@pi-3")
+    assert "pi-2 joined the cluster as a manager." in laptop.sh("edgeswarm node add --package . --manager pi@pi-2")
     wait_for("three nodes", lambda: nodes(laptop) == CLUSTER, 30)
     assert "cluster ssh://pi@pi-1 ssh://pi@pi-2 ssh://root@pi-3" in laptop.sh("edgeswarm context ls --format '{{.Name}} {{.Endpoints}}'")
     assert lab["pi-1"].sh("stat -c '%G %a' /run/edgeswarm/docker.sock; ls -A /home/pi").split() == ["edgeswarm", "660", ".bashrc"]
@@ -90,7 +91,7 @@ def test_repeating_is_harmless(lab, laptop):
 
 def test_sudo_with_a_password(lab, laptop):
     """It needs a terminal. A new name for the context makes another cluster."""
-    add = "edgeswarm --context other node add careful@pi-4"
+    add = "edgeswarm --context other node add --package . careful@pi-4"
     assert "use a terminal if sudo needs a password" in laptop.error_of(add)
     assert lab["pi-4"].sh("ls -A /home/careful") == ""
     assert "first manager of a new cluster" in at_terminal(laptop, add, "password for careful", PASSWORD)

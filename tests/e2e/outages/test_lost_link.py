@@ -71,7 +71,7 @@ def test_long_outage(lab):
 
 
 def test_stateful_tasks_wait(lab):
-    """Tasks that can write to a directory of the board or to an anonymous volume are replaced only after the stateful delay."""
+    """Tasks that can write to a directory that all boards share or to an anonymous volume are replaced only after the stateful delay."""
     manager, delay_s = lab["m1"], 10 * TIMEOUT_SCALE
     set_failover(manager, stateful_delay=delay_s)
     file = lab.write("host/file", "")
@@ -81,7 +81,7 @@ def test_stateful_tasks_wait(lab):
     stateful = {"directory": directory, "anonymous": "dst=/data"}
     with placing_on(lab, "w1"):
         for name, mount in (stateless | stateful).items():
-            manager.es("service", "create", "-d", "--name", name, "--mount", mount, *SLEEPER)
+            manager.es("service", "create", "-d", "--name", name, "--mount", mount, "--container-label", "edgeswarm.binds=shared", *SLEEPER)
             manager.wait_running(name, 1)
     before = tasks_by_board(lab)
 

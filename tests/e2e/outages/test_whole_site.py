@@ -3,8 +3,6 @@
 Three managers and a worker run PostgreSQL on a mirrored volume, a web service, a global service and a scheduled job,
 behind a floating address. ES_SITE_SEED sets the seed (random by default, and printed), and ES_SITE_ROUNDS the number of
 rounds. The seed fixes the events and their times, but not how the boards interleave.
-
-A test with the mark `xfail` states a promise that does not hold yet. The mark is strict: it must go with the repair.
 """
 import collections
 import contextlib
@@ -224,7 +222,6 @@ def test_random_faults(lab):
     print(f"0 of {sum(map(len, writer.committed.values())):,} committed rows lost")
 
 
-@pytest.mark.xfail(strict=True, raises=Failed, reason="a node that has lost the managers gets no traffic (issue 57)")
 def test_database_without_managers(lab):
     """The only task of a service keeps its traffic while its board has lost nothing but the control plane."""
     (name,) = wait_for("one database", lambda: database_boards(lab), RECOVERY_TIMEOUT_S)

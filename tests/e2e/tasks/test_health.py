@@ -111,7 +111,7 @@ def test_healthcheck_of_image(lab):
     lab.load_everywhere(lab.image("sick:1", config=json.dumps({"Healthcheck": check})))
     start_everywhere(lab, "unchecked", "--no-healthcheck", "sick:1", *SLEEPER[1:])
     for name, task in create_everywhere(lab, "sick", "--restart-delay", "1h", "sick:1", *SLEEPER[1:]).items():
-        wait_for("its failure", lambda: status_of(lab, task).get("Err") == "task: unhealthy container")
+        wait_for("its failure", lambda: status_of(lab, task).get("Err", "").startswith("task: unhealthy container"))
         health = health_of(lab[name], task)
         assert health["FailingStreak"] == 2 and "missing-program" in health["Log"][-1]["Output"], health
     wait_for("their successors", lambda: len(lab["m1"].tasks("sick")) == 4)
@@ -162,7 +162,7 @@ def test_reboot(lab):
     manager, board, flag = lab["m1"], lab["w1"], os.path.join(lab.directory, "flags", "ready")
     os.makedirs(flag)
     manager.es("service", "create", "-d", "--name", "web", "-p", "8080:80", "--constraint", "node.hostname==w1",
-               "--mount", f"type=bind,src={os.path.dirname(flag)},dst=/flags",
+               "--mount", f"type=bind,src={os.path.dirname(flag)},dst=/flags,readonly",
                *health_flags("test -e /flags/ready", "--health-retries", "9999"), *HOSTNAME_SERVER)
     (task,) = manager.wait_running("web", 1)
     # Its end is reported when all records are on disk.

@@ -21,7 +21,8 @@ std::string timeline_of(const HealthCheck& check, std::string_view results) {
   std::string timeline;
   Instant now{0};
   for (const char result : results) {
-    now = checks.tick(now, effects);
+    const Instant due = checks.tick(now, effects);
+    if (effects.empty()) now = due;
     if (now == kNever) break;
     CHECK(checks.tick(now, effects) == kNever);  // one probe at a time
     CHECK(std::exchange(effects, {}).size() == 1);
@@ -38,8 +39,13 @@ std::string timeline_of(const HealthCheck& check, std::string_view results) {
 
 TEST_CASE("only failures in a row make a container unhealthy, and then the probes end") {
   const HealthCheck check{.test = {}, .interval = seconds(9), .retries = 2};
-  CHECK(timeline_of(check, "+-+-+--+") == " 9 healthy 19 29 39 49 59 69 unhealthy");
-  CHECK(timeline_of(check, "--") == " 9 19 unhealthy");
+  CHECK(timeline_of(check, "+-+-+--+") == " 0 healthy 10 20 30 40 50 60 unhealthy");
+}
+
+TEST_CASE("probes come often until the first success, and only those at the interval count") {
+  const HealthCheck check{.test = {}, .interval = seconds(9), .retries = 2};
+  CHECK(timeline_of(check, "---++") == " 0 1 2 4 healthy 14");
+  CHECK(timeline_of(check, "----------") == " 0 1 2 4 7 9 12 15 18 19 unhealthy");
 }
 
 TEST_CASE("the start period ends after its time, or with the first success") {
@@ -48,8 +54,9 @@ TEST_CASE("the start period ends after its time, or with the first success") {
                           .start_period = seconds(10),
                           .start_interval = seconds(3),
                           .retries = 1};
-  CHECK(timeline_of(check, "----") == " 3 7 10 unhealthy");
-  CHECK(timeline_of(check, "+-") == " 3 healthy 13 unhealthy");
+  CHECK(timeline_of(check, "----") == " 0 1 2 3");
+  CHECK(timeline_of(check, "--------") == " 0 1 2 3 6 7 10 unhealthy");
+  CHECK(timeline_of(check, "+-") == " 0 healthy 10 unhealthy");
 }
 
 TEST_CASE("the result of a probe does not count after the container was asked to stop") {

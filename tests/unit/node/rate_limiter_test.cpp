@@ -59,9 +59,9 @@ TEST_CASE(
     registration.description.engine_labels["n"] = std::to_string(i);
     flood.send(registration);
   }
-  CHECK(flood.index() - before <= kRegistrationBurst + 1);
+  CHECK(flood.index() - before <= kNodeWriteBurst + 1);
   CHECK(flood.label() != "200");
-  flood.lan.run(kRegistrationInterval + milliseconds(100));
+  flood.lan.run(kNodeWriteInterval + milliseconds(100));
   CHECK(flood.label() == "200");
 }
 

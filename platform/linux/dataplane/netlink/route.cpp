@@ -76,16 +76,18 @@ Message set_mtu(int device, uint32_t mtu) {
   return message;
 }
 
-Message add_address(int device, const IpAddress& address) {
+Message add_address(int device, const IpAddress& address, uint8_t prefix_bits) {
   ifaddrmsg header{};
   header.ifa_family = static_cast<unsigned char>(address.family);
-  header.ifa_prefixlen = address.bits();
+  header.ifa_prefixlen = prefix_bits == 0 ? address.bits() : prefix_bits;
   // The cluster allocates the address, so duplicate address detection is not needed.
   if (address.family == Family::kIpv6) header.ifa_flags = IFA_F_NODAD;
   header.ifa_index = static_cast<uint32_t>(device);
   Message message(RTM_NEWADDR, kReplace, header);
   message.add(IFA_LOCAL, address.bytes());
   message.add(IFA_ADDRESS, address.bytes());
+  if (prefix_bits != 0)
+    message.add_number(IFA_FLAGS, uint32_t{header.ifa_flags} | IFA_F_NOPREFIXROUTE);
   return message;
 }
 

@@ -29,8 +29,8 @@ Message create_veth(const VethPair& pair);
 Message delete_device(const std::string& name);
 Message bring_up(int device);
 Message set_mtu(int device, uint32_t mtu);
-// Adds a host address (/32 or /128).
-Message add_address(int device, const IpAddress& address);
+// Adds an address, but no route for its prefix. `prefix_bits`: 0 for a host address (/32 or /128).
+Message add_address(int device, const IpAddress& address, uint8_t prefix_bits = 0);
 // A permanent neighbour entry, so that the device needs no ARP or NDP.
 Message add_neighbour(int device, const IpAddress& address, const Mac& mac);
 // A host route through the device. `source`: the preferred source address, which must be local.

@@ -202,16 +202,18 @@ TEST_CASE("new messages for the same state of a task are stored at a limited rat
     report.observations[0].status.message = words;
     alone.in_step([&](Step& step) { REQUIRE(alone.leader->report(step, kWorker, report)); });
     alone.complete_writes();
-    const auto acks = alone.take<wire::StatusAck>();
-    CHECK(acks.size() == 1);  // reports are acknowledged even if their new text is dropped
-    return alone.replica->tables().task(id)->status.message == words;
+    const bool is_written = alone.replica->tables().task(id)->status.message == words;
+    CHECK(alone.take<wire::StatusAck>().size() == (is_written ? 1 : 0));
+    return is_written;
   };
   int written = 0;
-  for (int i = 0; i < kStatusMessageBurst + 100; ++i)
-    written += report_message("words " + std::to_string(i));
-  CHECK(written == kStatusMessageBurst);
-  alone.pass(kStatusMessageInterval);
-  CHECK(report_message("after a delay"));
+  for (int i = 0; i < 100; ++i) written += report_message("words " + std::to_string(i));
+  CHECK(written > kNodeWriteBurst - 3);
+  CHECK(written <= kNodeWriteBurst);
+  alone.pass(kNodeWriteInterval + milliseconds(100));  // a description would go first
+  CHECK(alone.replica->tables().task(id)->status.message ==
+        "words 99");  // the latest is never lost
+  CHECK(alone.take<wire::StatusAck>().size() == 1);
   CHECK_FALSE(report_message("at once"));
   report.observations[0].status.state = TaskState::kRunning;
   CHECK(report_message("another state"));

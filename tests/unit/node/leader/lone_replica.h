@@ -13,6 +13,7 @@
 
 #include "core/node/leader/completion.h"
 #include "core/node/leader/node_liveness.h"
+#include "core/node/leader/write_limit.h"
 #include "core/node/manager/replica.h"
 
 namespace es::node::lone {
@@ -64,6 +65,7 @@ struct LoneReplica {
   std::deque<Message> sent;  // to any node
   std::unique_ptr<Replica> replica;
   NodeLiveness liveness{kSelf};
+  WriteLimit write_limit;
   std::function<void(Step&, const ReplicaOutput&)> on_output;  // the code under test
 
   LoneReplica() {

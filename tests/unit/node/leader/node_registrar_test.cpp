@@ -6,15 +6,15 @@ namespace es::node::lone {
 
 TEST_CASE("registrar: descriptions above the rate limit wait, and the latest one is written") {
   LoneReplica alone;
-  NodeRegistrar registrar(*alone.replica);
+  NodeRegistrar registrar(*alone.replica, alone.write_limit);
   const auto written_name = [&] {
     return alone.process(registrar).node(kWorker)->description.hostname;
   };
   wire::Register registration;
-  for (int i = 0; i < kRegistrationBurst + 2; ++i) {
+  for (int i = 0; i < kNodeWriteBurst + 2; ++i) {
     registration.description.hostname = "w" + std::to_string(i);
     registrar.register_node(kWorker, registration);
-    CHECK((written_name() == registration.description.hostname) == (i < kRegistrationBurst));
+    CHECK((written_name() == registration.description.hostname) == (i < kNodeWriteBurst));
     alone.complete();
   }
   CHECK_FALSE(registrar.has_work(alone.now));
@@ -26,7 +26,7 @@ TEST_CASE("registrar: descriptions above the rate limit wait, and the latest one
 TEST_CASE("registrar: a manager gets a new Raft ID only if it has lost its present one") {
   for (const uint64_t lost : {0U, 1U, 7U}) {
     LoneReplica alone;
-    NodeRegistrar registrar(*alone.replica);
+    NodeRegistrar registrar(*alone.replica, alone.write_limit);
     wire::Register registration;
     registration.lost_raft_id = lost;
     registrar.register_node(kSelf, registration);
@@ -38,7 +38,7 @@ TEST_CASE("registrar: a manager gets a new Raft ID only if it has lost its prese
 
 TEST_CASE("registrar: an unknown node is told that it was removed only after a confirmed batch") {
   LoneReplica alone;
-  NodeRegistrar registrar(*alone.replica);
+  NodeRegistrar registrar(*alone.replica, alone.write_limit);
   for (const bool confirmed : {false, true}) {
     registrar.register_node(NodeId{{7, 7}}, {});
     CHECK(alone.process(registrar).empty());
@@ -49,7 +49,7 @@ TEST_CASE("registrar: an unknown node is told that it was removed only after a c
 
 TEST_CASE("registrar: a manager that leaves is demoted, and a node that never started is removed") {
   LoneReplica alone;
-  NodeRegistrar registrar(*alone.replica);
+  NodeRegistrar registrar(*alone.replica, alone.write_limit);
   CHECK_FALSE(registrar.leaving(kSelf, {}));
   CHECK(registrar.leaving(kWorker, {true}));
   state::Draft draft = alone.process(registrar);

@@ -1,0 +1,12 @@
+#pragma once
+// Known-answer tests of the algorithms that use OpenSSL's assembler code. It selects that code by the
+// processor, so no test on another machine covers it (decision 0043).
+
+#include "core/base/result.h"
+
+namespace es::crypto {
+
+// Takes microseconds. Errors: kCorrupt, which names the algorithm.
+Status run_self_test();
+
+}  // namespace es::crypto

@@ -1,0 +1,35 @@
+#include "services/cli/remote/cluster_pin.h"
+
+#include "doctest/doctest.h"
+
+namespace es::cli {
+
+TEST_CASE("a context sends commands only to the managers of its cluster") {
+  struct Case {
+    const char* endpoint;
+    BoardIdentity board;
+    std::string refusal;
+  };
+  const Case cases[] = {
+      {"m1", {true, "home", "M1", {"M1"}}, ""},
+      {"m2", {true, "home", "M2", {"M2"}}, ""},  // first contact, but a known manager has named it
+      {"w1", {false, "home", "W1", {"M1"}}, "is a worker"},
+      {"w1", {true, "home", "W1", {"W1"}}, "calls itself a manager, which no known one confirms"},
+      {"w1", {true, "home", "M2", {"M2"}}, "is another node than before"},
+      {"m1", {true, "other", "M1", {"M1"}}, "is in another cluster"},
+      {"m1", {true, "", "", {}}, "is locked, or in no cluster"},
+  };
+  for (const Case& one : cases) {
+    CAPTURE(one.refusal);
+    ClusterPin pin;
+    REQUIRE(pin.admit("m1", {true, "home", "M1", {"M1", "M2"}}));
+    REQUIRE_FALSE(pin.admit("w1", {false, "home", "W1", {"W1"}}));
+    const ClusterPin before = pin;
+    CHECK(pin.admit(one.endpoint, one.board) == one.refusal.empty());
+    if (one.refusal.empty()) continue;
+    CHECK(pin.refusal(one.endpoint, one.board) == one.refusal);
+    CHECK(pin == before);
+  }
+}
+
+}  // namespace es::cli
