@@ -120,8 +120,10 @@ void plan_restored_volume(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
   const auto old =
       state::copy_on(state::Draft(tables), call->argument(0), node_parameter(*call, "from"));
+  // The copy of the backup, which ?created= names, may be the result of an earlier restore.
   const auto is_restored = [&](const auto& one) {
-    return one->replaced_created_at != WallTime{} && (!old || one == old);
+    return one->replaced_created_at != WallTime{} && (!old || one == old) &&
+           std::to_string(one->created_at.ns) != call->query("created");
   };
   if (std::ranges::any_of(tables.copies_named(call->argument(0)), is_restored))
     return call->reply(json::write(schema::RestorePlan{{}, true, {}, true}));
