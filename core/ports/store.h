@@ -91,7 +91,7 @@ class Store {
   virtual void write(Batch batch, std::function<void(Status)> done) = 0;
 
   // Returns a counter of the writes of all programs that the device has completed. It never changes
-  // if the device does not tell. Does not block.
+  // if the device does not tell, and is 0 while no request is in flight. Does not block.
   virtual uint64_t completed_writes() const { return 0; }
 
   // After a final error: checks whether the medium works again, opens it and reads the durable
