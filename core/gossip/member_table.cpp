@@ -85,6 +85,7 @@ std::vector<NodeId> draw(std::vector<NodeId> from, size_t count, Prng& prng) {
 
 std::vector<NodeId> MemberTable::draw_live(size_t count, Prng& prng) const {
   std::vector<NodeId> live;
+  live.reserve(members_.size());
   for (const auto& [node, member] : members_) {
     if (member.record.live()) live.push_back(node);
   }

@@ -33,7 +33,8 @@ std::string data_path_message(const Node& node, const std::vector<Ref<Node>>& re
     if (!names.empty()) add(path_failure_text(state, names, data_port));
   }
   if (report.is_lan_dead) add(kLanFailureText);
-  if (is_isolated(node, ready)) add("until then, it gets no new tasks");
+  if (is_isolated(node, ready))
+    add("until then, it gets no new tasks that need a network or a port");
   return message;
 }
 

@@ -6,6 +6,33 @@
 
 namespace es::wire {
 
+namespace {
+
+constexpr size_t kMaxVarintBytes = 10;
+
+// Each field begins with one or two numbers, and a Result for each of them would double the cost of
+// decoding. Returns false, and consumes nothing, if the number is truncated or above 64 bits.
+inline bool take_varint(std::string_view& bytes, uint64_t& value) {
+  const char* const first = bytes.data();
+  const size_t size = bytes.size();
+  value = 0;
+  for (size_t i = 0; i < size; ++i) {
+    const auto byte = static_cast<uint8_t>(first[i]);
+    if (i == kMaxVarintBytes - 1 && byte > 1) break;
+    value |= uint64_t{byte & 0x7fu} << 7 * i;
+    if (byte >= 0x80) continue;
+    bytes.remove_prefix(i + 1);
+    return true;
+  }
+  return false;
+}
+
+Error bad_varint(std::string_view bytes) {
+  return corrupt(bytes.size() < kMaxVarintBytes ? "truncated number" : "number above 64 bits");
+}
+
+}  // namespace
+
 Writer Writer::counter() {
   Writer writer;
   writer.only_counts_ = true;
@@ -60,19 +87,13 @@ void Writer::end_run(size_t begin) {
 
 Result<uint64_t> Reader::varint() {
   uint64_t value = 0;
-  for (int shift = 0; shift < 64; shift += 7) {
-    if (rest_.empty()) return corrupt("truncated number");
-    const uint8_t byte = static_cast<uint8_t>(rest_.front());
-    rest_.remove_prefix(1);
-    if (shift == 63 && byte > 1) return corrupt("number above 64 bits");
-    value |= uint64_t{byte & 0x7fu} << shift;
-    if (byte < 0x80) return value;
-  }
-  return corrupt("number above 64 bits");
+  if (take_varint(rest_, value)) return value;
+  return bad_varint(rest_);
 }
 
 Result<Tag> Reader::tag() {
-  ES_TRY(const uint64_t raw, varint());
+  uint64_t raw = 0;
+  if (!take_varint(rest_, raw)) return bad_varint(rest_);
   const uint64_t number = raw >> 3;
   if (number == 0 || number >= (1u << 29)) return corrupt("invalid field number");
   switch (raw & 7) {
@@ -95,7 +116,8 @@ Result<uint64_t> Reader::big_endian() {
 }
 
 Result<Reader> Reader::sub() {
-  ES_TRY(const uint64_t length, varint());
+  uint64_t length = 0;
+  if (!take_varint(rest_, length)) return bad_varint(rest_);
   if (length > rest_.size()) return corrupt("field longer than its message");
   Reader inner = *this;
   inner.rest_ = rest_.substr(0, static_cast<size_t>(length));

@@ -127,9 +127,18 @@ void encode_struct(const StructLayout& form, const void* object, Writer& out) {
   const void* defaults = form.defaults();
   for (size_t i = 0; i < form.field_count; ++i) {
     const FieldLayout& field = form.fields[i];
+    if (field.since > out.level()) continue;
+    // A field with its default value needs no bytes. Most fields are numbers, and take a shortcut.
     const void* value = field.in(object);
-    // A field with its default value needs no bytes.
-    if (field.since > out.level() || is_equal(*field.type, value, field.in(defaults))) continue;
+    if (const auto* number = std::get_if<NumberLayout>(&field.type->form)) {
+      const uint64_t raw = load(*number, value);
+      if (raw == load(*number, field.in(defaults))) continue;
+      out.needs(field.since);
+      out.tag(field.number, WireType::kVarint);
+      out.varint(raw);
+      continue;
+    }
+    if (is_equal(*field.type, value, field.in(defaults))) continue;
     out.needs(field.since);
     detail::encode_field(field.number, *field.type, value, out);
   }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 enum { kPage = 4096, kMib = 1 << 20, kFileBytes = 20 * kMib };
@@ -15,6 +16,16 @@ static char* fill(size_t bytes) {
   char* const memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
   for (size_t at = 0; at < bytes; at += kPage) memory[at] = 1;
   return memory;
+}
+
+static void fill_socket(const char* block) {
+  struct rlimit limit;
+  getrlimit(RLIMIT_NOFILE, &limit);
+  limit.rlim_cur = limit.rlim_max;
+  setrlimit(RLIMIT_NOFILE, &limit);
+  int ends[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM, 0, ends) != 0) return;
+  for (int i = 0; i < 2; ++i) send(ends[i], block, kMib, MSG_DONTWAIT);
 }
 
 static int serve(size_t heap_bytes) {
@@ -47,8 +58,10 @@ int main(int count, char** words) {
       if (fork() == 0 && fill(2 * kMib)) pause();
       usleep(20000);
     } else {
-      // An empty file in a tmpfs takes only the kernel's memory.
+      // An empty file in a tmpfs takes only the kernel's memory. A tmpfs has one inode for two
+      // pages of the board, which is too few to fill it, so unread socket buffers take the rest.
       const int file = open(path, O_WRONLY | O_CREAT, 0600);
+      if (file < 0) fill_socket(block);
       if (strcmp(words[1], "files") == 0 && write(file, block, sizeof block) < 0) sleep(1);
       close(file);
     }
