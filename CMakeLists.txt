@@ -18,6 +18,10 @@ include(third_party) # tp_*
 include(modules)     # es_module, es_unit_test, es_program
 include(embed)       # es_embed_file, es_embed_program
 
+if(ES_CLIENT)
+  add_subdirectory(services/client)
+  return()
+endif()
 add_subdirectory(core)
 add_subdirectory(platform)
 add_subdirectory(services)

@@ -84,6 +84,9 @@ es_build(units ${native} ${unit_programs} NEEDS build.simulator)
 foreach(preset x86_64 aarch64 armv7)
   es_build(${preset} ${preset} edgeswarm crun)
 endforeach()
+foreach(client linux-amd64 linux-arm64 macos-amd64 macos-arm64)
+  es_build(client-${client} client-${client})
+endforeach()
 es_build(asan asan edgeswarm ${unit_programs})
 es_build(tsan tsan edgeswarm ${threaded_programs})
 es_build(smoke smoke fuzz_targets)
@@ -160,6 +163,9 @@ foreach(file ${files})
     es_e2e_test(e2e.${file} ${file} ${native} QUICK NEEDS build.daemon)
   elseif(file STREQUAL "outages.postgresql") # 20 outages of up to a minute, each followed by up to two minutes until tasks move back
     es_e2e_test(e2e.${file} ${file} ${native} -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS build.daemon tools.e2e)
+  elseif(file STREQUAL "operate.laptop" AND CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
+    es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon build.client-linux-amd64 tools.e2e
+                ENVIRONMENT ES_CLIENT=${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
   elseif(file STREQUAL "outages.whole_site")
     es_e2e_test(e2e.${file} ${file} ${native} FIRST TIMEOUT 1800 NEEDS build.daemon tools.e2e)
   else()
@@ -203,16 +209,19 @@ endforeach()
 es_test(products.portability NEEDS build.aarch64 build.armv7 build.simulator
         COMMAND nice -n 10 ${pytest} tests/toolchain/test_portability.py)
 
+es_test(toolchain.client NEEDS build.client-linux-amd64
+        COMMAND tests/toolchain/client_smoke.sh ${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
 es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
 es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
 es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
 es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
+        build.client-linux-amd64 build.client-linux-arm64 build.client-macos-amd64 build.client-macos-arm64
         COMMAND ${background} ${pytest} tests/toolchain/test_release.py)
 
 # Each preset groups the files in another way, and so hides other missing includes. tidy.all builds the preset clang.
-foreach(preset dev test separate asan tsan cov fuzz smoke x86_64 aarch64 armv7)
+foreach(preset dev test separate asan tsan cov fuzz smoke x86_64 aarch64 armv7 client-macos-amd64 client-macos-arm64)
   es_test(presets.${preset} USES builds COMMAND ${background} ${dev} build ${preset})
   set_tests_properties(presets.${preset} PROPERTIES RESOURCE_LOCK build-${preset})
 endforeach()

@@ -23,6 +23,24 @@ jobs:
     with:
       command: test full
 
+  clients:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: build client-macos-arm64
+
+  macos:
+    needs: clients
+    runs-on: macos-15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          name: client
+      - run: chmod +x edgeswarm && tests/toolchain/client_smoke.sh "$PWD/edgeswarm"
+
   mutants:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/dev.yml

@@ -34,13 +34,17 @@ jobs:
         run: |
           apt-get -q update
           apt-get -q upgrade -y
-          apt-get -q install -y --no-install-recommends ca-certificates git zstd
+          apt-get -q install -y --no-install-recommends bzip2 ca-certificates git zstd
           git config --system --add safe.directory "$GITHUB_WORKSPACE" # it belongs to the runner's user, not to root
 
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the version comes from the last tag
           persist-credentials: false
+
+      # conda-forge has zig, and some programs of the tests.
+      - uses: mamba-org/setup-micromamba@v2
+        if: inputs.command != 'test'
 
       # Only tests use a cache: a release is compiled from its sources alone.
       - uses: actions/cache/restore@v5
@@ -67,6 +71,13 @@ jobs:
         with:
           name: logs of ${{ inputs.command }}
           path: build/test-logs
+
+      - uses: actions/upload-artifact@v6
+        if: inputs.command == 'build client-macos-arm64'
+        with:
+          name: client
+          path: build/client-macos-arm64/edgeswarm
+          if-no-files-found: error
 
       - uses: actions/upload-artifact@v6
         if: inputs.command == 'release'

@@ -98,6 +98,7 @@ std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
     const auto archive = parse_archive_target(use.target.name);
     targets.insert(normalized_path(archive ? archive->path : use.target.path_of(use.kind)));
   }
+  for (const FileImage& one : file_images_of(spec)) targets.insert(one.target.path);
   for (const std::string& path : image.volumes) {
     if (const auto [target, is_new] = targets.insert(normalized_path(path)); is_new)
       mounts.push_back({MountType::kVolume, {}, *target});
@@ -112,22 +113,30 @@ std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
   return mounts;
 }
 
-// Joins the parts of each archive among the files. Those for a volume that is not mounted any more
-// are dropped.
-void join_archives(ports::ContainerConfig& config) {
-  std::set<std::string> filled;  // volumes; each may be mounted twice
-  std::map<std::string, std::string> volume_at;
+// Returns the content for the volume at the target; null if none is mounted there any more. A volume
+// may be mounted twice, and only its first mount counts.
+ports::VolumeContent* content_for(const ArchiveTarget& target, ports::ContainerConfig& config) {
+  std::set<std::string> seen;
   for (const Mount& mount : config.mounts) {
-    if (mount.is_volume() && filled.insert(mount.source).second)
-      volume_at[normalized_path(mount.target)] = mount.source;
+    if (!mount.is_volume() || !seen.insert(mount.source).second ||
+        normalized_path(mount.target) != target.path)
+      continue;
+    ports::VolumeContent& content = config.volume_contents[mount.source];
+    content.removes = target.use == ArchiveUse::kReplace;
+    return &content;
   }
+  return nullptr;
+}
+
+// Joins the parts of each archive among the files.
+void join_archives(ports::ContainerConfig& config) {
   for (ports::ContainerFile& file : std::exchange(config.files, {})) {
     const std::optional<ArchiveTarget> archive = parse_archive_target(file.path);
     if (!archive) {
       config.files.push_back(std::move(file));
-    } else if (archive->use == ArchiveUse::kFill) {
-      if (const auto volume = volume_at.find(archive->path); volume != volume_at.end())
-        config.volume_archives[volume->second] += file.data;
+    } else if (archive->use != ArchiveUse::kMount) {
+      if (ports::VolumeContent* content = content_for(*archive, config))
+        content->archive += file.data;
     } else if (const auto begun =
                    std::ranges::find(config.files, archive->path, &ports::ContainerFile::path);
                begun != config.files.end()) {
@@ -235,6 +244,20 @@ Result<ports::ContainerConfig> make_container_config(
   config.settings = task_settings_of(spec.labels);
   config.health_check = effective_check(spec.health_check, image);
   return config;
+}
+
+void add_file_images(const Task& task, const std::vector<std::string>& roots,
+                     ports::ContainerConfig& config) {
+  const std::vector<FileImage> images = file_images_of(task.spec->container);
+  for (size_t i = 0; i < std::min(images.size(), roots.size()); ++i) {
+    const std::string path = roots[i] + "/" + kArchiveRoot;
+    if (images[i].target.use == ArchiveUse::kMount) {
+      config.mounts.push_back({MountType::kBind, path, images[i].target.path, true});
+    } else if (ports::VolumeContent* content = content_for(images[i].target, config)) {
+      content->path = path;
+      content->image = images[i].reference;
+    }
+  }
 }
 
 bool has_kept_volumes(const Task& task, const ports::ContainerConfig& config) {

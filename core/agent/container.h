@@ -32,4 +32,8 @@ bool has_kept_volumes(const Task& task, const ports::ContainerConfig& config);
 // The volumes that the task mounts by name, with the values of their placeholders.
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node);
 
+// Gives the container the content of the task's file images, which are mounted at `roots`.
+void add_file_images(const Task& task, const std::vector<std::string>& roots,
+                     ports::ContainerConfig& config);
+
 }  // namespace es::agent

@@ -9,6 +9,7 @@
 
 #include "core/base/id.h"
 #include "core/base/log.h"
+#include "core/model/config_archive.h"
 #include "core/model/registry_login.h"
 #include "core/ports/images.h"
 #include "core/ports/mirrors.h"
@@ -25,6 +26,7 @@ struct MountImage {
   TaskId task;
   std::string image;
   RegistryLogin login;
+  std::vector<FileImage> file_images = {};  // UnmountImage removes their mounts, too
 };
 // The task no longer needs its image. MountImage still has a result, but does not wait for the
 // pull.
@@ -49,6 +51,7 @@ struct CopyImage {
 struct Prepared {
   std::string rootfs;
   ports::ImageConfig image;
+  std::vector<std::string> file_roots = {};  // where each of MountImage::file_images is mounted
 };
 // Create and start the container. Result: Agent::container_event.
 struct StartContainer {

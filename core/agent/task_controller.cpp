@@ -172,7 +172,8 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
       update_status(wall, local, TaskState::kPreparing, "preparing");
       save(local);
       effects_.push_back(MountImage{local.task.id, local.task.spec->container.image,
-                                    local.task.spec->container.login});
+                                    local.task.spec->container.login,
+                                    file_images_of(local.task.spec->container)});
       break;
     case ContainerPhase::kPrepared:
       if (!is_desired_to_work(local.task) || shutdown_ != ShutdownPhase::kNone) break;
@@ -252,6 +253,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
   ES_ASSERT(prepared != prepared_.end());
   auto config = make_container_config(local.task, prepared->second.image, prepared->second.rootfs,
                                       node_, files_, volumes_.paths().ties(local));
+  if (config.ok()) add_file_images(local.task, prepared->second.file_roots, *config);
   prepared_.erase(prepared);
   if (is_interrupted(local.status))  // its message may say that it waits
     update_status(wall, local, TaskState::kRunning, "restarting");

@@ -130,6 +130,8 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
   for (const auto& [id, node] : tables.rows<Node>()) {
     for (const StoredImage& image : node->images) {
       if (image.is_superseded) plan[id].superseded.push_back(image.digest);
+      if (catalog.is_outdated({&*node, &image}))
+        plan[id].outdated.push_back(image.name + "@" + image.digest);
     }
     const auto planned = plan.find(id);
     if (planned == plan.end() ? plan_.contains(id) : planned->second != retention_of(id))

@@ -162,7 +162,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);
   void execute(agent::MountImage& effect);
-  void mount(TaskId task, const std::string& reference);
+  void prepare(agent::MountImage wanted, agent::Prepared prepared);
   void execute(agent::CancelImagePull& effect);
   void execute(agent::UnmountImage& effect);
   void execute(agent::RetainImages& effect) { ports_.images.retain(std::move(effect.retention)); }

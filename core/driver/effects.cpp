@@ -157,33 +157,40 @@ void Driver::execute(node::DrawSecret& effect) {
 
 void Driver::execute(node::Log& effect) { ports_.host.log(std::move(effect.record)); }
 
-void Driver::execute(agent::MountImage& effect) {
-  if (ports_.distribution == nullptr) return mount(effect.task, effect.image);
-  ports_.distribution->ensure_image(
-      effect.task, {effect.image, std::move(effect.login), node_->description().platform},
-      [this, alive = alive_, task = effect.task, image = effect.image](const Status& ensured) {
-        if (!*alive) return;
-        if (ensured.ok()) return mount(task, image);
-        handle(node::TaskPrepared{task, ensured.error()});
-      });
-}
+void Driver::execute(agent::MountImage& effect) { prepare(std::move(effect), {}); }
 
 void Driver::execute(agent::CancelImagePull& effect) {
   if (ports_.distribution != nullptr) ports_.distribution->cancel(effect.task);
 }
 
-void Driver::mount(TaskId task, const std::string& reference) {
-  auto image = agent::find_usable_image(ports_.images, reference, node_->description().platform);
-  if (!image.ok()) return handle(node::TaskPrepared{task, std::move(image).error()});
-  ports_.images.mount(
-      task, image->id,
-      [this, alive = alive_, task, config = image->config](Result<std::string> rootfs) {
-        if (!*alive) return;
-        if (!rootfs.ok())
-          handle(node::TaskPrepared{task, std::move(rootfs).error()});
-        else
-          handle(node::TaskPrepared{task, agent::Prepared{std::move(*rootfs), config}});
-      });
+// Fetches and mounts the next image that `prepared` lacks. The root file system comes last.
+void Driver::prepare(agent::MountImage wanted, agent::Prepared prepared) {
+  const size_t index = prepared.file_roots.size();
+  const bool is_root = index == wanted.file_images.size();
+  const std::string reference = is_root ? wanted.image : wanted.file_images[index].reference;
+  const Platform& platform = node_->description().platform;
+  const auto mount = [=, this, alive = alive_](const Status& ensured) {
+    if (!*alive) return;
+    const TaskId task = wanted.task;
+    auto image = ensured.ok() ? agent::find_usable_image(ports_.images, reference, platform)
+                              : Result<ports::Image>(ensured.error());
+    if (!image.ok()) return handle(node::TaskPrepared{task, std::move(image).error()});
+    ports_.images.mount(is_root ? task : file_image_mount(task, index), image->id,
+                        [=, this, config = image->config](Result<std::string> path) {
+                          if (!*alive) return;
+                          if (!path.ok())
+                            return handle(node::TaskPrepared{task, std::move(path).error()});
+                          agent::Prepared next{is_root ? *path : "", config, prepared.file_roots};
+                          if (is_root) return handle(node::TaskPrepared{task, std::move(next)});
+                          next.file_roots.push_back(std::move(*path));
+                          prepare(wanted, std::move(next));
+                        });
+  };
+  if (ports_.distribution == nullptr) return mount({});
+  // No registry has the files of a stack, so they are fetched by their ID.
+  ports_.distribution->ensure_image(
+      wanted.task,
+      {is_root ? reference : ImagePin::parse(reference).digest, wanted.login, platform}, mount);
 }
 
 void Driver::execute(agent::CopyImage& effect) {

@@ -1,10 +1,16 @@
 #include "core/model/config_archive.h"
 
+#include "core/base/text.h"
+#include "core/model/stored_image.h"
+
+#include "core/model/container_spec.h"
+
 namespace es {
 
 namespace {
 
 std::string_view target_prefix_of(ArchiveUse use) {
+  if (use == ArchiveUse::kReplace) return "/.edgeswarm/replace/";
   return use == ArchiveUse::kMount ? "/.edgeswarm/mount/" : "/.edgeswarm/fill/";
 }
 
@@ -15,13 +21,38 @@ std::string config_target_of(const ArchiveTarget& archive, size_t part) {
 }
 
 std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target) {
-  for (const ArchiveUse use : {ArchiveUse::kMount, ArchiveUse::kFill}) {
+  for (const ArchiveUse use : {ArchiveUse::kMount, ArchiveUse::kFill, ArchiveUse::kReplace}) {
     const std::string_view prefix = target_prefix_of(use);
     if (!config_target.starts_with(prefix)) continue;
     if (const size_t slash = config_target.find('/', prefix.size()); slash != config_target.npos)
       return ArchiveTarget{use, std::string(config_target.substr(slash))};
   }
   return std::nullopt;
+}
+
+std::optional<FileImage> parse_file_image(std::string_view label_value) {
+  const auto [reference, target] = cut_at(label_value, ' ');
+  const std::optional<ArchiveTarget> archive = parse_archive_target(target);
+  if (!archive || ImagePin::parse(reference).digest.empty()) return std::nullopt;
+  return FileImage{std::string(reference), *archive};
+}
+
+std::vector<FileImage> file_images_of(const ContainerSpec& container) {
+  std::vector<FileImage> images;
+  const Labels& labels = container.labels;
+  if (labels.empty()) return images;
+  for (auto label = labels.lower_bound(kFileImageLabelPrefix);
+       label != labels.end() && label->first.starts_with(kFileImageLabelPrefix); ++label) {
+    if (auto image = parse_file_image(label->second); image && images.size() < kMaxFileImages)
+      images.push_back(std::move(*image));
+  }
+  return images;
+}
+
+std::vector<std::string> images_of(const ContainerSpec& container) {
+  std::vector<std::string> references{container.image};
+  for (FileImage& one : file_images_of(container)) references.push_back(std::move(one.reference));
+  return references;
 }
 
 }  // namespace es

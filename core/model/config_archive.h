@@ -1,20 +1,27 @@
 #pragma once
-// Archives in configs: how the directories of a stack reach a node (docs/decisions/0049). A tar
-// archive is cut into parts, one config each. The target of a config says what the node does with
-// it, because Docker's clients keep targets, but drop unknown fields:
+// How the files and directories of a stack reach a node (docs/decisions/0049 and 0064). A small one
+// is a tar archive that is cut into parts, one config each. The target of a config says what the
+// node does with it, because Docker's clients keep targets, but drop unknown fields:
 //
-//   /.edgeswarm/mount/PART/PATH  the archive is mounted read-only at /PATH
-//   /.edgeswarm/fill/PART/PATH   it fills the volume at /PATH, if the node does not have that yet
+//   /.edgeswarm/mount/PART/PATH    the archive is mounted read-only at /PATH
+//   /.edgeswarm/fill/PART/PATH     it is merged into the volume at /PATH
+//   /.edgeswarm/replace/PART/PATH  the same, and files that it no longer has are set aside
 //
 // The parts are joined in the order of the specification; PART only makes their targets differ.
+// A large one is the only layer of an image, which a label of the container names with such a target.
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
+
+#include "core/base/id.h"
 
 namespace es {
+
+struct ContainerSpec;
 
 // The name of the archive's top file or directory.
 constexpr const char* kArchiveRoot = "root";
@@ -23,7 +30,7 @@ constexpr const char* kArchiveRoot = "root";
 constexpr size_t kMaxMountedArchiveBytes = 8 << 20;
 constexpr size_t kMaxFillArchiveBytes = 64 << 20;
 
-enum class ArchiveUse : uint8_t { kMount, kFill };
+enum class ArchiveUse : uint8_t { kMount, kFill, kReplace };
 
 struct ArchiveTarget {
   ArchiveUse use = ArchiveUse::kMount;
@@ -34,5 +41,25 @@ struct ArchiveTarget {
 std::string config_target_of(const ArchiveTarget& archive, size_t part);
 // Returns nothing for the target of an ordinary config.
 std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target);
+
+// The labels "edgeswarm.files.0" and so on. The value is a pinned image, a space, and a target.
+constexpr const char* kFileImageLabelPrefix = "edgeswarm.files.";
+constexpr size_t kMaxFileImages = 8;  // of one task
+
+struct FileImage {
+  std::string reference;
+  ArchiveTarget target;
+};
+
+// Returns nothing for a malformed value.
+std::optional<FileImage> parse_file_image(std::string_view label_value);
+// At most kMaxFileImages.
+std::vector<FileImage> file_images_of(const ContainerSpec& container);
+// The container's own image, and then those of its files.
+std::vector<std::string> images_of(const ContainerSpec& container);
+// The ID under which ports::Images mounts the file image with this index for the task.
+inline TaskId file_image_mount(TaskId task, size_t index) {
+  return {{task.bits.high, task.bits.low ^ (uint64_t{index} + 1) << 56}};
+}
 
 }  // namespace es

@@ -9,6 +9,7 @@
 #include "core/base/fields.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/config_archive.h"
 #include "core/model/dependency.h"
 #include "core/model/failover.h"
 #include "core/model/feature_level.h"
@@ -55,7 +56,12 @@ Status check_address_list(std::string_view, std::string_view value) {
   return {};
 }
 
+Status check_file_image(std::string_view, std::string_view value) {
+  return parse_file_image(value) ? Status() : invalid("only `edgeswarm stack deploy` sets it");
+}
+
 constexpr KnownLabel kKnownLabels[] = {
+    {kFileImageLabelPrefix, LabelPlace::kContainer, check_file_image, since(10)},
     // An older node restarts the task, so the label need not keep tasks from it.
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
     {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
@@ -101,6 +107,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFormerNameLabel, LabelPlace::kFile},
     {kDisposableLabel, LabelPlace::kVolume},
     {kReleasedLabel, LabelPlace::kVolume},
+    {kSingleFileLabel, LabelPlace::kVolume},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},
 

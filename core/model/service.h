@@ -207,6 +207,10 @@ struct Service {
   // rollback still goes to `previous_spec` (docs/decisions/0038).
   bool is_spec_repeated = false;
   std::vector<DeviceBinding> device_bindings = {};  // the newest last
+  // No task of `previous_spec` has outlasted its monitor period, so nothing rolls back to it.
+  bool has_previous_failed = false;
+  // If the present update fails, it rolls back, whatever the failure action of `spec` is.
+  bool rolls_back_on_failure = false;
 
   static constexpr auto fields() {
     using S = Service;
@@ -218,7 +222,9 @@ struct Service {
                       field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint),
                       field(10, "Rebalancing", &S::is_rebalancing),
                       field(11, "SpecRepeated", &S::is_spec_repeated),
-                      field(15, "DeviceBindings", &S::device_bindings));
+                      field(15, "DeviceBindings", &S::device_bindings),
+                      field(16, "PreviousFailed", &S::has_previous_failed, since(10)),
+                      field(17, "RollsBackOnFailure", &S::rolls_back_on_failure, since(10)));
   }
   bool operator==(const Service&) const = default;
 };

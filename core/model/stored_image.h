@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/fields.h"
+#include "core/base/time.h"
 #include "core/model/platform.h"
 
 namespace es {
@@ -34,16 +35,17 @@ struct StoredImage {
   std::string digest;  // of its index if it has several platforms, or else its ID
   Platform platform;
   ImageState state = ImageState::kLoaded;
-  // The leader sets these two.
+  // The leader sets these three.
   uint64_t sequence = 0;       // higher for an image that got the same name later, on any node
   bool is_superseded = false;  // a service has used it, and has moved on beyond its rollback
+  WallTime named_at = {};      // when it got its `sequence`; for display only
 
   static constexpr auto fields() {
     using S = StoredImage;
     return field_list(field(1, "Name", &S::name), field(2, "Digest", &S::digest),
                       field(3, "Platform", &S::platform), field(4, "State", &S::state),
-                      field(5, "Sequence", &S::sequence),
-                      field(6, "Superseded", &S::is_superseded));
+                      field(5, "Sequence", &S::sequence), field(6, "Superseded", &S::is_superseded),
+                      field(7, "NamedAt", &S::named_at, since(10)));
   }
   bool operator==(const StoredImage&) const = default;
 };
@@ -66,11 +68,15 @@ struct ImageRetention {
   std::vector<KeptImage> kept;          // at most kMaxStoredImages; nothing removes them
   std::vector<std::string> superseded;  // digests; removed when the disk is almost full
 
+  // "app:1@sha256:…": names that a user has since given to another image on another manager
+  std::vector<std::string> outdated = {};
+
   bool keeps(std::string_view digest) const;
 
   static constexpr auto fields() {
     return field_list(field(1, "Kept", &ImageRetention::kept),
-                      field(2, "Superseded", &ImageRetention::superseded));
+                      field(2, "Superseded", &ImageRetention::superseded),
+                      field(3, "Outdated", &ImageRetention::outdated));
   }
   bool operator==(const ImageRetention&) const = default;
 };

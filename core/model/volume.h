@@ -19,6 +19,9 @@ constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 constexpr const char* kDisposableLabel = "edgeswarm.volume.disposable";
 // Marks a copy that was set aside; the value is its former name. `volume prune` keeps these.
 constexpr const char* kReleasedLabel = "edgeswarm.volume.released";
+// Marks the volume of a single file of a stack. Its mounts give a container only that file, and it
+// holds no state until a container has written to it, which only its node knows.
+constexpr const char* kSingleFileLabel = "edgeswarm.volume.single-file";
 // Limit for the volumes of one node, which reports the named ones in one message.
 constexpr size_t kMaxVolumesPerNode = 4'096;
 
@@ -45,11 +48,12 @@ struct Volume {
   }
 };
 
-// Returns true if a task that can write to the volume is stateful: it is not a tmpfs, and not
-// disposable.
+// Returns true if a task that can write to the volume is stateful: it is not a tmpfs, not
+// disposable, and not a single file.
 inline bool holds_state(const Volume& volume) {
   const auto disposable = volume.labels.find(kDisposableLabel);
-  return !volume.is_tmpfs() && (disposable == volume.labels.end() || disposable->second != "true");
+  return !volume.is_tmpfs() && !volume.labels.contains(kSingleFileLabel) &&
+         (disposable == volume.labels.end() || disposable->second != "true");
 }
 
 // Returns true if a volume with these settings and a name binds its tasks to its node.

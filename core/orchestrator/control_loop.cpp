@@ -56,7 +56,10 @@ struct ControlLoop::Impl {
   }
   void track(const state::Altered<VolumeCopy>& copy) {
     volumes.track(copy.object());
-    if (copy.before && copy.before->move != copy.object().move) nodes.add(copy.object().node_id);
+    // A single file that is no longer exempt must be bound.
+    if (copy.before &&
+        (copy.before->move != copy.object().move || copy.before->state == CopyState::kExempt))
+      nodes.add(copy.object().node_id);
   }
   void track(const state::Altered<Task>& task) {
     services.add(task.object().service_id);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/model/config_archive.h"
+
 namespace es::orchestrator {
 
 namespace {
@@ -16,8 +18,13 @@ uint64_t last_sequence_of(const state::Draft& draft, const std::string& name) {
   return last;
 }
 
-const std::string& rollback_image_of(const Service& service) {
-  return (service.previous_spec ? *service.previous_spec : service.spec).task->container.image;
+// Those of the service and of its rollback.
+std::vector<std::string> images_in_use(const Service& service) {
+  std::vector<std::string> all = images_of(service.spec.task->container);
+  if (!service.previous_spec) return all;
+  for (std::string& one : images_of(service.previous_spec->task->container))
+    all.push_back(std::move(one));
+  return all;
 }
 
 void mark_image(state::Draft& draft, const ImagePin& pin) {
@@ -39,7 +46,8 @@ void mark_image(state::Draft& draft, const ImagePin& pin) {
 
 }  // namespace
 
-void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> reported) {
+void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> reported,
+                   WallTime wall) {
   const auto known = draft.node(id);
   if (!known) return;
   // An image that a user has just given a name is meant to be deployed, even if it is an old one.
@@ -47,13 +55,17 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
   for (StoredImage& image : reported) {
     image.sequence = 0;
     image.is_superseded = false;
+    image.named_at = {};
     for (const StoredImage& old : known->images) {
       if (old.digest != image.digest || old.state != image.state) continue;
       image.is_superseded = image.is_superseded || old.is_superseded;
-      if (old.name == image.name) image.sequence = old.sequence;
+      if (old.name != image.name) continue;
+      image.sequence = old.sequence;
+      image.named_at = old.named_at;
     }
     if (image.name.empty() || image.sequence != 0) continue;
     image.sequence = last_sequence_of(draft, image.name) + 1;
+    image.named_at = wall;
     newly_named.push_back(image.digest);
   }
   for (StoredImage& image : reported) {
@@ -66,15 +78,13 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
 }
 
 void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after) {
-  const std::string& current = after.spec.task->container.image;
-  const std::string& rollback = rollback_image_of(after);
-  for (const std::string* image :
-       {&before.spec.task->container.image, &rollback_image_of(before)}) {
-    if (*image == current || *image == rollback) continue;
-    const ImagePin pin = ImagePin::parse(*image);
+  const std::vector<std::string> used = images_in_use(after);
+  for (const std::string& image : images_in_use(before)) {
+    const ImagePin pin = ImagePin::parse(image);
     // Without a digest, a name that is still in use means a later build by now.
-    if (!pin.digest.empty() ||
-        (pin.name != ImagePin::parse(current).name && pin.name != ImagePin::parse(rollback).name))
+    if (std::ranges::none_of(used, [&](const std::string& one) {
+          return one == image || (pin.digest.empty() && ImagePin::parse(one).name == pin.name);
+        }))
       mark_image(draft, pin);
   }
 }

@@ -8,7 +8,8 @@
 namespace es::orchestrator {
 
 // Records what a node has reported, and keeps what the leader has added to its earlier report.
-void record_images(state::Draft& draft, NodeId node, std::vector<StoredImage> reported);
+void record_images(state::Draft& draft, NodeId node, std::vector<StoredImage> reported,
+                   WallTime wall = {});
 
 // Marks the loaded images that an update leaves neither in use nor as the target of a rollback.
 void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after);

@@ -62,7 +62,9 @@ NodeId inherited_home(const Task& task) {
 
 bool may_roll_back(const Service& service) {
   return is_in_state(service, UpdateState::kUpdating) && service.previous_spec &&
-         service.spec.update && service.spec.update->failure_action == FailureAction::kRollback;
+         !service.has_previous_failed &&
+         (service.rolls_back_on_failure ||
+          (service.spec.update && service.spec.update->failure_action == FailureAction::kRollback));
 }
 
 }  // namespace es::orchestrator

@@ -171,20 +171,21 @@ void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
 
 void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_task) {
   const bool rolling_back = is_in_state(service, UpdateState::kRollbackStarted);
-  const bool roll_back = config_of(service).failure_action == FailureAction::kRollback;
+  const bool roll_back = service.rolls_back_on_failure ||
+                         config_of(service).failure_action == FailureAction::kRollback;
   const std::string because =
       " due to failure or early termination of task " + failed_task.to_string();
   Service changed = service;
   UpdateStatus& status =
       changed.update_status ? *changed.update_status : changed.update_status.emplace();
-  if (roll_back && !rolling_back && service.previous_spec) {
+  if (roll_back && !rolling_back && service.previous_spec && !service.has_previous_failed) {
     status.state = UpdateState::kRollbackStarted;
     status.message = "update rolled back" + because;
     changed.spec = *service.previous_spec;
     changed.spec_version = service.previous_spec_version;
     changed.previous_spec.reset();
     changed.previous_spec_version = {};
-    changed.is_spec_repeated = false;
+    changed.is_spec_repeated = changed.rolls_back_on_failure = false;
     progress_.erase(service.id);
   } else {
     // A rollback is never rolled back, and without a previous spec there is nothing to go back to.

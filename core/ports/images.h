@@ -65,6 +65,7 @@ class Images {
   // thread.
   virtual void mount(TaskId task, const std::string& image_id,
                      std::function<void(Result<std::string>)> done) = 0;
+  // Also removes the mounts of the task's file images; see file_image_mount().
   virtual void unmount(TaskId task) = 0;
   // The number of tasks that have a root file system from the image.
   virtual size_t count_users(const std::string& /*image_id*/) const { return 0; }

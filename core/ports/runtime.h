@@ -40,6 +40,14 @@ struct ContainerFile {
   bool is_archive = false;  // what it contains is mounted (core/model/config_archive.h)
 };
 
+// The files of a stack that are merged into a volume before a container starts (docs/decisions/0064).
+struct VolumeContent {
+  std::string archive;   // see core/model/config_archive.h; empty if `path` has the files
+  std::string path;      // of a file or directory in a mounted image
+  std::string image;     // the pinned reference of that image
+  bool removes = false;  // see ArchiveUse::kReplace
+};
+
 // Everything that is needed to create one container. Defaults are already filled in.
 struct ContainerConfig {
   TaskId task;
@@ -54,8 +62,7 @@ struct ContainerConfig {
   DnsConfig dns;
   std::vector<Mount> mounts;
   std::vector<ContainerFile> files;
-  // By the name of a volume in `mounts`: the archive that fills it if it has to be created
-  std::map<std::string, std::string> volume_archives;
+  std::map<std::string, VolumeContent> volume_contents;  // by the name of a volume in `mounts`
   bool read_only = false;
   bool tty = false;         // standard input, output and errors are a terminal
   bool open_stdin = false;  // standard input waits for ever; false: it is at its end

@@ -137,6 +137,7 @@ template std::vector<Ref<Node>> Draft::all<Node>() const;
 template std::vector<Ref<Network>> Draft::all<Network>() const;
 template std::vector<Ref<StoredFile>> Draft::all<StoredFile>() const;
 template std::vector<Ref<VolumeCopy>> Draft::all<VolumeCopy>() const;
+template std::vector<Ref<StackRelease>> Draft::all<StackRelease>() const;
 template std::vector<Ref<Service>> Draft::all<Service>() const;
 template std::vector<Ref<Task>> Draft::all<Task>() const;
 

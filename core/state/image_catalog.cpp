@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/model/config_archive.h"
+
 namespace es::state {
 
 namespace {
@@ -41,6 +43,13 @@ const ImageCatalog::Entry* ImageCatalog::resolve(const std::string& name) const 
   return all_agree || best->is_on_manager() ? best : nullptr;
 }
 
+bool ImageCatalog::is_outdated(const Entry& one) const {
+  if (!one.is_on_manager() || one.image->state != ImageState::kLoaded) return false;
+  const Entry* const last = resolve(one.image->name);
+  return last != nullptr && last->node != one.node && last->image->digest != one.image->digest &&
+         std::ranges::count(platforms_of(last->image->digest), one.image->platform) > 0;
+}
+
 std::vector<Platform> ImageCatalog::platforms_of(const std::string& digest) const {
   std::vector<Platform> platforms;
   for (const Entry& one : find(digest)) {
@@ -69,8 +78,11 @@ std::vector<ImageCatalog::Use> ImageCatalog::uses() const {
       use.reference = without_tag(pin.name) + "@" + digest;
   };
   for (const auto& [id, service] : tables_.rows<Service>()) {
-    add(*service, service->spec.task->container.image, false);
-    if (service->previous_spec) add(*service, service->previous_spec->task->container.image, true);
+    for (const std::string& image : images_of(service->spec.task->container))
+      add(*service, image, false);
+    if (!service->previous_spec) continue;
+    for (const std::string& image : images_of(service->previous_spec->task->container))
+      add(*service, image, true);
   }
   std::vector<Use> all;
   for (const auto& [digest, users] : by_digest) {

@@ -41,6 +41,9 @@ class ImageCatalog {
   // Returns the image that was loaded last under the name on a manager, or else a manager's copy,
   // or else the image on which all workers agree; null if there is none.
   const Entry* resolve(const std::string& name) const;
+  // Returns true if a user has loaded `one` on a manager, and has later given its name to another
+  // image for that platform on another manager.
+  bool is_outdated(const Entry& one) const;
   // The platforms for which any node has an image with this digest.
   std::vector<Platform> platforms_of(const std::string& digest) const;
   // Sorted by digest.

@@ -10,6 +10,7 @@
 #include "core/model/network.h"
 #include "core/model/node.h"
 #include "core/model/service.h"
+#include "core/model/stack_release.h"
 #include "core/model/stored_file.h"
 #include "core/model/task.h"
 #include "core/model/volume_copy.h"
@@ -25,9 +26,9 @@ struct Kinds {};
 // Kinds that are newer than the first version. The order defines the numbers on the wire and on
 // disk. Add new kinds at the end.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterObjects = Kinds<Network, StoredFile, VolumeCopy, Sample>;
+using LaterObjects = Kinds<Network, StoredFile, VolumeCopy, StackRelease, Sample>;
 #else
-using LaterObjects = Kinds<Network, StoredFile, VolumeCopy>;
+using LaterObjects = Kinds<Network, StoredFile, VolumeCopy, StackRelease>;
 #endif
 
 // Target<First..., Each<Kind>...> for all kinds of the list.

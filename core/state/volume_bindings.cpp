@@ -40,6 +40,13 @@ bool has_bound_copy(const Draft& draft, const std::string& name) {
   });
 }
 
+bool is_written_file(const Draft& draft, const Volume& volume) {
+  return volume.labels.contains(kSingleFileLabel) &&
+         std::ranges::any_of(draft.copies_named(volume.name), [](const Ref<VolumeCopy>& copy) {
+           return copy->state == CopyState::kUnbound;
+         });
+}
+
 // A task that lacks its source fails, and must be free to try another node.
 bool may_tie(const Draft& draft, const Task& task, const HostPath* found) {
   if (found == nullptr || !found->holds_data() ||
@@ -69,7 +76,7 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
   std::vector<std::string> names;
   for (Volume& volume : volumes_on(draft, task, node, description)) {
     // The options of a mount do not change a volume that exists.
-    if (is_bindable(volume) || has_bound_copy(draft, volume.name))
+    if (is_bindable(volume) || has_bound_copy(draft, volume.name) || is_written_file(draft, volume))
       names.push_back(std::move(volume.name));
   }
   for (BindSource& source : sources_on(draft, task, node, description)) {

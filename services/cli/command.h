@@ -54,6 +54,8 @@ struct Call {
   // The context from which Syntax::parse() is to select the endpoint; "" is the user's current one.
   // Not set if the endpoint is final.
   std::optional<std::string> context = {};
+  // The context with several boards whose manager the endpoint is; empty if there is none.
+  std::string failover_context = {};
 };
 
 }  // namespace es::cli

@@ -1,4 +1,4 @@
-// `volume export` and `volume import`. A manager passes a request for another node on to that one.
+// `volume export`, `volume import`, and the preview of a deploy's merge. A manager passes a request for another node on to that one.
 
 #include <algorithm>
 
@@ -14,6 +14,8 @@
 #include "services/container_api/container_api.h"
 #include "services/container_api/forwarded_request.h"
 #include "services/json/read.h"
+#include "services/json/write.h"
+#include "services/schema/stack.h"
 
 namespace es::container_api {
 
@@ -242,7 +244,62 @@ std::unique_ptr<http::BodySink> import_volume(const CallPtr& call) {
   return nullptr;
 }
 
+Result<Json> preview_local(const std::string& directory, layers::ByteSource& body,
+                           bool asks_written) {
+  constexpr size_t kMaxNamedConflicts = 100;
+  ES_TRY(const std::string text, layers::read_all(body, layers::kMaxFileListBytes));
+  ES_TRY(const layers::FileList project, layers::parse_file_list(text));
+  schema::MergePreview out;
+  if (!os::exists(directory + "/_data")) return json::write(out);
+  ES_TRY(const volumes::VolumeMerge volume, volumes::VolumeMerge::open(directory));
+  volumes::MergePlan plan = volume.plan(project);
+  constexpr auto kDirectory = layers::TarEntry::Kind::kDirectory;
+  for (const std::string& path : plan.taken) {
+    out.changed_files += project.at(path).kind != kDirectory;
+    out.changed_bytes += static_cast<int64_t>(project.at(path).size_bytes);
+    out.replaced_files += volume.base().contains(path);
+  }
+  for (const std::string& path : plan.obsolete)
+    out.obsolete_files += volume.base().at(path).kind != kDirectory;
+  out.conflict_count = std::ssize(plan.conflicts);
+  plan.conflicts.resize(std::min(plan.conflicts.size(), kMaxNamedConflicts));
+  out.conflicts = std::move(plan.conflicts);
+  out.is_written = asks_written && volume.is_written();
+  out.replaced_directory = directory + volumes::kReplacedDirectory;
+  return json::write(out);
+}
+
+// The body is a list of files, followed by one zero byte, so that it is never empty.
+std::unique_ptr<http::BodySink> preview_merge(const CallPtr& call) {
+  const Result<Transfer> planned = plan_transfer(call, false);
+  if (!planned.ok()) {
+    call->fail(planned.error());
+    return nullptr;
+  }
+  const auto response = std::make_shared<Json>();
+  const auto work = [call, response, transfer = *planned, asks_written = call->flag("written")](
+                        const loop::Job& job, layers::ByteSource& body) -> Status {
+    if (transfer.node.empty()) {
+      const std::string directory = transfer.data_path.substr(0, transfer.data_path.rfind('/'));
+      ES_TRY(*response, preview_local(directory, body, asks_written));
+      return {};
+    }
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(request.send(*call, transfer.node, wire::BackupAccess{}, "PUT",
+                          "/edgeswarm/v1/volumes/" + transfer.volume + "/merge-preview?node=" +
+                              transfer.node.to_string() + (asks_written ? "&written=1" : ""),
+                          &body));
+    ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
+    ES_TRY(*response, json::parse(text));
+    return {};
+  };
+  return receive_archive(call, work,
+                         api::Call::then<void>(call, [call, response] { call->reply(*response); }));
+}
+
 constexpr std::array kVolumeArchiveRoutes{
+    api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
+               refuse_empty_archive, preview_merge},
     api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/import", api::Access::kAnyNode,
                refuse_empty_archive, import_volume},

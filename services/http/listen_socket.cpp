@@ -10,6 +10,7 @@
 #include <cstring>
 
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/portable.h"
 #include "platform/linux/transport/native_address.h"
 
 namespace es::http {
@@ -37,10 +38,6 @@ struct Pending {
   }
 };
 
-os::FileHandle new_socket(int flags) {
-  return os::FileHandle(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0));
-}
-
 }  // namespace
 
 Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t> group) {
@@ -49,7 +46,7 @@ Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t>
   // is atomic.
   const std::string pending_path = path + ".new";
   ES_TRY(const sockaddr_un address, address_of(pending_path));
-  os::FileHandle listener = new_socket(SOCK_NONBLOCK);
+  os::FileHandle listener = os::open_stream_socket(AF_UNIX, os::Blocking::kNo);
   if (!listener) return os::os_error("cannot create a unix socket");
   ::unlink(pending_path.c_str());
   Pending pending{pending_path};
@@ -73,10 +70,9 @@ Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t>
 Result<os::FileHandle> listen_tcp(SocketAddress& address) {
   ES_TRY(sockaddr_storage storage, transport::to_native(address));
   auto* const native = reinterpret_cast<sockaddr*>(&storage);
-  socklen_t size = sizeof storage;
+  socklen_t size = storage.ss_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
   const std::string failure = "cannot listen on " + address.to_string();
-  os::FileHandle listener(
-      ::socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  os::FileHandle listener = os::open_stream_socket(storage.ss_family, os::Blocking::kNo);
   const int on = 1;
   // A restart must not wait for connections in TIME_WAIT. Clients inherit TCP_NODELAY, without
   // which the chunks of a stream would wait for acknowledgements.
@@ -91,7 +87,7 @@ Result<os::FileHandle> listen_tcp(SocketAddress& address) {
 
 Result<os::FileHandle> connect_unix(const std::string& path) {
   ES_TRY(const sockaddr_un address, address_of(path));
-  os::FileHandle connection = new_socket(0);
+  os::FileHandle connection = os::open_stream_socket(AF_UNIX, os::Blocking::kYes);
   if (!connection) return os::os_error("cannot create a unix socket");
   if (::connect(connection.get(), reinterpret_cast<const sockaddr*>(&address), sizeof(address)) ==
       0)

@@ -352,16 +352,19 @@ Result<std::vector<PlannedImage>> plan_images(const layers::ArchiveContents& con
   const auto index = contents.documents.find("index.json");
   const bool has_manifest = manifest != contents.documents.end();
   const bool has_index = index != contents.documents.end();
-  if (has_index && (!has_manifest || references_index(index->second).value_or(false)))
-    return planner.from_oci_index(index->second);
-  if (has_manifest) {
-    ES_TRY(std::vector<PlannedImage> images, planner.from_docker_manifest(manifest->second));
+  std::vector<PlannedImage> images;
+  if (has_index && (!has_manifest || references_index(index->second).value_or(false))) {
+    ES_TRY(images, planner.from_oci_index(index->second));
+  } else if (has_manifest) {
+    ES_TRY(images, planner.from_docker_manifest(manifest->second));
     load_digests(contents.documents, images);
-    return images;
+  } else {
+    return invalid(
+        "this is not an image archive: it has neither manifest.json (docker save) nor index.json "
+        "(OCI)");
   }
-  return invalid(
-      "this is not an image archive: it has neither manifest.json (docker save) nor index.json "
-      "(OCI)");
+  add_listed_digests(contents.documents, images);
+  return images;
 }
 
 void keep_allowed_names(const std::vector<std::string>& allowed, ports::Image& image) {

@@ -61,6 +61,7 @@ Result<ports::Image> read(const json::Json& document) {
   if (image.platform.architecture.empty() || image.platform.os.empty()) {
     return invalid("\"architecture\" and \"os\" are missing");
   }
+  if (image.platform.architecture == kAnyArchitecture) image.platform.architecture.clear();
   ES_TRY(const std::string created, json::text_member(document, "created"));
   // Only for display, so an invalid time is not an error.
   if (auto time = json::parse_rfc3339(created); time.ok()) image.created_at = *time;

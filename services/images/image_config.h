@@ -9,6 +9,9 @@
 
 namespace es::images {
 
+// In the configuration of an image that has only the files of a stack. Every node can use it.
+constexpr const char* kAnyArchitecture = "any";
+
 // The names of this many layers must fit into the options of one mount
 // (platform/linux/layers/overlay.h).
 constexpr size_t kMaxLayers = 128;

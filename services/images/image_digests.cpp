@@ -67,7 +67,7 @@ bool is_collectable(const ports::Image& image, const ImageRetention& retention) 
         !is_superseded(digest_of_tag(image, tag)))
       return false;
   }
-  if (image.digests.empty()) return is_superseded(image.id);
+  if (image.digests.empty() || is_superseded(image.id)) return is_superseded(image.id);
   // A platform that has not changed between releases belongs to several indexes.
   return std::ranges::all_of(
       image.digests, [&](const std::string& one) { return is_superseded(digest_part(one)); });

@@ -218,6 +218,14 @@ Status ImageLibrary::create_index(const std::string& tag, const std::vector<std:
   return {};
 }
 
+Status ImageLibrary::mark_copied(const std::string& tag) {
+  Index index = index_;
+  for (IndexEntry& entry : index.images) {
+    if (std::ranges::count(entry.tags, tag) > 0) add_missing({tag}, entry.copied_tags);
+  }
+  return index == index_ ? Status() : commit(std::move(index));
+}
+
 Status ImageLibrary::untag(const std::string& tag) {
   Index index = index_;
   remove_tags(index, {tag});

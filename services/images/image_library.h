@@ -39,6 +39,8 @@ class ImageLibrary {
   // See ports::Images::create_index(). The variant for `node` gets the tag.
   Status create_index(const std::string& tag, const std::vector<std::string>& digests,
                       const Platform& node);
+  // Makes the name one of ports::Image::copied_tags, so that it is looked up before each use.
+  Status mark_copied(const std::string& tag);
   // Removes the name from its image. Succeeds if no image has it. Errors (also of remove()): kIo.
   Status untag(const std::string& tag);
   // Removes the image, with its other platforms and all its data that no other image needs. Works

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/config_archive.h"
 #include "services/images/image_digests.h"
 #include "services/images/platform_match.h"
 #include "services/images/reference.h"
@@ -147,12 +148,19 @@ uint64_t LocalImages::last_mount(TaskId task) const {
 
 // If the root cannot be removed, the daemon tries again at its next start.
 void LocalImages::unmount(TaskId task) {
+  for (size_t i = 0; i < kMaxFileImages; ++i) {
+    if (used_.contains(file_image_mount(task, i))) remove_mount(file_image_mount(task, i));
+  }
+  remove_mount(task);
+}
+
+void LocalImages::remove_mount(TaskId task) {
   mounter_.start<bool>([this, task](const loop::Job&) { return overlay_.unmount(task).ok(); },
                        [this, task, mount = last_mount(task)](const Result<bool>& is_removed) {
                          if (last_mount(task) != mount) return;
                          if (is_removed.ok() && *is_removed) used_.erase(task);
                          if (!is_removed.ok() && is_removed.error().code == Errc::kLimit)
-                           unmount(task);
+                           remove_mount(task);
                        });
 }
 
@@ -172,8 +180,12 @@ size_t LocalImages::count_users(const std::string& image_id) const {
 }
 
 void LocalImages::keep_tasks(const std::set<TaskId>& tasks) {
+  std::set<TaskId> kept = tasks;
+  for (const TaskId task : tasks) {
+    for (size_t i = 0; i < kMaxFileImages; ++i) kept.insert(file_image_mount(task, i));
+  }
   for (const auto& [task, use] : used_) {
-    if (!tasks.contains(task)) unmount(task);
+    if (!kept.contains(task)) remove_mount(task);
   }
 }
 
@@ -206,6 +218,19 @@ void LocalImages::create_index(const std::string& name, std::vector<std::string>
   change([this, tag = *tag, digests = std::move(digests)](
              ImageLibrary& library) { return library.create_index(tag, digests, options_.node); },
          done);
+}
+
+// A name that is outdated gives way only once, because a user may load its image again.
+void LocalImages::retain(ImageRetention retention) {
+  for (const std::string& reference : retention.outdated) {
+    const ImagePin pin = ImagePin::parse(reference);
+    const ports::Image* const image = find_image(pin.name);
+    if (image != nullptr && digest_of_tag(*image, pin.name) == pin.digest &&
+        std::ranges::count(retention_.outdated, reference) == 0)
+      change([pin](ImageLibrary& library) { return library.mark_copied(pin.name); },
+             [](const Status&) {});
+  }
+  retention_ = std::move(retention);
 }
 
 void LocalImages::watch(std::function<void(std::vector<StoredImage>)> on_change) {

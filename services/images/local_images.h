@@ -79,7 +79,7 @@ class LocalImages final : public ports::Images {
 
   void create_index(const std::string& name, std::vector<std::string> digests,
                     std::function<void(Status)> done) override;
-  void retain(ImageRetention retention) override { retention_ = std::move(retention); }
+  void retain(ImageRetention retention) override;
 
   // Calls `on_change` now, and after each change of the library, before the `done` of that change.
   // Replaces an earlier function.
@@ -122,6 +122,7 @@ class LocalImages final : public ports::Images {
   LocalImages(LocalImagesOptions options, ImageLibrary library, layers::Overlay overlay);
   const ports::Image* find_image(const std::string& reference) const;
   uint64_t last_mount(TaskId task) const;
+  void remove_mount(TaskId task);
   void change(const std::function<Status(ImageLibrary&)>& change,
               const std::function<void(Status)>& done);
   Status apply(const std::function<Status(ImageLibrary&)>& change);

@@ -15,6 +15,7 @@ int arm_version(const Platform& platform) {
 }
 
 std::optional<int> match_architecture(const Platform& node, const Platform& image) {
+  if (image.architecture.empty() && node.os == image.os) return 0;
   if (node.os != image.os || node.architecture != image.architecture) return std::nullopt;
   if (node.architecture == "arm" || node.architecture == "arm64") {
     const int age = arm_version(node) - arm_version(image);

@@ -48,6 +48,15 @@ std::vector<std::string> proof_of(const std::string& reference, const std::strin
   return {};
 }
 
+DocumentLookup lookup_in(const ArchiveDocuments& documents) {
+  return [&documents](const std::string& digest) {
+    const auto found = is_digest(digest) ? documents.find(document_path(digest)) : documents.end();
+    const bool is_valid = found != documents.end() && found->second.size() <= kMaxProofBytes &&
+                          layers::digest_of(found->second) == digest;
+    return is_valid ? found->second : std::string();
+  };
+}
+
 void apply_digests(const IndexEntry& saved, const DocumentLookup& find, PlannedImage& planned) {
   ports::Image& image = planned.image;
   for (size_t i = 0; i < std::min(saved.digests.size(), kMaxSavedDigests); ++i) {
@@ -98,18 +107,39 @@ ArchiveDocuments save_digests(const layers::LayerStore& store,
 void load_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& images) {
   const auto listed = documents.find(kDigestsDocument);
   if (listed == documents.end()) return;
-  const DocumentLookup find = [&documents](const std::string& digest) {
-    const auto found = is_digest(digest) ? documents.find(document_path(digest)) : documents.end();
-    const bool is_valid = found != documents.end() && found->second.size() <= kMaxProofBytes &&
-                          layers::digest_of(found->second) == digest;
-    return is_valid ? found->second : std::string();
-  };
+  const DocumentLookup find = lookup_in(documents);
   const std::string encoded = json::text_at(json::parse(listed->second).value_or({}), "/Index");
   const Index index = wire::decode<Index>(from_base64(encoded).value_or("")).value_or({});
   for (PlannedImage& planned : images) {
     const auto saved = std::ranges::find(index.images, planned.image.id, &IndexEntry::id);
     if (saved != index.images.end() && planned.image.digests.empty())
       apply_digests(*saved, find, planned);
+  }
+}
+
+// The archives of `image save` have manifests of their own, which no user knows.
+void add_listed_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& images) {
+  const auto listed = documents.find("index.json");
+  if (listed == documents.end() || documents.contains(kDigestsDocument)) return;
+  const json::Json index = json::parse(listed->second).value_or({});
+  size_t count = 0;
+  for (const json::Json& descriptor : json::member(index, "manifests")) {
+    if (++count > kMaxSavedDigests) return;
+    const std::string pin = "@" + json::text_at(descriptor, "/digest");
+    std::string repository;  // the other platforms of an image follow it without a name
+    for (PlannedImage& planned : images) {
+      ports::Image& image = planned.image;
+      if (!image.is_variant)
+        repository = image.tags.empty() ? "" : image.tags[0].substr(0, image.tags[0].rfind(':'));
+      // An image for several platforms has the digest of its index, and ends with that one.
+      if (repository.empty() || !image.platforms.empty() ||
+          std::ranges::count(image.digests, repository + pin) > 0)
+        continue;
+      const std::vector<std::string> proof = proof_of(pin, image.id, lookup_in(documents));
+      if (proof.empty()) continue;
+      planned.manifests.insert(planned.manifests.end(), proof.begin(), proof.end());
+      image.digests.insert(image.digests.begin(), repository + pin);
+    }
   }
 }
 

@@ -22,4 +22,8 @@ ArchiveDocuments save_digests(const layers::LayerStore& store,
 // Gives the images the digests that `documents` claim and prove. Ignores everything else.
 void load_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& images);
 
+// Gives each image with a name the digests of the manifests and indexes in the archive's index.json
+// that lead to it, so that NAME@DIGEST finds it without a registry.
+void add_listed_digests(const ArchiveDocuments& documents, std::vector<PlannedImage>& images);
+
 }  // namespace es::images

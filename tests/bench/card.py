@@ -8,7 +8,7 @@ import tarfile
 import time
 
 from report import begin, row
-from docker_engine import DockerEngines  # after `report`, which finds its library
+from lib.docker_engine import DockerEngines  # after `report`, which finds its library
 
 from lib.archives import busybox_layer, gzip_layer
 from lib.lab import Lab

@@ -7,7 +7,7 @@ import time
 
 from report import begin, median, row, runs
 
-from docker_engine import DockerEngines
+from lib.docker_engine import DockerEngines
 from lib.lab import Lab
 from lib.programs import SLEEPER
 

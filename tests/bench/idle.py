@@ -6,7 +6,7 @@ import time
 
 from report import begin, cpu_ns, median, pss_mib, row, runs, sent_bytes, written_bytes
 
-from docker_engine import DockerEngines
+from lib.docker_engine import DockerEngines
 from lib.lab import Lab
 from lib.namespaces import children_of, command_of
 from lib.programs import SLEEPER

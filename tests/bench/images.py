@@ -5,7 +5,7 @@ import subprocess
 import time
 
 from report import begin, row, runs
-from docker_engine import DockerEngines  # after `report`, which finds its library
+from lib.docker_engine import DockerEngines  # after `report`, which finds its library
 
 from lib.archives import busybox_layer
 from lib.lab import Lab

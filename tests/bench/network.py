@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from report import begin, cpu_ns, median, pss_mib, row, runs
-from docker_engine import DockerEngines  # after `report`, which finds its library
+from lib.docker_engine import DockerEngines  # after `report`, which finds its library
 
 from lib.connections import build_connections
 from lib.lab import Lab

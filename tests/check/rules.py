@@ -50,6 +50,7 @@ SERVICES = {
     "cli": {"json", "schema", "status", "http", "version", "images", "registry", "config", "bundle"},
 }
 SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
+SERVICES["client"] = {"cli"}
 MAIN = "services/daemon/main.cpp"  # joins the daemon and the command line into one program
 
 PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}

@@ -42,7 +42,7 @@ def make_key(path):
 
 
 class Laptop:
-    """Its user's home is `directory`, where commands also run. Close it."""
+    """Its user's home is `directory`, where commands also run. Its edgeswarm is $ES_CLIENT, or else that of the boards. Close it."""
 
     def __init__(self, lab):
         self.lab = lab
@@ -52,7 +52,7 @@ class Laptop:
         lab.write("laptop/ssh_config", f"IdentityFile {self.directory}/key\nUserKnownHostsFile {self.directory}/known_hosts\n"
                   "StrictHostKeyChecking accept-new\n")
         make_key(f"{self.directory}/key")
-        os.symlink(lab.binary, f"{self.directory}/bin/edgeswarm")
+        os.symlink(os.environ.get("ES_CLIENT", lab.binary),  f"{self.directory}/bin/edgeswarm")
         self.environment = {"PATH": f"{self.directory}/bin:{os.environ['PATH']}", "HOME": self.directory,
                             "XDG_RUNTIME_DIR": "/run"}
         self.machine = Machine("laptop")

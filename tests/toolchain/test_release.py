@@ -88,6 +88,7 @@ def test_refuses_a_dirty_tree(repository, name):
 
 def test_has_exactly_these_files_with_their_checksums(release):
     expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.img.zst" for board in BOARDS)}
+    expected |= {f"edgeswarm-{VERSION}-client-{system}-{cpu}.tar.gz" for system in ("linux", "macos") for cpu in ("amd64", "arm64")}
     for architecture in EMULATORS:
         expected |= {f"edgeswarm_{VERSION}_{architecture}.deb", f"edgeswarm-{VERSION}-{architecture}.tar.gz",
                      f"edgeswarm-{VERSION}-{architecture}-debug.tar.gz"}

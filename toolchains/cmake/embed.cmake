@@ -6,15 +6,21 @@ function(es_embed_file target symbol file)
   set(assembler ${CMAKE_CURRENT_BINARY_DIR}/embed_${symbol}.S)
   # '%' opens a section's type on every processor; '@' is a comment on ARM.
   file(CONFIGURE OUTPUT ${assembler} @ONLY CONTENT [[
-  .section .rodata.es_embedded_@symbol@,"a",%progbits
-  .global es_embedded_@symbol@_begin
-  .global es_embedded_@symbol@_end
-  .balign 16
-es_embedded_@symbol@_begin:
-  .incbin "@file@"
-es_embedded_@symbol@_end:
-  .byte 0
+#ifdef __APPLE__
+#define NAME(part) _es_embedded_@symbol@_##part
+  .const
+#else
+#define NAME(part) es_embedded_@symbol@_##part
   .section .note.GNU-stack,"",%progbits
+  .section .rodata.es_embedded_@symbol@,"a",%progbits
+#endif
+  .global NAME(begin)
+  .global NAME(end)
+  .balign 16
+NAME(begin):
+  .incbin "@file@"
+NAME(end):
+  .byte 0
 ]])
   set_source_files_properties(${assembler} PROPERTIES OBJECT_DEPENDS ${file})
   target_sources(${target} PRIVATE ${assembler})

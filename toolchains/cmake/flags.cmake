@@ -1,6 +1,7 @@
 # Compiler flags for every file of every target, including third parties.
 
 option(ES_PRODUCT "the static binary that is shipped" OFF)
+option(ES_CLIENT "only the command line, for laptops (toolchains/client.cmake)" OFF)
 option(ES_TESTS "build tests/" ON)
 option(ES_LINT_ONLY "run clang-tidy, and generate no code" OFF)
 option(ES_UNITY_BUILD "compile several files as one (modules.cmake)" ON)
@@ -18,7 +19,7 @@ add_compile_definitions(_FILE_OFFSET_BITS=64 _TIME_BITS=64)
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
+if(CCACHE_PROGRAM AND NOT ES_CLIENT) # zig has its own cache
   # Checkouts and presets have different directories but compile the same code, so they share the cache.
   # Do not set CCACHE_DEPEND: a file that includes several of ours contains their absolute paths, so
   # other checkouts could not use the cache.
@@ -39,6 +40,10 @@ if(ES_PRODUCT)
     add_compile_options(-fno-pie)
     add_link_options(-static -no-pie)
   endif()
+elseif(ES_CLIENT)
+  add_compile_options(-O${ES_OPTIMIZE} -g0 -ffunction-sections -fdata-sections -fno-sanitize=undefined -fstack-protector-strong)
+  add_compile_definitions(ES_CLIENT NDEBUG)
+  add_link_options(-Os -s $<IF:$<PLATFORM_ID:Darwin>,-Wl$<COMMA>-dead_strip,-Wl$<COMMA>--gc-sections>)
 else()
   add_compile_options(-O${ES_OPTIMIZE} -g${ES_DEBUG_INFO})
 endif()

@@ -70,7 +70,24 @@ endforeach()
 tp_library(json INCLUDE ${json}/single_include)
 tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
 
-# Building llhttp from source requires npm, so this uses the library that Debian has compiled.
+tp_directory(yaml yaml)
+string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})
+tp_library(yaml
+  SOURCES ${yaml}/src/api.c ${yaml}/src/parser.c ${yaml}/src/reader.c ${yaml}/src/scanner.c INCLUDE ${yaml}/include
+  DEFINES YAML_VERSION_MAJOR=${CMAKE_MATCH_1} YAML_VERSION_MINOR=${CMAKE_MATCH_2} YAML_VERSION_PATCH=${CMAKE_MATCH_3}
+          YAML_VERSION_STRING="${yaml_version}")
+
+include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
+include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)
+include(${ES_THIRD_PARTY_CONFIG}/archive.cmake) # and zlib, zstd
+
+# To generate the C code of llhttp requires npm. nghttp2 has a copy of that code, of the version that Debian has compiled.
+if(ES_CLIENT)
+  tp_directory(llhttp llhttp-source)
+  file(GLOB llhttp_sources ${llhttp}/llhttp/src/*.c)
+  tp_library(llhttp SOURCES ${llhttp_sources} INCLUDE ${llhttp}/llhttp/include)
+  return()
+endif()
 tp_directory(llhttp llhttp-${debian_architecture})
 file(GLOB llhttp_archive ${llhttp}/usr/lib/*/libllhttp.a)
 tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
@@ -88,18 +105,8 @@ file(GLOB openssl_archive ${openssl}/usr/lib/*/libcrypto.a)
 file(GLOB openssl_include ${openssl}/usr/include ${openssl}/usr/include/*-linux-*)
 tp_library(openssl INCLUDE ${openssl_include} LIBS ${openssl_archive})
 
-tp_directory(yaml yaml)
-string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})
-tp_library(yaml
-  SOURCES ${yaml}/src/api.c ${yaml}/src/parser.c ${yaml}/src/reader.c ${yaml}/src/scanner.c INCLUDE ${yaml}/include
-  DEFINES YAML_VERSION_MAJOR=${CMAKE_MATCH_1} YAML_VERSION_MINOR=${CMAKE_MATCH_2} YAML_VERSION_PATCH=${CMAKE_MATCH_3}
-          YAML_VERSION_STRING="${yaml_version}")
-
-include(${ES_THIRD_PARTY_CONFIG}/uv.cmake)
-include(${ES_THIRD_PARTY_CONFIG}/mbedtls.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/curl.cmake)
 include(${ES_THIRD_PARTY_CONFIG}/sqlite.cmake)
-include(${ES_THIRD_PARTY_CONFIG}/archive.cmake) # and zlib, zstd
 if(ES_PRODUCT)
   include(${ES_THIRD_PARTY_CONFIG}/crun.cmake)
 endif()

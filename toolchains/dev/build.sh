@@ -1,13 +1,15 @@
 # usage: ./dev build [PRESET] [TARGET]...
 #
 # Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), test, separate, clang, asan,
-# tsan, cov, fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three, and `all` builds every preset. Builds of
+# tsan, cov, fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three. `clients` builds the command line for laptops:
+# client-linux-amd64, client-linux-arm64, client-macos-amd64 and client-macos-arm64. `all` builds every preset. Builds of
 # the same preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything
 presets=(dev test separate clang asan tsan cov fuzz smoke)
 products=(x86_64 aarch64 armv7)
+clients=(client-{linux,macos}-{amd64,arm64})
 
 # Copies ninja's output, but of its status lines only one for each fifth of the work, and none in the first seconds.
 show_progress() { # preset
@@ -27,6 +29,7 @@ show_progress() { # preset
 build_one() { # preset target...
   local preset=$1 directory=build/$1
   shift
+  [[ $preset != client-* ]] || "$ES_ROOT/dev" tools zig
   mkdir -p "$directory"
   exec 8>"$directory/.lock"
   flock -n 8 || { warn "waiting for another build of $preset"; flock 8; }
@@ -43,10 +46,11 @@ case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
 chosen=(dev)
 case ${1:-} in
   '') ;;
-  all) shift; chosen=("${presets[@]}" "${products[@]}") ;;
+  all) shift; chosen=("${presets[@]}" "${products[@]}" "${clients[@]}") ;;
+  clients) shift; chosen=("${clients[@]}") ;;
   products) shift; chosen=("${products[@]}") ;;
   *)
-    if [[ " ${presets[*]} ${products[*]} " == *" $1 "* ]]; then
+    if [[ " ${presets[*]} ${products[*]} ${clients[*]} " == *" $1 "* ]]; then
       chosen=("$1")
       shift
     fi

@@ -20,7 +20,7 @@ compiler_components() {
 
 # What edgeswarm and crun contain.
 product_components() {
-  third_party_components | awk -v own="-$1\$" '$5 != "tests" && (sub(own, "", $1) || $1 !~ /-(amd64|arm64|armhf)$/)'
+  third_party_components | awk -v own="-$1\$" '$5 != "tests" && $5 != "client" && (sub(own, "", $1) || $1 !~ /-(amd64|arm64|armhf)$/)'
   compiler_components "$1"
 }
 

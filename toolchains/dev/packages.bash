@@ -110,6 +110,12 @@ fetch_from_conda() {
     install -D "$EDGESWARM_CACHE/conda-$1/bin/$2" "$3/$2"
 }
 
+# The compiler of the client (toolchains/client.cmake).
+fetch_zig() {
+  [[ -x $EDGESWARM_CACHE/zig/bin/zig ]] ||
+    { command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/zig" -c conda-forge zig=0.15.2; }
+}
+
 # Traefik for x86-64. The checksum is that of the program.
 fetch_traefik() {
   local directory=$EDGESWARM_CACHE/traefik sha256=d7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158
@@ -151,6 +157,8 @@ fetch_e2e_tools() {
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
+  fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
+  fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"
   fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"

@@ -7,7 +7,8 @@
 #   edgeswarm-X.Y.Z-ARCH-debug.tar.gz  the debug symbols; unpack them in the same place
 #   edgeswarm_X.Y.Z_ARCH.deb           the Debian package
 #   edgeswarm-X.Y.Z-ARCH.img.zst       the card image (not for amd64)
-#   components.tsv                     the Debian source package and version of everything that these contain
+#   edgeswarm-X.Y.Z-client-OS-CPU.tar.gz  the command line for laptops: linux or macos, amd64 or arm64
+#   components.tsv                      the Debian source package and version of everything that these contain
 #   SHA256SUMS                         the checksums of all other files
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/components.bash
@@ -64,6 +65,10 @@ out=$work/release
 mkdir "$out"
 printf 'architecture\tname\tsource\tversion\tsuite\tuse\n' >"$out/components.tsv"
 for architecture in amd64 arm64 armhf; do add_architecture; done
+./dev build clients >&2
+for architecture in client-{linux,macos}-{amd64,arm64}; do
+  pack "edgeswarm-$version-$architecture.tar.gz" "build/$architecture/edgeswarm" LICENSE NOTICE
+done
 (cd "$out" && sha256sum -- * >../SHA256SUMS)
 mv "$work/SHA256SUMS" "$out/"
 mv "$out" build/release

@@ -1,4 +1,4 @@
-# usage: ./dev tools docker|e2e|qemu|lint
+# usage: ./dev tools docker|e2e|qemu|lint|zig
 #
 # Fetch programs that only tests need. `./dev test` does this by itself.
 #   docker   the newest client of Docker that can be had, and the oldest that edgeswarm supports; to get a newer one, remove
@@ -7,6 +7,7 @@
 #            share a board with edgeswarm, such as NetworkManager, ufw and dockerd
 #   qemu     the emulator, and the Debian system of its guests for arm64
 #   lint     clangd and actionlint
+#   zig      the compiler of the client
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
 source toolchains/dev/packages.bash
@@ -21,9 +22,10 @@ case $#:${1:-}:$(id -u) in
     board_system arm64
     ;;
   1:docker:* | 1:e2e:* | 1:qemu:*) ;;
+  1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge; install micromamba, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;
   1:lint:*)
     ./dev setup clangd-19
     fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
     ;;
-  *) die "invalid arguments '$*'; use docker, e2e, qemu or lint" ;;
+  *) die "invalid arguments '$*'; use docker, e2e, qemu, lint or zig" ;;
 esac

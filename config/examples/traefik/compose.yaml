@@ -1,7 +1,7 @@
-# Traefik at ports 80 and 443 of a manager. It finds services by their labels, through the API.
+# Traefik on each manager, at ports 80 and 443 of every board. It finds services by their labels, through the API.
 # Deploy it under the name "traefik", which is part of the name of its network. Then:
 #
-#   curl -k -H 'Host: app.example' https://MANAGER/
+#   curl -k -H 'Host: app.example' https://FLOATING-ADDRESS/
 #
 # The socket grants Traefik root on the cluster, although the mount is read-only.
 services:
@@ -16,13 +16,12 @@ services:
       - --providers.swarm.exposedbydefault=false
       - --providers.swarm.network=traefik_proxy
       - --providers.swarm.refreshseconds=5
-    ports:
-      - {published: 80, target: 80, mode: host}
-      - {published: 443, target: 443, mode: host}
+    ports: ["80:80", "443:443"]
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock:ro
     networks: [proxy]
     deploy:
+      mode: global
       placement:
         constraints: [node.role == manager] # only managers list services
 

@@ -145,7 +145,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
       liveness_.record_inventory(step.now, from, *report.inventory);
       orchestrator::record_host_paths(draft, from, report.inventory->paths);
     }
-    if (report.images) orchestrator::record_images(draft, from, report.images->images);
+    if (report.images) orchestrator::record_images(draft, from, report.images->images, step.wall);
     if (report.devices) orchestrator::record_devices(draft, from, *report.devices);
     if (causes_commit && !draft.empty()) limit_.allow(step.now, from);
     auto done = [this, to = from, kept = std::move(report)](Step& later,

@@ -31,11 +31,14 @@ struct UpdateService {
   Version version;  // that the update is based on
   ServiceSpec spec;
   bool rollback = false;  // go back to the previous spec; `spec` is ignored
+  // Sets Service::rolls_back_on_failure, unless the service has data or an update configuration.
+  bool rolls_back_if_stateless = false;
 
   static constexpr auto fields() {
     using U = UpdateService;
     return field_list(field(1, "ID", &U::id), field(2, "Version", &U::version),
-                      field(3, "Spec", &U::spec), field(4, "Rollback", &U::rollback));
+                      field(3, "Spec", &U::spec), field(4, "Rollback", &U::rollback),
+                      field(5, "RollsBackIfStateless", &U::rolls_back_if_stateless));
   }
   bool operator==(const UpdateService&) const = default;
 };
@@ -247,17 +250,34 @@ struct StartUpgrade {
   bool operator==(const StartUpgrade&) const = default;
 };
 
+// Adds a release to the history of a stack, unless the newest one has the same services. Send it
+// before the services change. The result's `id` is the number of the release.
+struct RecordRelease {
+  static constexpr uint32_t kSince = StackRelease::kSince;
+
+  std::string stack;
+  std::vector<ServiceSpec> services;
+  uint64_t restored_number = 0;  // see StackRelease
+
+  static constexpr auto fields() {
+    using R = RecordRelease;
+    return field_list(field(1, "Stack", &R::stack), field(2, "Services", &R::services),
+                      field(3, "RestoredNumber", &R::restored_number));
+  }
+  bool operator==(const RecordRelease&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, CreateSample>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease>;
 #endif
 
 using Command =

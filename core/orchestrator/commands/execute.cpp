@@ -14,6 +14,7 @@
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
+#include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/restore.h"
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/commands/size.h"
@@ -99,8 +100,12 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   return update_service(command, draft, context);
 }
 
-Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
-  return remove_service(command, draft);
+Outcome run(const RemoveService& command, Draft& draft, const CommandContext& context) {
+  return remove_service(command, draft, context.wall);
+}
+
+Outcome run(const RecordRelease& command, Draft& draft, const CommandContext& context) {
+  return record_release(command, draft, context);
 }
 
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {

@@ -70,7 +70,14 @@ void remove_unused_versions(state::Draft& draft) {
       return (service->previous_spec && refers_to_file(*service->previous_spec->task, file->id)) ||
              needs_file(draft, *service, file->id);
     };
-    if (std::ranges::none_of(draft.services(), needs)) draft.remove<StoredFile>(file->id);
+    const auto is_in_release = [&](const state::Ref<StackRelease>& release) {
+      return std::ranges::any_of(release->services, [&](const ServiceSpec& spec) {
+        return refers_to_file(*spec.task, file->id);
+      });
+    };
+    if (std::ranges::none_of(draft.services(), needs) &&
+        std::ranges::none_of(draft.all<StackRelease>(), is_in_release))
+      draft.remove<StoredFile>(file->id);
   }
 }
 

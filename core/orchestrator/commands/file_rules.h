@@ -14,7 +14,7 @@ Status check_new_file(const state::Draft& draft, const FileSpec& spec);
 Status check_files(const state::Draft& draft, const ServiceSpec& spec);
 // Checks that no service needs the file. Errors: kInvalid, which names the services that do.
 Status check_unused(const state::Draft& draft, const StoredFile& file);
-// Removes the earlier versions of files (kFormerNameLabel) that no service, no rollback and no task
+// Removes the earlier versions of files (kFormerNameLabel) that no service, rollback, release or task
 // that may still run needs.
 void remove_unused_versions(state::Draft& draft);
 

@@ -13,10 +13,12 @@
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
+#include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_commands.h"
 #include "core/orchestrator/commands/warnings.h"
+#include "core/orchestrator/deploy_outcome.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
@@ -112,6 +114,9 @@ Result<CommandResult> roll_back(const Service& before, Draft& draft,
                                 const CommandContext& context) {
   if (!before.previous_spec)
     return precondition("service " + before.spec.name + " does not have a previous spec");
+  if (before.has_previous_failed)
+    return precondition("the previous spec of service " + before.spec.name +
+                        " has never run for its monitor period; update the service instead");
   ES_CHECK(check_replica_limit(draft, before.id, *before.previous_spec));
   ES_CHECK(check_files(draft, *before.previous_spec));
   ES_CHECK(check_dependencies(draft, *before.previous_spec));
@@ -120,7 +125,9 @@ Result<CommandResult> roll_back(const Service& before, Draft& draft,
   Service after = before;
   std::swap(after.spec, *after.previous_spec);
   std::swap(after.spec_version, after.previous_spec_version);
-  after.is_spec_repeated = false;
+  after.is_spec_repeated = after.rolls_back_on_failure = false;
+  after.has_previous_failed = !is_job(before) && before.spec.task != after.spec.task &&
+                              outcome_of(draft, before, context.wall) != DeployOutcome::kSucceeded;
   if (after.job_status) {
     on_job_changed(draft, &before, after, context.wall);
   } else {
@@ -131,6 +138,7 @@ Result<CommandResult> roll_back(const Service& before, Draft& draft,
   }
   ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
   CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  store_release_success(draft, before, context.wall);
   apply_mirror_labels(draft, &before, after);
   draft.put(std::move(after));
   return result;
@@ -145,14 +153,34 @@ void resume_update(Service& service) {
   status.message = rolls_back ? "rollback in progress" : "update in progress";
 }
 
-// A new spec starts an update, and the old one is kept for a rollback. The kept one stays if an
-// update that may roll back is in progress, because the current spec may not work, or if the same
-// spec is sent again (docs/decisions/0009).
-void apply_spec(Service& service, const ServiceSpec& spec) {
-  const bool keeps_previous = may_roll_back(service);
+// Returns true if the old program might not read what the new one writes. Only a node knows whether
+// a bind mount is a directory, and whether the image declares a volume.
+bool has_data(const Draft& draft, const Service& service, const TaskSpec& next) {
+  bool is_known = false;
+  for (const Ref<Task>& task : draft.tasks_of_service(service.id)) {
+    if (!container_runs(task->status)) continue;
+    if (is_stateful(*task)) return true;
+    is_known = is_known || task->spec->container.mounts == next.container.mounts;
+  }
+  for (const Mount& mount : next.container.mounts) {
+    for (const Ref<VolumeCopy>& copy : draft.copies_named(mount.source)) {
+      if (!mount.read_only && copy->state == CopyState::kBound) return true;
+    }
+  }
+  return !is_known && may_be_stateful(next);
+}
+
+// A new spec starts an update, and the old one is kept for a rollback. The kept one stays if the
+// current spec has not shown that it works, or if the same spec is sent again (docs/decisions/0009).
+// `outcome`: of the current spec.
+void apply_spec(Service& service, const ServiceSpec& spec, DeployOutcome outcome) {
+  const bool keeps_previous =
+      may_roll_back(service) ||
+      (outcome != DeployOutcome::kSucceeded && service.previous_spec &&
+       !service.has_previous_failed && service.previous_spec->task != service.spec.task);
   const bool keeps_task = spec.task == service.spec.task;
   if (keeps_previous) service.previous_spec->mode = spec.mode;
-  if (keeps_previous && keeps_task) {
+  if (may_roll_back(service) && keeps_task) {
     service.spec = spec;
     return;
   }
@@ -164,6 +192,7 @@ void apply_spec(Service& service, const ServiceSpec& spec) {
   if (keeps_previous) return;
   service.previous_spec = std::move(before);
   service.previous_spec_version = before_version;
+  service.has_previous_failed = outcome == DeployOutcome::kFailed;
 }
 
 // Returns why the tasks of the service do not move; null: they can.
@@ -233,7 +262,14 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   ES_CHECK(check_replica_limit(draft, command.id, command.spec));
 
   Service after = *before;
-  apply_spec(after, command.spec);
+  apply_spec(after, command.spec,
+             is_job(after) ? DeployOutcome::kSucceeded : outcome_of(draft, after, context.wall));
+  // A service that runs once ends its update by exiting, which must not run the old program again.
+  if (command.spec.task != before->spec.task) {
+    after.rolls_back_on_failure = command.rolls_back_if_stateless && !command.spec.update &&
+                                  command.spec.task->restart.condition == RestartCondition::kAny &&
+                                  !has_data(draft, *before, *command.spec.task);
+  }
   after.is_spec_repeated = command.spec == before->spec;
   if (after.job_status) on_job_changed(draft, before.get(), after, context.wall);
   const bool scales = after.spec.task == before->spec.task &&
@@ -241,6 +277,7 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   ES_CHECK(reserve_for_service(context, draft, *before, after,
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
+  if (!after.is_spec_repeated) store_release_success(draft, *before, context.wall);
   apply_mirror_labels(draft, before.get(), after);
   mark_superseded_images(draft, *before, after);
   draft.put_update(std::move(after));
@@ -248,10 +285,12 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   return result;
 }
 
-Result<CommandResult> remove_service(const RemoveService& command, Draft& draft) {
-  if (!draft.service(command.id))
-    return not_found("service " + command.id.to_string() + " not found");
+Result<CommandResult> remove_service(const RemoveService& command, Draft& draft, WallTime wall) {
+  const Ref<Service> service = draft.service(command.id);
+  if (!service) return not_found("service " + command.id.to_string() + " not found");
+  store_release_success(draft, *service, wall);
   draft.remove(command.id);
+  remove_unused_releases(draft);
   return CommandResult{command.id.to_string(), {}};
 }
 

@@ -1,22 +1,18 @@
 #include "platform/linux/crypto/random.h"
 
 #include <sys/random.h>
+#include <unistd.h>
 
-#include <cerrno>
+#include <algorithm>
 
 #include "core/base/assert.h"
 
 namespace es::crypto {
 
 void fill_random(void* out, size_t size) {
-  auto* at = static_cast<unsigned char*>(out);
-  while (size > 0) {
-    const ssize_t got = getrandom(at, size, 0);
-    if (got < 0 && errno == EINTR) continue;
-    ES_ASSERT(got > 0);
-    at += got;
-    size -= static_cast<size_t>(got);
-  }
+  constexpr size_t kMaxBytes = 256;  // of one call of getentropy(3)
+  for (size_t at = 0; at < size; at += kMaxBytes)
+    ES_ASSERT(getentropy(static_cast<char*>(out) + at, std::min(size - at, kMaxBytes)) == 0);
 }
 
 std::string random_bytes(size_t size) {

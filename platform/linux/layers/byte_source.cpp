@@ -51,4 +51,8 @@ Status skip_all(ByteSource& from) {
   }
 }
 
+std::string digest_of(std::string_view bytes) {
+  return "sha256:" + crypto::to_hex(crypto::sha256(bytes));
+}
+
 }  // namespace es::layers

@@ -88,4 +88,7 @@ Result<std::string> read_all(ByteSource& from, size_t max_bytes);
 // Reads to the end, and discards the bytes. Errors: those of the source.
 Status skip_all(ByteSource& from);
 
+// Returns "sha256:" and the SHA-256 of `bytes` in hexadecimal.
+std::string digest_of(std::string_view bytes);
+
 }  // namespace es::layers

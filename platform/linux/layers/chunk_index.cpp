@@ -73,7 +73,8 @@ bool ChunkIndex::hash_files(const Layer& layer, const MayContinue& may_continue)
       const ssize_t size = ::read(file.get(), buffer.data(), buffer.size());
       if (size < static_cast<ssize_t>(kMinFileChunkBytes)) break;
       if (entries_.size() == kMaxChunks) return false;
-      entries_.push_back({chunk_hash({buffer.data(), static_cast<size_t>(size)}),
+      const std::string_view part(buffer.data(), static_cast<size_t>(size));
+      entries_.push_back({chunk_hash(part.substr(chunk_header_bytes(part))),
                           position & kPositionMask, number & kNumberMask, 0});
     }
   }
@@ -119,8 +120,12 @@ bool ChunkIndex::Reader::read(uint64_t hash, char* to, size_t size) {
     position_ = entry->position;
   }
   const auto offset = static_cast<off_t>(uint64_t{entry->number} * kFileChunkBytes);
-  return pread(file_.get(), to, size, offset) == static_cast<ssize_t>(size) &&
-         chunk_hash({to, size}) == hash;
+  const auto has_read = [&](size_t header) {
+    return pread(file_.get(), to, size, offset + static_cast<off_t>(header)) ==
+               static_cast<ssize_t>(size) &&
+           chunk_hash({to, size}) == hash;
+  };
+  return has_read(0) || has_read(kPycHeaderBytes);
 }
 
 }  // namespace es::layers

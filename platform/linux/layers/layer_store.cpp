@@ -48,10 +48,6 @@ Status remove_except(
 
 }  // namespace
 
-std::string digest_of(std::string_view bytes) {
-  return std::string(kAlgorithm) + crypto::to_hex(crypto::sha256(bytes));
-}
-
 Result<LayerStore> LayerStore::open(std::string dir) {
   LayerStore store(std::move(dir));
   for (const char* name : {"/layers", "/recipes", "/temporary", "/blobs/sha256"}) {

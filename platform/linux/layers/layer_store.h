@@ -31,9 +31,6 @@ namespace es::layers {
 // An older version would mount stubs as files of zeros.
 constexpr uint32_t kObjectsFeatureLevel = 10;
 
-// Returns "sha256:" and the SHA-256 of `bytes` in hexadecimal.
-std::string digest_of(std::string_view bytes);
-
 class LayerStore {
  public:
   // Errors: kIo.

@@ -8,6 +8,7 @@
 
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/portable.h"
 
 namespace es::layers {
 
@@ -86,7 +87,7 @@ Result<os::FileHandle> RootedDir::directory(const std::string& path) const {
 
 std::optional<std::string> RootedDir::real_path(const std::string& path) const {
   const std::string real = real_path_of(
-      os::open_inside(root_.get(), "./" + path, O_PATH, os::Links::kFollowed, resolver_));
+      os::open_inside(root_.get(), "./" + path, os::kPathOnly, os::Links::kFollowed, resolver_));
   const std::string root = real_path_of(root_);
   if (root.empty() || !real.starts_with(root)) return std::nullopt;
   Result<std::string> cleaned = clean(std::string_view(real).substr(root.size()));

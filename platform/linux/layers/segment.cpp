@@ -64,11 +64,22 @@ Status restore_chunks(std::string& bytes, std::string_view omissions, const Chun
 
 uint64_t chunk_hash(std::string_view bytes) { return XXH64(bytes.data(), bytes.size(), 0); }
 
-void Segment::add_chunks(size_t offset) {
-  for (; offset + kMinFileChunkBytes <= bytes.size() && chunks.size() < kMaxSegmentChunks;
+size_t chunk_header_bytes(std::string_view part) {
+  constexpr std::string_view kPycMagicEndAndFlags("\r\n\0\0\0\0", 6);
+  return part.size() >= kPycHeaderBytes + kMinFileChunkBytes &&
+                 part.substr(2).starts_with(kPycMagicEndAndFlags)
+             ? kPycHeaderBytes
+             : 0;
+}
+
+void Segment::add_chunks(size_t offset, size_t end) {
+  for (; offset + kMinFileChunkBytes <= end && chunks.size() < kMaxSegmentChunks;
        offset += kFileChunkBytes) {
-    chunks.push_back({static_cast<uint32_t>(offset),
-                      static_cast<uint32_t>(std::min(bytes.size() - offset, kFileChunkBytes))});
+    const std::string_view part =
+        std::string_view(bytes.data(), end).substr(offset, kFileChunkBytes);
+    const size_t header = chunk_header_bytes(part);
+    chunks.push_back(
+        {static_cast<uint32_t>(offset + header), static_cast<uint32_t>(part.size() - header)});
   }
 }
 

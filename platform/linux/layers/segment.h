@@ -33,6 +33,11 @@ constexpr size_t kMaxChunkListBytes = kMaxSegmentChunks * kChunkHashBytes;
 // Data that cannot be compressed grows by less than 1 %.
 constexpr size_t kMaxFrameBytes = kMaxSegmentBytes + kMaxSegmentBytes / 64;
 
+// Returns how many bytes at the start of a part of a file are not in its chunk. They are the header
+// of a compiled Python module, which has a time, and so changes with each installation (PEP 552).
+constexpr size_t kPycHeaderBytes = 16;
+size_t chunk_header_bytes(std::string_view part);
+
 // XXH64. It does not resist attacks: only the diff ID proves that a layer is correct.
 uint64_t chunk_hash(std::string_view bytes);
 
@@ -45,9 +50,9 @@ struct Segment {
   std::vector<Chunk> chunks;  // ascending; decode_frame() leaves it empty
   bool is_last = false;
 
-  // Adds the chunks of the bytes from `offset` to the end. Pre: they are from one file, and begin
+  // Adds the chunks of the bytes from `offset` to `end`. Pre: they have been read from one file, and begin
   // and end at borders of its chunks.
-  void add_chunks(size_t offset);
+  void add_chunks(size_t offset, size_t end);
 };
 
 // The hashes of the segment's chunks, big-endian. Empty if it has none.

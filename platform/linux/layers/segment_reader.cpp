@@ -68,19 +68,20 @@ Result<Segment> SegmentReader::assemble(uint64_t number) {
     segment.bytes.resize(at + size);
     if (step.is_file) {
       ranges.push_back({step.text, from, at, size});
-      segment.add_chunks(at);
     } else if (from < step.text.size()) {
       step.text.copy(&segment.bytes[at], size, static_cast<size_t>(from));
     }
   }
   if (segment.is_last && !is_complete_) return segment;
   // The last file first: if the segment is not unpacked yet, this fails before the others are read.
-  if (!ranges.empty()) std::swap(ranges.front(), ranges.back());
-  for (const FileRange& range : ranges) {
+  for (size_t i = ranges.size(); i-- > 0;) {
+    const FileRange& range = ranges[i];
     if (pread(steps_.open_file(range.path).get(), &segment.bytes[range.segment_offset], range.size,
               static_cast<off_t>(range.file_offset)) != static_cast<ssize_t>(range.size))
       return corrupt("cannot read " + range.path + " in a layer");
   }
+  for (const FileRange& range : ranges)
+    segment.add_chunks(range.segment_offset, range.segment_offset + range.size);
   return segment;
 }
 

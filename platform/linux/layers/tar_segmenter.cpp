@@ -60,7 +60,7 @@ Result<Segment> TarSegmenter::next_segment() {
     const size_t start = segment.bytes.size();
     file.begin = std::min(file.begin + chunks * kFileChunkBytes, file.end);
     take_until(file.begin);
-    segment.add_chunks(start);
+    segment.add_chunks(start, segment.bytes.size());
     if (file.begin == file.end) files_.pop_front();
   }
   take_until(std::min(border, available));

@@ -19,10 +19,6 @@ class TreeArchive final : public TarWriter {
 
   // Errors: kIo; kLimit if directories are nested deeper than os::kMaxDepth.
   Result<std::optional<Member>> next_member() override;
-  // Leaves out what is in `entry`, the last member, if that is a directory.
-  void skip_content_of(const TarEntry& entry) {
-    if (!levels_.empty() && levels_.back().path == entry.path) levels_.pop_back();
-  }
 
  private:
   Status find_next();

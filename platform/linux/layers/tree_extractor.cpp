@@ -46,10 +46,13 @@ Status finish_file(const os::FileHandle& file, const TarEntry& entry) {
                     fchmod(file.get(), entry.mode) == 0 && futimens(file.get(), times) == 0);
 }
 
-Status extract_file(const RootedDir::Location& location, const TarEntry& entry, TarReader& tar) {
-  const os::FileHandle file(openat(location.parent.get(), location.name.c_str(),
-                                   O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  ES_CHECK(check_call(static_cast<bool>(file)));
+// A file that is a mount point cannot be replaced, so its content is.
+Status extract_file(const RootedDir::Location& location, const TarEntry& entry, TarReader& tar,
+                    bool is_mount_point) {
+  const int flags = is_mount_point ? O_NOFOLLOW | O_NONBLOCK : O_CREAT | O_EXCL;
+  const os::FileHandle file(
+      openat(location.parent.get(), location.name.c_str(), O_WRONLY | O_CLOEXEC | flags, 0600));
+  ES_CHECK(check_call(file && ftruncate(file.get(), 0) == 0));  // fails unless it is a regular file
   os::WritePacer pacer;
   for (;;) {
     ES_TRY(const TarReader::Chunk chunk, tar.content());
@@ -76,8 +79,9 @@ Status extract_entry(const Root& root, const std::string& directory, const TarEn
     ES_CHECK(check_call(mkdirat(parent, name, 0700) == 0 || errno == EEXIST));
     return finish_file(root.open_directory(directory + path), entry);
   }
-  ES_CHECK(check_call(unlinkat(parent, name, 0) == 0 || errno == ENOENT));
-  if (entry.kind == kFile) return extract_file(location, entry, tar);
+  const bool is_free = unlinkat(parent, name, 0) == 0 || errno == ENOENT;
+  ES_CHECK(check_call(is_free || (errno == EBUSY && entry.kind == kFile)));
+  if (entry.kind == kFile) return extract_file(location, entry, tar, !is_free);
   if (entry.kind == kHardLink) {
     ES_TRY(const std::string target_path, RootedDir::clean(entry.target));
     const RootedDir::Location target = locate_inside(root, directory + target_path);

@@ -2,13 +2,12 @@
 
 #include <poll.h>
 #include <pthread.h>
-#include <sys/eventfd.h>
 
 #include <atomic>
 #include <utility>
 
-#include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/socket_pair.h"
 
 namespace es::loop {
 
@@ -20,19 +19,20 @@ void Job::post(std::function<void()> work) const {
 
 Status Job::wait_for(std::function<void(const std::function<void()>&)> work) const {
   struct Signal {
-    os::FileHandle event{eventfd(0, EFD_CLOEXEC)};
+    os::SocketPair ends;
     std::atomic<int> pending = 2;  // the result, and the return of `work`
   };
   const auto signal = std::make_shared<Signal>();
-  if (!signal->event) return os::os_error("cannot create an event");
+  ES_TRY(signal->ends, os::socket_pair());
   post([signal, work = std::move(work)] {
     const auto wake = [signal] {
-      if (--signal->pending == 0) eventfd_write(signal->event.get(), 1);
+      if (--signal->pending == 0) shutdown(signal->ends.far.get(), SHUT_WR);
     };
     work(wake);
     wake();
   });
-  while (signal->pending > 0) ES_CHECK(cancellation_->wait(signal->event.get(), POLLIN, hours(1)));
+  while (signal->pending > 0)
+    ES_CHECK(cancellation_->wait(signal->ends.near.get(), POLLIN, hours(1)));
   return {};
 }
 

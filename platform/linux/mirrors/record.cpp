@@ -2,6 +2,9 @@
 
 #include <zstd.h>
 
+#include <algorithm>
+
+#include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/rooted_dir.h"
 
@@ -49,6 +52,15 @@ Status unpack_change(Record& record) {
     return invalid("compressed data is damaged");
   record.data = std::move(bytes);
   return {};
+}
+
+WallTime to_wall_time(const timespec& time) {
+  return {std::clamp<int64_t>(time.tv_sec, -8'500'000'000, 8'800'000'000) * seconds(1).ns +
+          time.tv_nsec};
+}
+
+Error about_file(const std::string& path, const Error& error) {
+  return prefixed("\"" + (path.empty() ? "." : shortened(path)) + "\": ", error);
 }
 
 }  // namespace es::mirrors

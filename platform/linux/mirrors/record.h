@@ -2,6 +2,7 @@
 // Record: one message of a pass, and one entry of a mirror's journal (docs/formats/volume-pass.md).
 
 #include <cstdint>
+#include <ctime>
 #include <functional>
 #include <string>
 
@@ -87,5 +88,10 @@ std::string frame(const Record& record);
 void compress(Record& record);
 // Checks an untrusted change without looking at any tree, and undoes compress(). Errors: kInvalid.
 Status unpack_change(Record& record);
+
+// Times beyond the years 1700 to 2250 become the nearest of these.
+WallTime to_wall_time(const timespec& time);
+// Returns `error` with the file's path in front.
+Error about_file(const std::string& path, const Error& error);
 
 }  // namespace es::mirrors

@@ -106,21 +106,12 @@ class TreeScan {
 
 }  // namespace
 
-WallTime to_wall_time(const timespec& time) {
-  return {std::clamp<int64_t>(time.tv_sec, -8'500'000'000, 8'800'000'000) * kNsPerSecond +
-          time.tv_nsec};
-}
-
 timespec to_timespec(WallTime time) {
   const bool borrows = time.ns % kNsPerSecond < 0;
   timespec converted{};
   converted.tv_sec = time.ns / kNsPerSecond - (borrows ? 1 : 0);
   converted.tv_nsec = static_cast<long>(time.ns % kNsPerSecond + (borrows ? kNsPerSecond : 0));
   return converted;
-}
-
-Error about_file(const std::string& path, const Error& error) {
-  return prefixed("\"" + (path.empty() ? "." : shortened(path)) + "\": ", error);
 }
 
 Result<Entries> scan_tree(const layers::RootedDir& root, const Entries& known,

@@ -14,8 +14,6 @@
 
 namespace es::mirrors {
 
-// Times beyond the years 1700 to 2250 become the nearest of these.
-WallTime to_wall_time(const timespec& time);
 timespec to_timespec(WallTime time);
 
 // Returns the entries of the tree, without attributes and blocks. Of several names of a file, all but
@@ -47,8 +45,5 @@ struct Extent {
 };
 // Returns the first data between `from` and `size`; {size, size} if there is none. Errors: kIo.
 Result<Extent> next_extent(int file, uint64_t from, uint64_t size);
-
-// "\"a/b\": " in front of the message.
-Error about_file(const std::string& path, const Error& error);
 
 }  // namespace es::mirrors

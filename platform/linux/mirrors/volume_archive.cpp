@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "core/wire/codec.h"
 #include "platform/linux/layers/decompressor.h"
+#include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/tree_writer.h"
 #include "platform/linux/os/os_error.h"
 
@@ -17,9 +17,6 @@ namespace {
 using layers::TarEntry;
 
 constexpr size_t kMaxExtents = 1 << 20;  // of one file
-// In the order of TarEntry::Kind.
-constexpr std::array<uint32_t, 7> kFileTypes{S_IFREG, S_IFDIR, S_IFLNK, kHardLink,
-                                             S_IFIFO, S_IFCHR, S_IFBLK};
 
 // Returns `prefix`, and then the data of the extents.
 class ExtentSource final : public layers::ByteSource {
@@ -83,12 +80,6 @@ std::string decimal_seconds(WallTime time) {
          std::to_string(ns % seconds(1).ns + seconds(1).ns).substr(1);
 }
 
-std::string replace_each(std::string text, std::string_view from, std::string_view to) {
-  for (size_t at = 0; (at = text.find(from, at)) != text.npos; at += to.size())
-    text.replace(at, from.size(), to);
-  return text;
-}
-
 // Applies changes to a new tree, as long as the disk has room.
 class TreeBuilder {
  public:
@@ -104,80 +95,6 @@ class TreeBuilder {
  private:
   TreeWriter writer_;
   DiskSpace space_;
-};
-
-class VolumeUnpacker {
- public:
-  // Without `root`, it writes nothing.
-  VolumeUnpacker(layers::ByteSource& archive, const layers::RootedDir* root)
-      : root_(root), tar_(archive) {
-    if (root != nullptr) builder_.emplace(*root);
-  }
-
-  Status run() {
-    for (TarEntry entry;;) {
-      ES_TRY(const bool has_entry, tar_.next(entry));
-      if (!has_entry) break;
-      ES_CHECK(add(entry));
-    }
-    if (!tar_.has_end_marker()) return invalid("not a complete tar archive: its end is missing");
-    for (const auto& [path, attributes] : directories_)
-      ES_CHECK(apply(wire::decode<Record>(attributes).value()));
-    return {};
-  }
-
- private:
-  Status apply(const Record& change) { return builder_ ? builder_->apply(change) : Status(); }
-
-  Status add(const TarEntry& entry) {
-    ES_TRY(const std::string path, layers::RootedDir::clean(entry.path));
-    const auto kind = static_cast<size_t>(entry.kind);
-    Record change{Record::kCreate, path, entry.target,
-                  kind < kFileTypes.size() ? kFileTypes[kind] : 0};
-    if (change.type == 0 || (path.empty() && change.type != S_IFDIR) || entry.size > kMaxFileBytes)
-      return about_file(path, invalid("a volume cannot hold a file of this type or size there"));
-    if (change.type == kHardLink) {
-      ES_TRY(change.target, layers::RootedDir::clean(entry.target));
-      if (change.target == path) return {};  // tar was given the file twice
-    }
-    if (change.type == S_IFCHR || change.type == S_IFBLK)
-      change.target = std::to_string(makedev(entry.device_major, entry.device_minor));
-    if (root_ != nullptr && (change.type != S_IFDIR || !root_->directory(path).ok())) {
-      ES_CHECK(root_->create_parents(path));
-      ES_CHECK(apply(change));
-      directories_.erase(path);
-    }
-    if (change.type == kHardLink) return {};
-    if (change.type == S_IFREG) ES_CHECK(fill(path, entry.size));
-    const WallTime time = to_wall_time(entry.modified);
-    change.kind = Record::kSetAttributes;
-    change.attributes = {entry.mode, entry.uid, entry.gid, time, time};
-    for (const auto& [name, value] : entry.xattrs)
-      change.attributes.xattrs[replace_each(replace_each(name, "%3D", "="), "%25", "%")] = value;
-    if (change.type != S_IFDIR) return apply(change);
-    return budget_.take(IndexBudget::bytes_of(directories_[path] = wire::encode(change), {}));
-  }
-
-  Status fill(const std::string& path, uint64_t size) {
-    ES_CHECK(apply({.kind = Record::kResize, .path = path, .length = size}));
-    for (;;) {
-      ES_TRY(const layers::TarReader::Chunk chunk, tar_.content());
-      if (chunk.bytes.empty()) return {};
-      if (chunk.offset > size) return about_file(path, invalid("its map of holes is damaged"));
-      ES_CHECK(apply({.kind = Record::kWrite,
-                      .path = path,
-                      .offset = chunk.offset,
-                      .length = chunk.bytes.size(),
-                      .data = std::string(chunk.bytes)}));
-    }
-  }
-
-  const layers::RootedDir* root_;
-  layers::TarReader tar_;
-  std::optional<TreeBuilder> builder_;
-  Labels
-      directories_;  // the encoded attributes, by path; they are set when nothing changes any more
-  IndexBudget budget_;
 };
 
 }  // namespace
@@ -215,21 +132,18 @@ Result<VolumeArchive::Member> VolumeArchive::describe(const std::string& path,
   member.pax["mtime"] = decimal_seconds(attributes.modified_at);
   if (entry.type == kHardLink) return member;
   for (const auto& [name, value] : attributes.xattrs)
-    member.pax["SCHILY.xattr." + replace_each(replace_each(name, "%", "%25"), "=", "%3D")] = value;
+    member.pax["SCHILY.xattr." + escaped_xattr_name(name)] = value;
   if (entry.type == S_IFREG) {
     ES_TRY(member.content, open_content(node, out, member.pax));
   }
   return member;
 }
 
-Status check_volume_archive(layers::ByteSource& archive) {
-  return VolumeUnpacker(archive, nullptr).run();
-}
-
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root) {
   layers::Decompressor plain(archive);
   if (fchmod(root.descriptor(), 0755) != 0) return os::os_error("cannot prepare the volume");
-  ES_CHECK(VolumeUnpacker(plain, &root).run());
+  TreeBuilder builder(root);
+  ES_CHECK(read_changes(plain, &root, [&](const Record& change) { return builder.apply(change); }));
   ES_CHECK(layers::skip_all(plain));
   return syncfs(root.descriptor()) == 0 ? Status() : os::os_error("cannot sync the volume");
 }

@@ -28,8 +28,6 @@ class VolumeArchive final : public layers::TarWriter {
 // `archive` to its end. Errors: kInvalid, also if it is cut off; kLimit if the disk is too full; kIo;
 // those of `archive`.
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root);
-// Makes all checks of unpack_volume() that need no disk. Errors: the same.
-Status check_volume_archive(layers::ByteSource& archive);
 
 // Makes a crash-consistent copy in the empty directory `to`, without syncing it. Errors: those of
 // run_rounds(); kLimit if the disk is too full.

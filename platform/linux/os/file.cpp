@@ -1,12 +1,14 @@
 #include "platform/linux/os/file.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstdlib>
 
 #include "platform/linux/os/os_error.h"
 
@@ -93,6 +95,17 @@ std::string link_target(int directory, const std::string& name) {
   char target[PATH_MAX];
   const ssize_t size = readlinkat(directory, name.c_str(), target, sizeof target);
   return {target, size < 0 ? 0 : static_cast<size_t>(size)};
+}
+
+FileHandle open_memory_file() {
+#ifdef ES_CLIENT
+  char path[] = "/tmp/edgeswarm-XXXXXX";
+  FileHandle file(mkostemp(path, O_CLOEXEC));
+  if (file) unlink(path);
+  return file;
+#else
+  return FileHandle(memfd_create("edgeswarm", MFD_CLOEXEC));
+#endif
 }
 
 bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }

@@ -36,6 +36,9 @@ Result<FileHandle> create_file(const std::string& path, std::string_view bytes, 
 // Continues after interruptions. Returns false if not everything was written; errno says why.
 bool write_all(int file, std::string_view bytes);
 
+// Returns a file without a name, which is in memory on Linux; empty on failure.
+FileHandle open_memory_file();
+
 bool exists(const std::string& path);
 
 // Returns the target of a symbolic link, as readlinkat(2) does. Empty if `name` is no link or cannot

@@ -2,18 +2,29 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#ifndef ES_CLIENT
 #include <linux/openat2.h>
 #include <sys/syscall.h>
+#endif
 
 #include <algorithm>
 #include <vector>
 
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/portable.h"
 
 namespace es::os {
 
 namespace {
 
+FileHandle fail_with(int code) {
+  errno = code;
+  return {};
+}
+
+#ifdef ES_CLIENT
+FileHandle open_by_kernel(int, const std::string&, int, Links) { return fail_with(ENOSYS); }
+#else
 FileHandle open_by_kernel(int root, const std::string& path, int flags, Links links) {
   open_how how{};
   how.flags = static_cast<unsigned>(flags | O_CLOEXEC);
@@ -22,6 +33,7 @@ FileHandle open_by_kernel(int root, const std::string& path, int flags, Links li
   const char* const name = path.empty() ? "." : path.c_str();
   return FileHandle(static_cast<int>(syscall(SYS_openat2, root, name, &how, sizeof how)));
 }
+#endif
 
 // Removes the first name from `path` and returns it; "" if there is none. Keeps the slash after the
 // name, because a trailing slash asks for a directory.
@@ -30,11 +42,6 @@ std::string take_name(std::string& path) {
   const std::string name = path.substr(0, path.find('/'));
   path.erase(0, name.size());
   return name;
-}
-
-FileHandle fail_with(int code) {
-  errno = code;
-  return {};
 }
 
 // ".." goes back in `ancestors` instead of being looked up, because the current directory may have
@@ -61,7 +68,7 @@ FileHandle open_step_by_step(int root, std::string path, int flags, Links links)
       return FileHandle(openat(directory, component, flags | O_NOFOLLOW | O_CLOEXEC));
     if (ancestors.size() == kMaxDepth) return fail_with(ENAMETOOLONG);
     ancestors.emplace_back(
-        openat(directory, component, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
+        openat(directory, component, kPathOnly | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
     if (!ancestors.back()) return {};
   }
 }

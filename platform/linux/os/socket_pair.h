@@ -9,6 +9,7 @@
 #include "core/base/done.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/portable.h"
 
 namespace es::os {
 
@@ -17,12 +18,12 @@ struct SocketPair {
   FileHandle far;
 };
 
-// `flags` are those of socket(2). Errors: kIo.
-inline Result<SocketPair> socket_pair(int flags = SOCK_NONBLOCK) {
+// Errors: kIo.
+inline Result<SocketPair> socket_pair(Blocking blocking = Blocking::kNo) {
   int ends[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0, ends) != 0)
+  if (socketpair(AF_UNIX, SOCK_STREAM | kSocketFlags, 0, ends) != 0)
     return os_error("cannot create a socket");
-  return SocketPair{FileHandle(ends[0]), FileHandle(ends[1])};
+  return SocketPair{adopt(ends[0], blocking), adopt(ends[1], blocking)};
 }
 
 // Returns a callback for the answer to a new stream. It joins the stream to one end of a socket

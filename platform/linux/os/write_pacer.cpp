@@ -19,13 +19,25 @@ constexpr size_t kMaxBatchFiles = 32;
 // scattered blocks, which take a card half a second.
 constexpr uint64_t kMaxMetadataCost = 4'096;
 
-Status write_back(const std::vector<FileHandle>& files, unsigned flags) {
+#ifdef ES_CLIENT
+// The disk of a laptop needs no pacing.
+Status write_back(const std::vector<FileHandle>&, bool) { return {}; }
+Status sync_file_system(int) { return {}; }
+#else
+// `waits`: for what an earlier call has started; otherwise, it starts the writes.
+Status write_back(const std::vector<FileHandle>& files, bool waits) {
+  const unsigned flags = waits ? SYNC_FILE_RANGE_WAIT_BEFORE : SYNC_FILE_RANGE_WRITE;
   for (const FileHandle& file : files) {
     if (sync_file_range(file.get(), 0, 0, flags) != 0 && (errno == EIO || errno == ENOSPC))
       return os_error("cannot write");
   }
   return {};
 }
+
+Status sync_file_system(int directory) {
+  return syncfs(directory) == 0 ? Status() : os_error("cannot write");
+}
+#endif
 
 }  // namespace
 
@@ -34,16 +46,15 @@ Status WritePacer::wrote(int file, uint64_t bytes) {
   dirty_bytes_ += bytes;
   if (dirty_bytes_ < kBatchBytes && dirty_.size() < kMaxBatchFiles) return {};
   dirty_bytes_ = 0;
-  ES_CHECK(write_back(std::exchange(in_flight_, std::exchange(dirty_, {})),
-                      SYNC_FILE_RANGE_WAIT_BEFORE));
-  return write_back(in_flight_, SYNC_FILE_RANGE_WRITE);
+  ES_CHECK(write_back(std::exchange(in_flight_, std::exchange(dirty_, {})), true));
+  return write_back(in_flight_, false);
 }
 
 Status WritePacer::changed(int directory, Change change) {
   metadata_cost_ += static_cast<uint64_t>(change);
   if (metadata_cost_ < kMaxMetadataCost) return {};
   metadata_cost_ = 0;
-  return syncfs(directory) == 0 ? Status() : os_error("cannot write");
+  return sync_file_system(directory);
 }
 
 Status WritePacer::write(int file, std::string_view bytes) {

@@ -18,7 +18,6 @@ namespace es::runtime {
 
 namespace {
 
-constexpr const char* kPackagedCrun = "/usr/lib/edgeswarm/crun";
 constexpr const char* kDirectories[] = {"/usr/local/bin", "/usr/bin", "/usr/local/sbin",
                                         "/usr/sbin",      "/bin",     "/sbin"};
 
@@ -62,11 +61,6 @@ std::vector<std::string> base_command(const OciRuntime& oci_runtime,
 }
 
 }  // namespace
-
-std::string crun_path_for(const std::string& program) {
-  const std::string directory = program.substr(0, program.rfind('/'));
-  return directory == "/usr/bin" ? kPackagedCrun : directory + "/crun";
-}
 
 Result<OciRuntime> find_oci_runtime(const std::string& configured) {
   if (!configured.empty()) {

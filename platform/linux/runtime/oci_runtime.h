@@ -19,9 +19,14 @@ constexpr std::string_view name_of(OciRuntime::Kind kind) {
   return kind == OciRuntime::Kind::kRunc ? "runc" : "crun";
 }
 
+constexpr const char* kPackagedCrun = "/usr/lib/edgeswarm/crun";
+
 // Returns the place of the crun that belongs to the edgeswarm at the absolute path `program`: that
 // of the package, or else beside it. There may be no such file.
-std::string crun_path_for(const std::string& program);
+inline std::string crun_path_for(const std::string& program) {
+  const std::string directory = program.substr(0, program.rfind('/'));
+  return directory == "/usr/bin" ? kPackagedCrun : directory + "/crun";
+}
 
 // Uses `configured` if it is not empty; otherwise, the crun that came with this program (in its
 // package, or beside it); otherwise, crun or runc in the usual directories. Errors: kNotFound, with

@@ -58,11 +58,11 @@ void StartQueue::fail_later(TaskId task, std::string reason) {
 void StartQueue::attach_volumes(ports::ContainerConfig config) {
   const auto held = std::make_shared<ports::ContainerConfig>(std::move(config));
   const TaskId task = held->task;
-  volumes::InitialContents contents{std::exchange(held->volume_archives, {})};
+  volumes::StackContents contents{std::exchange(held->volume_contents, {})};
   // An unknown user is reported with the bundle. Root may become any user, so owners stay for it.
-  if (!contents.archives.empty()) {
+  if (!contents.by_volume.empty()) {
     const ContainerUser user = resolve_user_in(held->rootfs, held->user, {}).value_or({});
-    if (user.uid != 0) contents.owner = layers::FileOwner{user.uid, user.gid};
+    if (user.uid != 0) contents.owner = volumes::FileOwner{user.uid, user.gid};
   }
   attaching_[task] = false;
   ports_.volumes.attach(

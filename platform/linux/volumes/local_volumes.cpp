@@ -1,5 +1,6 @@
 #include "platform/linux/volumes/local_volumes.h"
 
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -24,7 +25,8 @@ bool is_named_volume(const Mount& mount) {
 }  // namespace
 
 LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
-    : store_(std::move(directory)),
+    : loop_(loop),
+      store_(std::move(directory)),
       log_(std::move(log)),
       scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),
@@ -77,7 +79,7 @@ Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names
 }
 
 void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-                          Done<std::vector<Mount>> done, InitialContents contents) {
+                          Done<std::vector<Mount>> done, StackContents contents) {
   uses_.erase(task);  // of an earlier container
   for (const Mount& mount : mounts) {
     if (mount.is_volume()) uses_[task].push_back(mount.source);
@@ -199,8 +201,31 @@ void LocalVolumes::rescan() {
   results_.post([this, volumes = store_.summarize()] { report(volumes); });
 }
 
+// The leader must hear of the first write before it replaces a task that crashes right after it.
+void LocalVolumes::watch_single_files(const std::vector<VolumeSummary>& volumes) {
+  const std::set<int> before = std::exchange(watches_, {});
+  for (const VolumeSummary& volume : volumes) {
+    if (volume.is_bindable || volume.has_options) continue;
+    if (!file_writes_) {
+      os::FileHandle inotify(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
+      if (!inotify) return log_.warn("cannot watch a file", {{"volume", volume.name}});
+      file_writes_.emplace(loop_, std::move(inotify), [this] {
+        char events[4096];
+        if (read(file_writes_->file().get(), events, sizeof events) > 0) scan_timer_.after({});
+      });
+    }
+    watches_.insert(inotify_add_watch(file_writes_->file().get(),
+                                      (data_path(volume.name) + layers::kSingleFilePath).c_str(),
+                                      IN_MODIFY | IN_CLOSE_WRITE | IN_DONT_FOLLOW));
+  }
+  for (const int watch : before) {
+    if (!watches_.contains(watch)) inotify_rm_watch(file_writes_->file().get(), watch);
+  }
+}
+
 void LocalVolumes::report(const Result<std::vector<VolumeSummary>>& volumes) {
   if (!listener_) return;
+  if (volumes.ok()) watch_single_files(*volumes);
   if (!volumes.ok()) {
     log_.error("cannot list the volumes of this node", {{"error", volumes.error()}});
     scan_timer_.after(kScanRetryInterval);

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,7 @@
 #include "core/ports/volumes.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
+#include "platform/linux/loop/readable.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/volumes/volume_store.h"
 
@@ -35,7 +37,7 @@ class LocalVolumes final : public ports::Volumes {
   // Returns the mounts with a bind mount in place of each volume; see VolumeStore::attach(). Errors
   // of `done`: those of VolumeStore::attach() and loop::Jobs::start().
   void attach(TaskId task, std::vector<Mount> mounts, std::string rootfs,
-              Done<std::vector<Mount>> done, InitialContents contents = {});
+              Done<std::vector<Mount>> done, StackContents contents = {});
   // Records that an earlier daemon has attached these volumes to the task.
   void adopt(TaskId task, std::vector<std::string> names);
   // Call it when the task's container is gone. Removes its anonymous volumes, unless another one
@@ -74,14 +76,18 @@ class LocalVolumes final : public ports::Volumes {
   Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
 
   void start_scan();
+  void watch_single_files(const std::vector<VolumeSummary>& volumes);
   void report(const Result<std::vector<VolumeSummary>>& volumes);
 
+  loop::Loop& loop_;
   const VolumeStore store_;
   Logger log_;
   Listener listener_;
   std::optional<std::vector<VolumeSummary>> reported_;  // to this listener
-  loop::Timer scan_timer_;                              // only after a failure
-  std::map<TaskId, std::vector<std::string>> uses_;     // no list is empty
+  loop::Timer scan_timer_;                              // after a failure, and after a write
+  std::optional<loop::Readable> file_writes_;  // inotify, for the single files that are unwritten
+  std::set<int> watches_;
+  std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
   uint64_t transfers_ = 0;
   uint64_t device_ = 0;  // of the directory, at the last poll; 0 if it was gone
   loop::Mailbox results_;

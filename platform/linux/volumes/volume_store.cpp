@@ -11,7 +11,6 @@
 #include <cstdio>
 
 #include "core/base/utf8.h"
-#include "core/model/config_archive.h"
 #include "core/model/stack.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
@@ -62,19 +61,6 @@ Status make_data_directory(const std::string& directory) {
   if (os::exists(data) || (mkdir(data.c_str(), 0700) == 0 && chmod(data.c_str(), 0755) == 0))
     return {};
   return os::os_error("cannot create " + data);
-}
-
-// Creates "_data" in `directory` from the archive.
-Status unpack_data(const std::string& directory, const std::string& archive,
-                   std::optional<layers::FileOwner> owner) {
-  const std::string unpacked = directory + "/.unpacked";  // an archive may have any other name, too
-  ES_CHECK(os::make_directories(unpacked, 0700));
-  ES_CHECK(layers::unpack_tree(archive, unpacked, kMaxFillArchiveBytes, owner));
-  ES_TRY(const os::FileHandle data, open_directory(unpacked + "/" + kArchiveRoot));
-  if (rename((unpacked + "/" + kArchiveRoot).c_str(), (directory + "/_data").c_str()) != 0 ||
-      syncfs(data.get()) != 0)
-    return os::os_error("cannot fill " + directory);
-  return os::remove_tree(unpacked);
 }
 
 Status save_volume(const std::string& directory, const Volume& volume) {
@@ -206,6 +192,9 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     if (volume.labels.contains(kAnonymousLabel)) continue;
     ES_TRY(const VolumeMoveId move, handed_over(name));
     summaries.push_back(summary_of(volume, move));
+    if (!volume.labels.contains(kSingleFileLabel) || !has_data) continue;
+    ES_TRY(const VolumeMerge file, VolumeMerge::open(directory_of(name)));
+    summaries.back().is_bindable = file.is_written();
   }
   return summaries;
 }
@@ -237,7 +226,7 @@ Result<std::string> VolumeStore::empty_scratch() const {
   return scratch;
 }
 
-Result<Volume> VolumeStore::create(Volume volume, const InitialContents& contents) const {
+Result<Volume> VolumeStore::create(Volume volume) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name))) {
     ES_TRY(Volume found, find(volume.name));
@@ -246,6 +235,7 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
     // replace the mirrors of the old one.
     if (!has_data && found.options.empty()) {
       found.created_at = os::wall_now();
+      ES_CHECK(os::remove_file(directory_of(volume.name) + kMergeRecordFile));
       ES_CHECK(save_volume(directory_of(volume.name), found));
     }
     ES_CHECK(make_data_directory(directory_of(volume.name)));
@@ -264,13 +254,6 @@ Result<Volume> VolumeStore::create(Volume volume, const InitialContents& content
   }
   volume.created_at = os::wall_now();
   ES_TRY(const std::string scratch, empty_scratch());
-  if (const auto archive = contents.archives.find(volume.name);
-      archive != contents.archives.end()) {
-    if (Status filled = unpack_data(scratch, archive->second, contents.owner); !filled.ok()) {
-      static_cast<void>(os::remove_tree(scratch).ok());  // the disk may be full
-      return filled.error();
-    }
-  }
   ES_CHECK(make_data_directory(scratch));
   ES_CHECK(save_volume(scratch, volume));
   ES_CHECK(os::rename_durably(scratch, directory_of(volume.name)));
@@ -296,6 +279,7 @@ Status VolumeStore::move_in(const std::string& directory, const Volume& volume) 
     return Error{Errc::kConflict, "this node already has a volume " + volume.name};
   ES_CHECK(check_can_add());
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
+  ES_CHECK(os::remove_file(directory + kMergeRecordFile));  // of the time before it was a mirror
   ES_CHECK(save_volume(directory, volume));
   return os::rename_durably(directory, directory_of(volume.name));
 }
@@ -384,9 +368,9 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
 }
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
-                                  const InitialContents& contents) const {
-  ES_TRY(Volume volume,
-         create({mount.source, mount.volume.labels, mount.volume.driver.options}, contents));
+                                  const StackContents& contents) const {
+  ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
+  const bool is_single_file = mount.volume.labels.contains(kSingleFileLabel);
   if (released_name(volume) == volume.name) {
     return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
                                       directory_of(volume.name) + "/volume"};
@@ -410,6 +394,14 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   }
   if (volume.is_bind() || volume.is_nfs())
     return mount;  // perhaps on a file server that hangs: only the shim accesses it
+  ES_CHECK(merge(volume.name, contents));
+  if (is_single_file) {
+    // A container that mounts the whole volume could have put a link to a file of the node there.
+    mount.source += layers::kSingleFilePath;
+    struct stat info{};
+    if (lstat(mount.source.c_str(), &info) == 0 && S_ISREG(info.st_mode)) return mount;
+    return invalid("its file is gone; remove the volume, and deploy the stack again");
+  }
   ES_TRY(const os::FileHandle root, open_directory(rootfs));
   os::FileHandle source;
   if (!mount.volume.no_copy) {
@@ -420,6 +412,17 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   }
   ES_CHECK(volume.is_tmpfs() ? mount_tmpfs(volume, source.get()) : fill(volume.name, source.get()));
   return mount;
+}
+
+Status VolumeStore::merge(const std::string& name, const StackContents& contents) const {
+  const auto content = contents.by_volume.find(name);
+  if (content == contents.by_volume.end()) return {};
+  ES_TRY(VolumeMerge volume, VolumeMerge::open(directory_of(name)));
+  if (volume.has_merged(content->second)) return {};
+  ES_TRY(const std::string scratch, empty_scratch());
+  const Status merged = volume.merge(content->second, contents.owner, scratch);
+  const Status removed = os::remove_tree(scratch);  // the disk may be full
+  return merged.ok() ? removed : merged;
 }
 
 // `source`: a directory of an image, or -1. The copy is made where no task can see it, because

@@ -6,6 +6,7 @@
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
 //   <name>/handed-over  the ID of a move, see VolumeSummary
+//   <name>/merged, <name>/replaced/  see VolumeMerge
 //   .mirrors/<id>/   see mirrors::MirrorDirectory
 //   .nfs/<name>/     a mount point; not below <name>, so that no removal can reach the server
 //   .scratch/        whatever is being created
@@ -23,15 +24,15 @@
 #include "core/model/mount.h"
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
-#include "platform/linux/layers/packed_tree.h"
 #include "platform/linux/volumes/volume_index.h"
+#include "platform/linux/volumes/volume_merge.h"
 
 namespace es::volumes {
 
-// What new volumes begin with.
-struct InitialContents {
-  std::map<std::string, std::string> archives;  // by volume; see core/model/config_archive.h
-  std::optional<layers::FileOwner> owner = {};  // of all files; not set: as in the archive
+// The files that a stack has for the volumes of a container.
+struct StackContents {
+  std::map<std::string, ports::VolumeContent> by_volume;
+  std::optional<FileOwner> owner = {};  // of new files; not set: as in the project
 };
 
 // For the errors, see core/ports/volumes.h.
@@ -47,7 +48,7 @@ class VolumeStore {
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
   // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its released copy.
-  Result<Volume> create(Volume volume, const InitialContents& contents = {}) const;
+  Result<Volume> create(Volume volume) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name) const;
   // Returns the number of bytes that were freed.
@@ -55,11 +56,11 @@ class VolumeStore {
   // Completes earlier removals, as far as possible. Returns a free path for the next one.
   Result<std::string> empty_trash() const;
 
-  // Creates the volume of the mount if necessary, and fills an empty one from `rootfs`, in which
-  // nothing may run yet. Returns the bind mount that gives it to a container, with the labels and
+  // Creates the volume of the mount if necessary, merges its content into it, and fills an empty one
+  // from `rootfs`, in which nothing may run yet. Returns the bind mount that gives it to a container, with the labels and
   // options that the volume really has.
   Result<Mount> attach(Mount mount, const std::string& rootfs,
-                       const InitialContents& contents = {}) const;
+                       const StackContents& contents = {}) const;
 
   // Renames `directory`, which has a synced "_data" and is on the same disk, to a new volume. Errors:
   // also kConflict if the name is taken.
@@ -82,6 +83,7 @@ class VolumeStore {
   Status check_can_add() const;
   Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
+  Status merge(const std::string& name, const StackContents& contents) const;
   Status fill(const std::string& name, int source) const;
   Status move_seed(const std::string& name) const;
   Status mount_tmpfs(const Volume& volume, int source) const;

@@ -156,6 +156,8 @@ Json task_document(const Task& task) {
   // Docker has no Restarts. A task that was never restarted has none either.
   if (const uint64_t count = task.attempt + task.status.restarts.local_count; count > 0)
     out["Status"]["Restarts"]["Count"] = count;
+  if (const uint64_t streak = task.status.restarts.failure_streak; streak > 0)
+    out["Status"]["Restarts"]["FailureStreak"] = streak;
   if (task.desired_state == TaskState::kReady && task.start_delay > Duration{})
     out["Status"]["Restarts"]["NextAttemptAt"] =
         json::write(task.meta.created_at + task.start_delay);

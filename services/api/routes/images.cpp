@@ -6,6 +6,7 @@
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "core/membership/lifecycle.h"
+#include "core/model/config_archive.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
 #include "services/api/pattern.h"
@@ -168,14 +169,18 @@ void prune_images(const CallPtr& call) {
   // have the only copy of an image that other nodes will need.
   std::set<std::string> used;
   const auto keep = [&](const TaskSpec& spec) {
-    if (const auto image = call->storage.images().find(spec.container.image))
-      used.insert(image->id);
+    for (const std::string& reference : images_of(spec.container)) {
+      if (const auto image = call->storage.images().find(reference)) used.insert(image->id);
+    }
   };
   for (const Task& task : call->tasks.local_tasks()) keep(*task.spec);
   if (const state::Tables* tables = call->cluster.tables()) {
     for (const auto& [id, service] : tables->rows<Service>()) {
       keep(*service->spec.task);
       if (service->previous_spec) keep(*service->previous_spec->task);
+    }
+    for (const auto& [id, release] : tables->rows<StackRelease>()) {
+      for (const ServiceSpec& spec : release->services) keep(*spec.task);
     }
   }
   std::vector<ports::Image> images = call->storage.images().list();

@@ -8,6 +8,7 @@
 #include "services/images/image_digests.h"
 #include "services/json/write.h"
 #include "services/schema/checks.h"
+#include "services/schema/stack.h"
 
 namespace es::api {
 
@@ -99,7 +100,34 @@ void create_index(const CallPtr& call) {
                                       Call::then<void>(call, [call] { call->reply_empty(201); }));
 }
 
+void show_loaded_image(const CallPtr& call) {
+  ES_REPLY_TRY(const auto found, call, find_loaded_image(*call, call->argument(0)));
+  if (!found) return call->fail(not_found("no node has such a loaded image"));
+  schema::LoadedImage out{found->digest, {}};
+  const ImageCatalog catalog(*call->cluster.tables());
+  const ImageCatalog::Entry* const last = catalog.resolve(ImagePin::parse(call->argument(0)).name);
+  if (last != nullptr && last->image->digest == found->digest &&
+      last->image->state == ImageState::kLoaded) {
+    out.node = last->node->description.hostname;
+    // A clock that was not set at the time would give an age of decades.
+    const WallTime named_at = last->image->named_at;
+    if (named_at.ns > hours(24 * 365 * 50).ns && named_at <= call->system.now())
+      out.age_s = (call->system.now() - named_at).ns / seconds(1).ns;
+  }
+  call->reply(json::write(out));
+}
+
+// Returns true if this node has reported the image under this name, and another manager a later one.
+bool is_own_outdated(const Call& call, const ImageCatalog& catalog, const std::string& name,
+                     const std::string& digest) {
+  return std::ranges::any_of(catalog.find(name), [&](const ImageCatalog::Entry& one) {
+    return one.node->id == call.membership.status().node && one.image->digest == digest &&
+           catalog.is_outdated(one);
+  });
+}
+
 constexpr std::array kLoadedImageRoutes{
+    Route{"GET", "/edgeswarm/v1/loaded-images/{...}", Access::kLinearizable, show_loaded_image},
     Route{"GET", "/edgeswarm/v1/image-copies", Access::kManager, show_image_copies},
     Route{"POST", "/edgeswarm/v1/image-indexes", Access::kAnyNode, create_index},
 };
@@ -130,7 +158,8 @@ Result<std::optional<ports::RegistryEntry>> find_loaded_image(const Call& call,
       if (found) return found;
     } else {
       const ImageCatalog::Entry* const named = catalog.resolve(pin.name);
-      if (!found && named != nullptr && named->is_on_manager())
+      if (named != nullptr && named->is_on_manager() &&
+          (!found || is_own_outdated(call, catalog, pin.name, found->digest)))
         found = cluster_entry(catalog, named->image->digest);
       if (found) ES_CHECK(check_covers_nodes(catalog, pin.name, found->digest));
     }

@@ -130,8 +130,6 @@ void pull_image(const CallPtr& call) {
 void resolve_name(const CallPtr& call) {
   ES_REPLY_TRY(const auto loaded, call, find_loaded_image(*call, call->argument(0)));
   if (loaded) return call->reply(distribution_document(*loaded));
-  if (call->query("loaded") == "anywhere")
-    return call->fail(not_found("no node has such a loaded image"));
   const auto reply_from_local = [call](const Error& error) {
     const auto found = find_last_resort(*call, call->argument(0));
     if (!found) return call->fail(error);
@@ -151,15 +149,14 @@ void resolve_name(const CallPtr& call) {
 }
 
 // Clients ask this before they create a service. They pin the digest, and take the platforms. With
-// ?loaded=1, only an image that a user has loaded on this node counts; with ?loaded=anywhere, one
-// on any node.
+// ?loaded=1, only an image that a user has loaded on this node counts.
 void inspect_distribution(const CallPtr& call) {
-  const auto own = find_own_image(*call, call->argument(0));
-  if (call->flag("loaded") && call->query("loaded") != "anywhere") {
+  if (call->flag("loaded")) {
+    const auto own = find_own_image(*call, call->argument(0));
     if (!own) return call->fail(not_found("this node has no such loaded image"));
     return call->reply(distribution_document(*own));
   }
-  if (own || call->cluster.tables() == nullptr || !call->membership.status().leader)
+  if (call->cluster.tables() == nullptr || !call->membership.status().leader)
     return resolve_name(call);
   // A build may just have been loaded on another node. Without a leader, no service can change.
   call->cluster.barrier([call](const Status&) { resolve_name(call); });

@@ -11,6 +11,7 @@ std::span<const Route> system_routes();
 std::span<const Route> swarm_routes();
 std::span<const Route> node_routes();
 std::span<const Route> service_routes();
+std::span<const Route> stack_routes();
 std::span<const Route> task_routes();
 std::span<const Route> log_routes();
 std::span<const Route> event_routes();

@@ -1,4 +1,4 @@
-// /services
+#include "services/api/routes/services.h"
 
 #include <algorithm>
 #include <array>
@@ -125,12 +125,8 @@ void reply_with_spec(const Call& call, ServiceSpec spec) {
 void create_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
-  ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
-  complete_service_spec(call->storage.images(), nullptr, spec);
+  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, nullptr, unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
-  resolve_files(*call->cluster.tables(), spec);
-  const Status resolved = resolve_networks(*call->cluster.tables(), spec);
-  if (!resolved.ok()) return call->fail(resolved.error());
   if (spec.name.empty()) spec.name = make_service_name(*call);
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
@@ -186,24 +182,19 @@ void update_service(const CallPtr& call) {
   }
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
-  ES_REPLY_TRY(ServiceSpec spec, call, read_service_spec(body, unknown));
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
-  complete_service_spec(call->storage.images(), &service->spec, spec);
+  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, service.get(), unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
-  keep_port_settings(service->spec, body, spec);
-  resolve_files(*call->cluster.tables(), spec);
-  const Status resolved = resolve_networks(*call->cluster.tables(), spec);
-  if (!resolved.ok()) return call->fail(resolved.error());
   const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
   if (call->is_dry_run) return reply_with_spec(*call, std::move(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
-  call->cluster.submit(
-      orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
-      Call::then<CommandResult>(
-          call, [call, warnings = std::move(warnings)](const CommandResult& result) {
-            call->reply({{"Warnings", warnings_document(warnings, result)}});
-          }));
+  call->cluster.submit(orchestrator::UpdateService{service->id, version, std::move(spec),
+                                                   rolls_back, call->flag("rollbackIfStateless")},
+                       Call::then<CommandResult>(call, [call, warnings = std::move(warnings)](
+                                                           const CommandResult& result) {
+                         call->reply({{"Warnings", warnings_document(warnings, result)}});
+                       }));
 }
 
 void remove_service(const CallPtr& call) {
@@ -226,6 +217,17 @@ constexpr std::array kServiceRoutes{
 };
 
 }  // namespace
+
+Result<ServiceSpec> read_requested_spec(const Call& call, const Json& body, const Service* existing,
+                                        json::UnknownNames& unknown) {
+  ES_TRY(ServiceSpec spec, read_service_spec(body, unknown));
+  complete_service_spec(call.storage.images(), existing != nullptr ? &existing->spec : nullptr,
+                        spec);
+  if (existing != nullptr) keep_port_settings(existing->spec, body, spec);
+  resolve_files(*call.cluster.tables(), spec);
+  ES_CHECK(resolve_networks(*call.cluster.tables(), spec));
+  return spec;
+}
 
 std::span<const Route> service_routes() { return kServiceRoutes; }
 

@@ -45,7 +45,8 @@ constexpr std::string_view kNoPlugins = "plugins are not supported";
 constexpr std::array kUnsupported{
     Unsupported{"/containers/create",
                 "edgeswarm runs containers only as tasks of services; use `docker service create`, "
-                "with `--mode replicated-job` for a command that runs once"},
+                "with `--mode replicated-job` for a command that runs once. For a Compose file, "
+                "run `edgeswarm stack deploy -c FILE NAME`"},
     Unsupported{"/containers/{...}",
                 "edgeswarm runs containers only as tasks of services; list them with "
                 "`docker service ps` or `docker node ps`"},

@@ -21,7 +21,7 @@ constexpr std::string_view kRegistryAdvice =
     "edgeswarm only pulls from registries; use Docker or skopeo for this";
 constexpr std::string_view kBuildAdvice =
     "building images is not supported; "
-    "build the image elsewhere and load it with `edgeswarm image load`";
+    "`edgeswarm stack deploy --build` has this machine's Docker or Podman do it";
 constexpr std::string_view kContainerAdvice =
     "containers run only as tasks of services; list them with `edgeswarm node ps`";
 constexpr std::string_view kStopAdvice = "use `edgeswarm service scale SERVICE=0`";
@@ -85,6 +85,8 @@ constexpr Habit kHabits[] = {
     {"service stats,compose stats", "stats SERVICE"},
     {"service edit,service set,edit,patch,set", "service update SERVICE"},
     {"service undo,service revert,rollout undo", "service rollback SERVICE"},
+    {"stack undo,stack revert", "stack rollback STACK"},
+    {"stack releases,rollout history", "stack history STACK"},
     {"describe", "service inspect --pretty SERVICE"},
     {"expose", "service update --publish-add PORT SERVICE"},
     {"delete", "service rm SERVICE"},

@@ -1,7 +1,7 @@
 #include "services/cli/backup/backup_file.h"
 
 #include "core/wire/codec.h"
-#include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/mirrors/archive_changes.h"
 
 namespace es::cli::backup {
 

@@ -155,7 +155,7 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
     if (keys.empty()) break;
     const Part part{PartKind::kImages, names.empty() ? "<none>" : joined_with(names, ", "), node.id,
                     node.description.hostname};
-    ES_TRY(os::SocketPair pipe, os::socket_pair(0));
+    ES_TRY(os::SocketPair pipe, os::socket_pair(os::Blocking::kYes));
     ImageCheck check(std::move(digests), std::move(pipe));
     ES_TRY(
         const std::string error,

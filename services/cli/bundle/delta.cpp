@@ -1,12 +1,8 @@
 #include "services/cli/bundle/delta.h"
 
-#include <fcntl.h>
-
 #include <algorithm>
 
 #include "platform/linux/layers/delta_writer.h"
-#include "platform/linux/os/file.h"
-#include "platform/linux/os/os_error.h"
 #include "services/cli/client/archive_upload.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
@@ -42,42 +38,29 @@ Status add_layers(const BundleFile& bundle, const Part& part, layers::DeltaBase&
   return {};
 }
 
-Status reopen(const Content& content, std::optional<layers::VerifiedSource>& archive) {
-  ES_TRY(os::FileHandle file, os::open_file(content.path, O_RDONLY));
-  archive.emplace(std::make_unique<layers::FilePart>(std::move(file)), content.part.digest,
-                  corrupt("it changed while it was read"));
-  return {};
-}
-
-Status write_delta(const layers::DeltaBase& base, int file, Content& content) {
-  std::optional<layers::VerifiedSource> archive;
-  ES_CHECK(reopen(content, archive));
-  ES_TRY(auto summaries, layers::summarize_layers(*archive));
-  ES_CHECK(reopen(content, archive));
-  layers::DeltaWriter writer(*archive, std::move(summaries), base);
+Status replace_by_delta(const layers::DeltaBase& base, Content& content) {
+  layers::VerifiedSource first_pass = content.read();
+  ES_TRY(auto summaries, layers::summarize_layers(first_pass));
+  layers::VerifiedSource second_pass = content.read();
+  layers::DeltaWriter writer(second_pass, std::move(summaries), base);
   layers::HashedSource delta(writer);
-  for (;;) {
-    ES_TRY(const std::string_view bytes, delta.next());
-    if (bytes.empty()) break;
-    if (!os::write_all(file, bytes)) return os::os_error("cannot write its delta (see TMPDIR)");
-  }
+  ES_TRY(os::FileHandle file, copy_to_temporary_file(delta));
   content.part.base_layers = base.used_layers();
   if (content.part.base_layers.empty()) return {};
   content.part.size_bytes = delta.bytes();
   content.part.digest = delta.digest();
-  content.path = "/proc/self/fd/" + std::to_string(file);
+  content.file = std::move(file);
   return {};
 }
 
 }  // namespace
 
-Result<std::vector<os::FileHandle>> make_deltas(const BundleFile& base,
-                                                std::vector<Content>& contents) {
+Status make_deltas(const BundleFile& base, std::vector<Content>& contents) {
   if (base.header().manifest.is_delta())
     return invalid(base.path() +
                    " is a delta bundle, which cannot be a base; create it again without --base, "
                    "and use that file");
-  std::vector<os::FileHandle> files;
+  bool has_any_base = false;
   for (Content& content : contents) {
     if (content.part.kind != PartKind::kImages) continue;
     layers::DeltaBase known;
@@ -88,11 +71,11 @@ Result<std::vector<os::FileHandle>> make_deltas(const BundleFile& base,
       ES_CHECK(add_layers(base, part, known));
     }
     if (!has_base) continue;
-    ES_TRY(files.emplace_back(), open_temporary_file());
-    if (const Status written = write_delta(known, files.back().get(), content); !written.ok())
+    has_any_base = true;
+    if (const Status written = replace_by_delta(known, content); !written.ok())
       return prefixed(content.part.name + ": ", written.error());
   }
-  if (!files.empty()) return files;
+  if (has_any_base) return {};
   return invalid(base.path() +
                  " has no images for the platforms of the new ones; leave out --base");
 }

@@ -12,10 +12,9 @@
 namespace es::cli::bundle {
 
 // Replaces each image archive in `contents` by a delta archive, if `base` has anything of it.
-// Returns the temporary files to which `contents` then refers. Errors: kInvalid if `base` is a
+// Errors: kInvalid if `base` is a
 // delta bundle, or has no images for the platforms of any archive; kCorrupt, kIo, kLimit.
-Result<std::vector<os::FileHandle>> make_deltas(const BundleFile& base,
-                                                std::vector<Content>& contents);
+Status make_deltas(const BundleFile& base, std::vector<Content>& contents);
 
 // Checks that the node has the layers that these parts of `bundle` rely on; null: all parts.
 // Errors: kPrecondition; those of the daemon.

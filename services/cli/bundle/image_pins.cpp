@@ -20,6 +20,7 @@ Status ImagePins::note_load(std::string_view response) {
     if (!text.starts_with(kLoaded)) continue;
     const std::string name = text.substr(kLoaded.size(), text.find('\n') - kLoaded.size());
     ES_TRY(std::string digest, own_digest(name));
+    std::erase(digests_[name], digest);
     digests_[name].push_back(std::move(digest));
   }
   return {};

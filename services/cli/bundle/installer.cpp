@@ -146,7 +146,9 @@ Status Installer::deploy(const Part& part) {
   for (compose::StackObject& object : objects) {
     if (object.kind == "service") pins_.pin(object.spec);
   }
-  return deploy_stack(console_, engine_, part.name, objects, {true, false, "never"});
+  ES_CHECK(deploy_stack(console_, engine_, part.name, objects,
+                        {true, false, "never", false, options_.endpoint}));
+  return {};
 }
 
 Status Installer::deploy_all(const std::vector<const Part*>& stacks) {

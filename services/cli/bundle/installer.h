@@ -14,6 +14,7 @@ using namespace es::bundle;
 struct InstallOptions {
   bool reapply = false;           // apply the bundle even if it is already applied
   bool is_system_daemon = false;  // see installed_program()
+  std::string endpoint;           // of the daemon
   std::string data_directory;     // used if the daemon does not answer
 };
 

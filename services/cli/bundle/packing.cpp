@@ -1,21 +1,23 @@
 #include "services/cli/bundle/packing.h"
 
-#include <elf.h>
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <algorithm>
 
-#include "platform/linux/layers/archive_reader.h"
+#include "core/base/printable.h"
+#include "core/base/text.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/bundle/programs.h"
+#include "services/cli/client/archive_upload.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/deployment.h"
-#include "services/images/image_config.h"
+#include "services/cli/stack/file_image.h"
+#include "services/images/reference.h"
 #include "services/json/json.h"
 
 namespace es::cli::bundle {
@@ -31,23 +33,56 @@ Content in_memory(PartKind kind, std::string name, std::string bytes) {
 
 // See elf(5). All three architectures are little-endian, and have an e_machine below 256.
 std::optional<Platform> platform_of_program(std::string_view program) {
-  if (!program.starts_with(ELFMAG) || program.size() < sizeof(Elf32_Ehdr)) return std::nullopt;
-  const auto machine = static_cast<unsigned char>(program[offsetof(Elf32_Ehdr, e_machine)]);
-  if (machine == EM_X86_64) return Platform{"amd64", "linux", ""};
-  if (machine == EM_AARCH64) return Platform{"arm64", "linux", ""};
-  return machine == EM_ARM ? std::optional(Platform{"arm", "linux", "v7"}) : std::nullopt;
+  constexpr size_t kMachineOffset = 18;
+  if (!program.starts_with("\177ELF") || program.size() <= kMachineOffset) return std::nullopt;
+  switch (static_cast<unsigned char>(program[kMachineOffset])) {
+    case 40:  // EM_ARM
+      return Platform{"arm", "linux", "v7"};
+    case 62:  // EM_X86_64
+      return Platform{"amd64", "linux", ""};
+    case 183:  // EM_AARCH64
+      return Platform{"arm64", "linux", ""};
+    default:
+      return std::nullopt;
+  }
+}
+
+Result<Content> pack_archive(const std::string& name, os::FileHandle file) {
+  layers::FilePart bytes{os::FileHandle(dup(file.get()))};
+  layers::HashedSource hashed(bytes);
+  ES_TRY(ArchiveContents images, read_archive_contents(hashed));
+  ES_CHECK(layers::skip_all(hashed));
+  Part part{PartKind::kImages, name, hashed.bytes(), hashed.digest(), images.platforms, {}};
+  return Content{std::move(part), std::move(file), {}, std::move(images)};
+}
+
+Result<Content> pack_bind_source(const compose::StackObject& source) {
+  ES_TRY(const auto archive, open_file_image(source.spec));
+  ES_TRY(os::FileHandle file, copy_to_temporary_file(*archive));
+  return pack_archive(source.name, std::move(file));
+}
+
+// Returns true if an archive has the image. Errors: see check_images_of_stacks().
+Result<bool> has_image(const std::vector<Content>& contents, const std::string& image) {
+  const images::RemoteName wanted = images::RemoteName::parse(image).value_or({});
+  std::string other;  // an archive with the name, but without the digest
+  for (const Content& content : contents) {
+    if (content.images.digests.contains(wanted.digest.empty() ? image : wanted.digest)) return true;
+    for (const std::string& name : content.images.names) {
+      const images::RemoteName one = images::RemoteName::parse(name).value_or({});
+      if (one.repository != wanted.repository || (!wanted.tag.empty() && one.tag != wanted.tag))
+        continue;
+      if (wanted.digest.empty()) return true;
+      other = content.part.name;
+    }
+  }
+  if (other.empty()) return false;
+  return invalid("the image in " + other + " lacks the digest of " + image +
+                 "; remove the digest, or make the archive with `skopeo copy --preserve-digests`");
 }
 
 Status append_content(int file, const std::string& path, const Content& content) {
-  std::unique_ptr<layers::ByteSource> source =
-      std::make_unique<layers::StringSource>(content.bytes);
-  if (!content.path.empty()) {
-    ES_TRY(os::FileHandle from, os::open_file(content.path, O_RDONLY));
-    source = std::make_unique<layers::FilePart>(std::move(from));
-  }
-  layers::VerifiedSource verified(std::move(source), content.part.digest,
-                                  corrupt(content.path + " changed while it was read"));
-  for (;;) {
+  for (layers::VerifiedSource verified = content.read();;) {
     ES_TRY(const std::string_view chunk, verified.next());
     if (chunk.empty()) return {};
     if (!os::write_all(file, chunk)) return os::os_error("cannot write " + path);
@@ -64,26 +99,22 @@ Status write_and_sync(const std::string& path, const std::string& header,
 
 }  // namespace
 
+layers::VerifiedSource Content::read() const {
+  std::unique_ptr<layers::ByteSource> source = std::make_unique<layers::StringSource>(bytes);
+  if (file) {
+    lseek(file.get(), 0, SEEK_SET);
+    source = std::make_unique<layers::FilePart>(os::FileHandle(dup(file.get())));
+  }
+  return {std::move(source), part.digest, corrupt(part.name + " changed while it was read")};
+}
+
 Result<Content> pack_images(const std::string& path) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
-  layers::FilePart bytes(std::move(file));
-  layers::HashedSource hashed(bytes);
-  std::vector<Platform> platforms;
-  Status scanned =
-      layers::scan_archive(hashed, images::kMaxConfigBytes, [&](const std::string& text) {
-        const Platform platform = images::read_image_config(text).value_or({}).platform;
-        // Attestations have the form of images, for "unknown/unknown".
-        if (platform.os == "linux" && std::ranges::count(platforms, platform) == 0)
-          platforms.push_back(platform);
-      });
-  if (scanned.ok()) scanned = layers::skip_all(hashed);
-  if (!scanned.ok()) return prefixed(path + ": ", scanned.error());
-  if (platforms.empty())
+  Result<Content> content = pack_archive(file_name(path), std::move(file));
+  if (!content.ok()) return prefixed(path + ": ", content.error());
+  if (content->part.platforms.empty())
     return invalid(path + " contains no image for Linux; make it with `docker save` or skopeo");
-  return Content{
-      {PartKind::kImages, file_name(path), hashed.bytes(), hashed.digest(), platforms, {}},
-      path,
-      {}};
+  return content;
 }
 
 Result<Content> pack_program(const std::string& path) {
@@ -111,10 +142,11 @@ Result<Content> pack_crun(const std::string& path, const std::vector<Content>& c
   return invalid(path + " is not a program for the processor of any --program");
 }
 
-Result<Content> pack_stack(const Console& console, const std::string& name,
-                           const std::vector<std::string>& files) {
+Status pack_stack(const Console& console, const std::string& name,
+                  const std::vector<std::string>& files, bool replaces_files,
+                  std::vector<Content>& contents) {
   ES_TRY(compose::Project project, compose::load_project(files, name));
-  ES_TRY(const auto objects, plan_with_warnings(console, project));
+  ES_TRY(const auto objects, plan_with_warnings(console, project, replaces_files));
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null())
@@ -123,6 +155,11 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
                      "mark this one as external, and create it with `edgeswarm secret create`");
     if (one.kind == kBindKind && one.spec.contains("Error"))
       return invalid(one.location + text_at(one.spec, "/Error"));
+    if (one.kind == kBindKind && one.spec.contains("Image")) {
+      Result<Content> image = pack_bind_source(one);
+      if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
+      contents.push_back(std::move(*image));
+    }
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;
     packed["Name"] = one.name;
@@ -133,7 +170,27 @@ Result<Content> pack_stack(const Console& console, const std::string& name,
     return Error{
         Errc::kLimit,
         "stack " + name + " has more than 4 MiB with its configs and the files that it mounts"};
-  return in_memory(PartKind::kStack, name, std::move(text));
+  contents.push_back(in_memory(PartKind::kStack, name, std::move(text)));
+  std::ranges::copy_if(objects, std::back_inserter(contents.back().services),
+                       [](const compose::StackObject& one) { return one.kind == "service"; });
+  return {};
+}
+
+Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents) {
+  for (const Content& stack : contents) {
+    for (const compose::StackObject& service : stack.services) {
+      const std::string image = text_at(service.spec, "/TaskTemplate/ContainerSpec/Image");
+      Result<bool> is_there = has_image(contents, image);
+      if (!is_there.ok()) return prefixed(service.location, is_there.error());
+      for (const Json& name : json::member(service.spec, compose::kBuiltImagesMember))
+        *is_there = *is_there || has_image(contents, text_of(name)).value_or(false);
+      if (*is_there) continue;
+      console.err(one_line("WARNING: " + service.location + "the bundle does not contain " + image +
+                           ", so the nodes must have it already, or reach its registry") +
+                  "\n");
+    }
+  }
+  return {};
 }
 
 Status write_bundle(const std::string& path, Manifest manifest,

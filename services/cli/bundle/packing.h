@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "services/bundle/manifest.h"
+#include "services/cli/client/archive_contents.h"
+#include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
 
 namespace es::cli::bundle {
@@ -16,8 +18,13 @@ constexpr size_t kMaxStackBytes = 4 << 20;
 
 struct Content {
   Part part;
-  std::string path;  // of the file that has its bytes; empty: `bytes` has them
+  os::FileHandle file;  // empty: `bytes` has them
   std::string bytes;
+  ArchiveContents images = {};                      // of an archive
+  std::vector<compose::StackObject> services = {};  // of a stack
+
+  // Reads from the start, and ends with kCorrupt if the file has changed. Use one reader at a time.
+  layers::VerifiedSource read() const;
 };
 
 // Packs an image archive in a format that `edgeswarm image load` accepts.
@@ -27,9 +34,14 @@ Result<Content> pack_program(const std::string& path);
 // Packs crun. Errors: kInvalid unless `contents` has an edgeswarm for the same architecture.
 Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents);
 // Packs the compose files of a stack. Resolves variables and reads configs now, so that a board
-// needs no other file. Prints warnings.
-Result<Content> pack_stack(const Console& console, const std::string& name,
-                           const std::vector<std::string>& files);
+// needs no other file. Appends the stack to `contents`, and an archive for each large bind source.
+// Prints warnings.
+Status pack_stack(const Console& console, const std::string& name,
+                  const std::vector<std::string>& files, bool replaces_files,
+                  std::vector<Content>& contents);
+// Warns of each image of a service that no archive has. Errors: kInvalid if an archive has it, but
+// not with the digest that the service names.
+Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents);
 
 // Writes and signs the bundle, and replaces `path` atomically and durably. Adds the parts of
 // `contents` to `manifest`.

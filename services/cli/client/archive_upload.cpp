@@ -10,11 +10,11 @@
 #include "platform/linux/layers/delta_writer.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/client/archive_contents.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/client/engine_client.h"
-#include "services/images/image_config.h"
 
 namespace es::cli {
 
@@ -27,11 +27,15 @@ constexpr size_t kMaxNamesInQuery = 16;
 Result<bool> is_served_by_edgeswarm(const std::string& endpoint) {
   ES_TRY(const os::FileHandle socket, connect_endpoint(endpoint));
   if (is_ssh_endpoint(endpoint)) return false;
+#ifndef ES_CLIENT
   ucred peer{};
   socklen_t size = sizeof peer;
   getsockopt(socket.get(), SOL_SOCKET, SO_PEERCRED, &peer, &size);
   const std::string path = "/proc/" + std::to_string(peer.pid) + "/comm";
   return os::read_small_file(path).value_or("").starts_with("edgeswarm");
+#else
+  return false;
+#endif
 }
 
 class ArchiveUpload {
@@ -48,7 +52,6 @@ class ArchiveUpload {
   Result<http::Response> send(layers::ByteSource* source) const;
   Result<http::Response> copy_pipe();
   layers::FilePart rewind() const;
-  void read_document(const std::string& text);
   Result<std::vector<layers::LayerSummary>> plan_delta(layers::DeltaBase& base);
 
   const std::string& endpoint_;
@@ -57,7 +60,6 @@ class ArchiveUpload {
   off_t start_ = 0;  // of the archive in its file
   bool is_local_ = false;
   Parameters names_;
-  std::string diff_ids_;  // of all images, without separators
 };
 
 // Null: sends `archive_` from its position. Each request has its own connection, because the daemon
@@ -76,24 +78,6 @@ layers::FilePart ArchiveUpload::rewind() const {
   return layers::FilePart(os::FileHandle(dup(archive_)));
 }
 
-// Finds the names in manifest.json and index.json, and the layers in configurations.
-void ArchiveUpload::read_document(const std::string& text) {
-  const auto add_name = [this](const std::string& name) {
-    if (!name.empty() && name.size() < 256 && names_.size() < kMaxNamesInQuery)
-      names_.emplace_back("names", name);
-  };
-  const Json document = json::parse(text).value_or({});
-  for (const Json& image : document) {
-    for (const Json& name : json::member(image, "RepoTags")) add_name(text_of(name));
-  }
-  for (const Json& descriptor : json::member(document, "manifests")) {
-    const std::string name = text_at(descriptor, "/annotations/io.containerd.image.name");
-    add_name(name.empty() ? text_at(descriptor, "/annotations/org.opencontainers.image.ref.name")
-                          : name);
-  }
-  for (const Json& diff_id : value_at(document, "/rootfs/diff_ids")) diff_ids_ += text_of(diff_id);
-}
-
 // Has no timeout: the node may have to copy a base, and to read all its layers.
 Result<Json> ArchiveUpload::ask(Parameters parameters) const {
   parameters.insert(parameters.end(), names_.begin(), names_.end());
@@ -107,14 +91,16 @@ Result<Json> ArchiveUpload::ask(Parameters parameters) const {
 // Fails if the archive is to be sent unchanged. The daemon then reports what is wrong with it.
 Result<std::vector<layers::LayerSummary>> ArchiveUpload::plan_delta(layers::DeltaBase& base) {
   layers::FilePart documents = rewind();
-  ES_CHECK(layers::scan_archive(documents, images::kMaxConfigBytes,
-                                [this](const std::string& text) { read_document(text); }));
+  ES_TRY(const ArchiveContents contents, read_archive_contents(documents));
+  for (const std::string& name : contents.names) {
+    if (name.size() < 256 && names_.size() < kMaxNamesInQuery) names_.emplace_back("names", name);
+  }
   // Without a network in between, a delta saves only card writes, and only for an update.
   if (is_local_) {
     ES_TRY(const Json listed, ask({}));
     bool is_update = flag_at(listed, "/HasBase");
     for (const Json& diff_id : value_at(listed, "/Layers"))
-      is_update = is_update || diff_ids_.find(text_of(diff_id)) != diff_ids_.npos;
+      is_update = is_update || contents.diff_ids.contains(text_of(diff_id));
     if (!is_update) return not_found("no base");
   }
   ES_TRY(const Json inventory, ask({{"chunks", "1"}, {"copy", is_local_ ? "" : "1"}}));
@@ -191,6 +177,30 @@ Result<os::FileHandle> open_temporary_file() {
   if (!file) return os::os_error("cannot create a file in " + directory + " (see TMPDIR)");
   unlink(path.c_str());
   return file;
+}
+
+Result<os::FileHandle> copy_to_temporary_file(layers::ByteSource& source) {
+  ES_TRY(os::FileHandle file, open_temporary_file());
+  for (;;) {
+    ES_TRY(const std::string_view bytes, source.next());
+    if (bytes.empty()) break;
+    if (!os::write_all(file.get(), bytes))
+      return os::os_error("cannot write a temporary file (see TMPDIR)");
+  }
+  lseek(file.get(), 0, SEEK_SET);
+  return file;
+}
+
+// On a board, a copy would cost card writes and save nothing.
+Result<http::Response> upload_archive(const std::string& endpoint, layers::ByteSource& archive,
+                                      http::ClientRequest request) {
+  ES_TRY(const bool is_local, is_served_by_edgeswarm(endpoint));
+  if (is_local) {
+    request.upload = [&archive] { return archive.next(); };
+    return EngineClient(endpoint).request(std::move(request));
+  }
+  ES_TRY(const os::FileHandle copy, copy_to_temporary_file(archive));
+  return upload_archive(endpoint, copy.get(), std::move(request));
 }
 
 Result<http::Response> upload_archive(const std::string& endpoint, int archive,

@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/blocking_socket.h"
 #include "platform/linux/os/socket_pair.h"
+#include "services/cli/remote/board_selection.h"
 #include "services/http/listen_socket.h"
 
 namespace es::cli {
@@ -30,9 +31,11 @@ Error explain_socket_error(const std::string& path) {
   if (::stat(path.c_str(), &file_status) != 0) {
     if (errno == EACCES)
       return unavailable("permission denied for unix://" + path + ": run this command with sudo");
-    return unavailable(where +
-                       ": no such socket; start `edgeswarm daemon`, "
-                       "or select another socket with -H or --run-dir");
+    return unavailable(where + ": no such socket; on a board, start `edgeswarm daemon`" +
+                       (path == kDefaultSocket
+                            ? "; on a laptop, add the first board with `edgeswarm node add "
+                              "USER@HOST`, or select a context with `edgeswarm context use`"
+                            : ", or select another socket with -H or --run-dir"));
   }
   if (::access(path.c_str(), W_OK) != 0) {
     return unavailable("permission denied for unix://" + path +
@@ -67,6 +70,11 @@ std::string endpoint_url(const std::string& endpoint) {
 // Over ssh, only an answer shows that the login has worked. The ping travels with the command, so
 // it costs no round trip of its own.
 Result<os::FileHandle> connect_endpoint(const std::string& endpoint) {
+  if (endpoint.starts_with(kContextScheme)) {
+    ES_TRY(const SelectedBoard board, find_manager(endpoint.substr(kContextScheme.size())));
+    if (!board.refusal.empty()) return unavailable(board.refusal);
+    return connect_endpoint(board.endpoint);
+  }
   if (!is_ssh_endpoint(endpoint)) return connect_local(endpoint);
   ES_TRY(PendingConnection pending, PendingConnection::start(endpoint, true));
   for (;;) {
@@ -82,7 +90,7 @@ Result<PendingConnection> PendingConnection::start(const std::string& endpoint, 
   pending.endpoint_ = endpoint;
   if (is_ssh_endpoint(endpoint)) {
     ES_TRY(const SshUrl url, SshUrl::parse(endpoint));
-    ES_TRY(os::SocketPair pair, os::socket_pair(0));
+    ES_TRY(os::SocketPair pair, os::socket_pair(os::Blocking::kYes));
     pending.socket_ = std::move(pair.near);
     const std::string command = "edgeswarm system dial-stdio" +
                                 (url.socket.empty() ? "" : " -H " + endpoint_url(url.socket));

@@ -11,6 +11,10 @@
 
 namespace es::cli {
 
+// An endpoint with this prefix and the name of a context is whichever of its managers answers. Users
+// cannot write it.
+constexpr std::string_view kContextScheme = "context://";
+
 // Converts unix://PATH or ssh://…, as users write them, to an endpoint. Errors: kInvalid.
 Result<std::string> parse_endpoint(const std::string& url);
 // The inverse of parse_endpoint().

@@ -1,9 +1,5 @@
 #include "services/cli/client/ssh_process.h"
 
-#include <fcntl.h>
-#include <signal.h>
-#include <spawn.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,7 +10,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
-#include "platform/linux/os/os_error.h"
+#include "services/cli/client/local_program.h"
 
 namespace es::cli {
 
@@ -50,43 +46,11 @@ std::vector<std::string> ssh_arguments(const SshUrl& url, std::vector<std::strin
   return words;
 }
 
-// The child stays in this process group, so that it can ask at the terminal, and gets Ctrl-C.
 Result<int> spawn_ssh(const std::vector<std::string>& arguments, int input, int output,
                       int errors) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  int number = 0;
-  for (const int file : {input, output, errors}) {
-    if (file < 0) posix_spawn_file_actions_addopen(&actions, number, "/dev/null", O_RDWR, 0);
-    if (file >= 0 && file != number) posix_spawn_file_actions_adddup2(&actions, file, number);
-    ++number;
-  }
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-  std::vector<char*> argv;
-  for (const std::string& argument : arguments) argv.push_back(const_cast<char*>(argument.c_str()));
-  argv.push_back(nullptr);
-
-  pid_t pid = 0;
-  const int error = posix_spawnp(&pid, argv[0], &actions, &attributes, argv.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  if (error == ENOENT)
-    return unavailable("cannot find ssh in $PATH; install the package openssh-client");
-  if (error != 0) return os::os_error("cannot execute ssh", error);
-  return static_cast<int>(pid);
-}
-
-int wait_for_ssh(int pid) {
-  int status = 0;
-  while (waitpid(pid, &status, 0) < 0) {
-    if (errno != EINTR) return kExitSshFailed;
-  }
-  return WIFEXITED(status) ? WEXITSTATUS(status) : kExitSshFailed;
+  Result<int> pid = spawn_program(arguments, input, output, errors);
+  if (pid.ok() || pid.error().code != Errc::kNotFound) return pid;
+  return unavailable("cannot find ssh in $PATH; install the package openssh-client");
 }
 
 // A connection is only a socket, so nothing owns its process. Each call collects the processes of
@@ -105,8 +69,8 @@ Result<SshProcess> SshProcess::start(const SshUrl& url, const std::string& comma
                                      const SshOptions& options) {
   std::vector<std::string> words{
       options.has_terminal ? "-qt" : "-T", "-oControlMaster=auto", "-oControlPersist=60",
-      // A board without power refuses nothing and closes nothing: give up after 10 s and 20 s.
-      "-oConnectTimeout=10", "-oServerAliveInterval=5", "-oServerAliveCountMax=4",
+      // A board without power refuses nothing and closes nothing: give up after 10 s.
+      "-oConnectTimeout=10", "-oServerAliveInterval=2", "-oServerAliveCountMax=4",
       // What the user has configured for interactive logins.
       "-oClearAllForwardings=yes", "-oForwardAgent=no", "-oForwardX11=no", "-oRemoteCommand=none",
       "-oPermitLocalCommand=no"};
@@ -116,7 +80,7 @@ Result<SshProcess> SshProcess::start(const SshUrl& url, const std::string& comma
 
   SshProcess process(url);
   // Not a pipe: nobody reads it while the command runs.
-  if (!options.shows_errors) process.errors_ = os::FileHandle(memfd_create("ssh", MFD_CLOEXEC));
+  if (!options.shows_errors) process.errors_ = os::open_memory_file();
   ES_TRY(process.pid_, spawn_ssh(words, options.input, options.output,
                                  options.shows_errors ? STDERR_FILENO : process.errors_.get()));
   return process;
@@ -128,7 +92,7 @@ SshProcess::~SshProcess() {
 
 int SshProcess::wait() {
   ES_ASSERT(pid_ != 0);
-  return wait_for_ssh(std::exchange(pid_, 0));
+  return wait_for_program(std::exchange(pid_, 0));
 }
 
 Error SshProcess::failure(int exit_code) const {
@@ -164,7 +128,7 @@ Error SshProcess::failure(int exit_code) const {
 
 void end_shared_login(const SshUrl& url) {
   const auto pid = spawn_ssh(ssh_arguments(url, {"-O", "stop"}), -1, -1, -1);
-  if (pid.ok()) wait_for_ssh(*pid);
+  if (pid.ok()) wait_for_program(*pid);
 }
 
 }  // namespace es::cli

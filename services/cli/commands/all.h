@@ -81,6 +81,8 @@ Result<int> swarm_unlock_key(Call& call);
 
 Result<int> stack_deploy(Call& call);
 Result<int> stack_config(Call& call);
+Result<int> stack_history(Call& call);
+Result<int> stack_rollback(Call& call);
 Result<int> stack_ls(Call& call);
 Result<int> stack_ps(Call& call);
 Result<int> stack_rm(Call& call);

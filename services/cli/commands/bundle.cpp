@@ -18,6 +18,7 @@
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/table.h"
 #include "services/cli/remote/run_on_board.h"
+#include "services/cli/stack/bind_sources.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {
@@ -105,6 +106,7 @@ Result<int> bundle_create(Call& call) {
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
   std::string key_file;
   std::string base_file;
+  bool replaces_files = false;
   std::vector<std::string> archives;
   std::vector<std::string> programs;
   std::vector<std::string> cruns;
@@ -126,6 +128,7 @@ Result<int> bundle_create(Call& call) {
                  stacks[stack.key].push_back(stack.value);
                  return {};
                });
+  syntax.flag(replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
                [&manifest](const std::string& text) {
@@ -143,22 +146,21 @@ Result<int> bundle_create(Call& call) {
   if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
   if (archives.empty() && programs.empty() && stacks.empty())
     return syntax.usage_error("the bundle would be empty; use --images, --stack or --program");
-  if (!base_file.empty() && archives.empty())
+  if (!base_file.empty() && archives.empty() && stacks.empty())
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   std::vector<bundle::Content> contents;
-  for (const auto& [name, files] : stacks) {
-    ES_TRY(contents.emplace_back(), bundle::pack_stack(call.console, name, files));
-  }
+  for (const auto& [name, files] : stacks)
+    ES_CHECK(bundle::pack_stack(call.console, name, files, replaces_files, contents));
   ES_CHECK(add_programs(programs, cruns, contents));
   for (const std::string& path : archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
   }
-  std::vector<os::FileHandle> deltas;
+  ES_CHECK(bundle::check_images_of_stacks(call.console, contents));
   if (!base_file.empty()) {
     ES_TRY(const auto base, bundle::BundleFile::open(base_file));
-    ES_TRY(deltas, bundle::make_deltas(base, contents));
+    ES_CHECK(bundle::make_deltas(base, contents));
     manifest.base = base.header().manifest.title();
   }
   ES_CHECK(bundle::write_bundle(paths[0], std::move(manifest), contents, key));
@@ -207,6 +209,7 @@ Result<int> bundle_apply(Call& call) {
   options.is_system_daemon = call.endpoint == kDefaultSocket;
   options.data_directory = settings.data_dir;
   use_configured_socket(call, settings);
+  options.endpoint = call.endpoint;
   EngineClient engine(call.endpoint);
   ES_CHECK(bundle::install(call.console, engine, file, options));
   return kExitSuccess;

@@ -8,9 +8,26 @@
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
+#include "services/cli/progress/wait.h"
 #include "services/json/json.h"
 
 namespace es::cli {
+
+namespace {
+
+// Restarts the running tasks that `name` means, on any node. Those of a service take turns.
+Status restart_tasks(const Call& call, EngineClient& engine, const std::string& name,
+                     const std::string& parameters, bool is_service) {
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
+  for (const TaskTarget& task : tasks) {
+    ES_CHECK(task.client("exec").follow("POST", task.path() + "/restart" + parameters,
+                                        [](const Json&) { return Status(); }));
+    if (is_service) ES_CHECK(wait_until_converged(call.console, engine, name, true));
+  }
+  return {};
+}
+
+}  // namespace
 
 Result<int> container_ls(Call& call) {
   const auto row_of = [](const Json& one) -> std::vector<std::string> {
@@ -57,7 +74,7 @@ Result<int> container_stop_kill_wait(Call& call) {
   std::string signal;
   std::string timeout;
   std::vector<std::string> names;
-  Syntax syntax(call, {verb + " 3kx9"});
+  Syntax syntax(call, {verb + (verb == "restart" ? " web" : " 3kx9")});
   if (verb != "wait")
     syntax.text(signal, "s,signal", "SIGNAL",
                 verb == "kill" ? "Signal to send (default KILL)"
@@ -71,13 +88,24 @@ Result<int> container_stop_kill_wait(Call& call) {
   EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
     std::string result = name;
-    ES_CHECK(engine.follow("POST",
-                           "/containers/" + path_escape(name) + "/" + verb +
-                               query({{"signal", signal}, {"t", timeout}}),
-                           [&](const Json& end) {
-                             result = std::to_string(number_at(end, "/StatusCode"));
-                             return Status();
-                           }));
+    const std::string parameters = query({{"signal", signal}, {"t", timeout}});
+    const bool is_service =
+        verb == "restart" &&
+        text_at(engine.get("/services/" + path_escape(name)).value_or({}), "/Spec/Name") == name;
+    const auto note_exit = [&](const Json& end) {
+      result = std::to_string(number_at(end, "/StatusCode"));
+      return Status();
+    };
+    const Status done =
+        is_service
+            ? restart_tasks(call, engine, name, parameters, true)
+            : engine.follow("POST", "/containers/" + path_escape(name) + "/" + verb + parameters,
+                            note_exit);
+    if (!done.ok()) {
+      const bool may_be_elsewhere = verb == "restart" && done.error().code == Errc::kNotFound;
+      if (!may_be_elsewhere || !find_tasks(call.endpoint, name).ok()) return done;
+      ES_CHECK(restart_tasks(call, engine, name, parameters, false));
+    }
     call.console.out(result + "\n");
     return {};
   });

@@ -2,8 +2,8 @@
 #include <signal.h>
 
 #include "core/base/text.h"
+#include "platform/linux/layers/packed_tree.h"
 #include "platform/linux/layers/rooted_dir.h"
-#include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
@@ -119,12 +119,13 @@ Status copy_to_container(EngineClient& engine, const CopyLocation& from, const C
   const bool is_directory = from.path == "-" || to.path.ends_with('/') ||
                             engine.request(to.request("HEAD", to.path + "/")).ok();
   http::ClientRequest request = to.request("PUT", is_directory ? to.path : to.parent());
-  std::optional<layers::TreeArchive> archive;
+  std::optional<layers::PackedTree> archive;
   if (from.path == "-") {
     request.upload_fd = STDIN_FILENO;
   } else {
-    ES_TRY(os::FileHandle top, os::open_file(from.path, O_PATH | O_NOFOLLOW));
-    archive.emplace(std::move(top), (is_directory ? from : to).name());
+    if (struct stat info{}; lstat(from.path.c_str(), &info) != 0)
+      return os::os_error("cannot open " + from.path);
+    archive.emplace(layers::SortedWalk::exact(from.path), true, (is_directory ? from : to).name());
     request.upload = [&archive] { return archive->next(); };
   }
   ES_CHECK(engine.request(std::move(request)));

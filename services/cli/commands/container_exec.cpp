@@ -1,7 +1,7 @@
 #include <signal.h>
-#include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "platform/linux/os/socket_pair.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
@@ -17,6 +17,20 @@
 namespace es::cli {
 
 namespace {
+
+// Returns a socket that receives a byte for each SIGWINCH, for the rest of the process's life.
+int watch_terminal_size() {
+  static const os::SocketPair ends = os::socket_pair().value();
+  struct sigaction action{};
+  action.sa_flags = SA_RESTART;
+  action.sa_handler = [](int) {
+    const int saved = errno;
+    send(ends.far.get(), "", 1, 0);
+    errno = saved;
+  };
+  sigaction(SIGWINCH, &action, nullptr);
+  return ends.near.get();
+}
 
 struct ExecSession {
   const Console& console;
@@ -36,11 +50,6 @@ struct ExecSession {
   }
 
   Status run(int socket) {
-    sigset_t signals;
-    sigemptyset(&signals);
-    sigaddset(&signals, SIGWINCH);
-    sigprocmask(SIG_BLOCK, &signals, nullptr);
-    const os::FileHandle resized(has_terminal ? signalfd(-1, &signals, SFD_CLOEXEC) : -1);
     std::optional<TerminalMode> raw;
     if (has_terminal && has_input && raw_mode) raw.emplace(TerminalMode::Kind::kRaw);
     const auto print = [this](const StreamFrame& frame) {
@@ -56,7 +65,7 @@ struct ExecSession {
       resize();
       return Status();
     };
-    return pump({{resized.get(), -1, on_signal},
+    return pump({{has_terminal ? watch_terminal_size() : -1, -1, on_signal},
                  {has_input ? STDIN_FILENO : -1, socket},
                  {socket, -1, on_output}});
   }

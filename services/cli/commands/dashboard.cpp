@@ -10,6 +10,7 @@
 #include "services/cli/dashboard/log_proxy.h"
 #include "services/cli/dashboard/page.h"
 #include "services/cli/dashboard/poller.h"
+#include "services/cli/remote/failover.h"
 #include "services/http/server.h"
 
 namespace es::cli {
@@ -92,6 +93,7 @@ Result<int> dashboard(Call& call) {
               "Keep the token in this file, so that the address outlasts a restart");
   if (const auto code = syntax.parse()) return *code;
 
+  use_any_manager(call);
   EngineClient engine(call.endpoint);
   ES_CHECK(engine.get("/edgeswarm/v1/overview/local"));  // fail early, while the user looks
   ES_TRY(const std::string token, dashboard_token(token_file));

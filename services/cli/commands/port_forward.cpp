@@ -6,10 +6,12 @@
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/readable.h"
+#include "platform/linux/os/portable.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/pump.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/remote/failover.h"
 #include "services/http/listen_socket.h"
 
 namespace es::cli {
@@ -46,6 +48,7 @@ Result<int> port_forward(Call& call) {
 
   // Fails early for a wrong name. It does not try the port: some programs serve only one client.
   ES_TRY(const auto tasks, find_tasks(call.endpoint, words[0]));
+  use_any_manager(call);
   local.port = static_cast<uint16_t>(local_port);
   auto listener = http::listen_tcp(local);
   if (!listener.ok())
@@ -63,7 +66,7 @@ Result<int> port_forward(Call& call) {
   };
   const loop::Readable clients(loop, std::move(*listener), [&] {
     const auto client = std::make_shared<os::FileHandle>(
-        accept4(clients.file().get(), nullptr, nullptr, SOCK_CLOEXEC));
+        os::adopt(accept(clients.file().get(), nullptr, nullptr), os::Blocking::kYes));
     if (!*client) return;
     if (jobs.count() == kMaxForwardedConnections)
       return report(Error{Errc::kLimit, "a client was refused: 64 connections are open"});

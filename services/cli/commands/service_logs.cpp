@@ -1,5 +1,6 @@
 
 #include <array>
+#include <map>
 #include <optional>
 
 #include "core/base/printable.h"
@@ -8,10 +9,13 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
+#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/logs/stream_decoder.h"
 #include "services/cli/logs/task_prefix.h"
+#include "services/cli/remote/failover.h"
 #include "services/json/json.h"
+#include "services/json/time_text.h"
 
 namespace es::cli {
 
@@ -55,10 +59,52 @@ Result<LogSource> stack_source(EngineClient&, const std::string& name) {
   return LogSource{"/edgeswarm/v1/stacks/" + path_escape(name)};
 }
 
-Result<LogSource> find_container(EngineClient& engine, const std::string& name) {
-  ES_TRY(const Json found, engine.get("/containers/" + path_escape(name) + "/json"));
-  return LogSource{"/containers/" + text_at(found, "/Id"), flag_at(found, "/Config/Tty")};
+// Like `exec`, it takes a service first, then a container of this node, and then a task on any node.
+Result<LogSource> find_any_source(const Call& call, EngineClient& engine, const std::string& name) {
+  if (text_at(engine.get("/services/" + path_escape(name)).value_or({}), "/Spec/Name") == name)
+    return find_source(engine, name);
+  const auto found = engine.get("/containers/" + path_escape(name) + "/json");
+  if (found.ok())
+    return LogSource{"/containers/" + text_at(*found, "/Id"), flag_at(*found, "/Config/Tty")};
+  const auto tasks = find_tasks(call.endpoint, name);
+  auto source = find_source(engine, tasks.ok() ? tasks->front().id : name);
+  return source.ok() ? source : found.error();
 }
+
+// Lets a stream that another manager continues leave out the lines that were shown. The clocks of
+// the nodes differ, so each task has a time of its own.
+class LogPosition {
+ public:
+  // `start`: when the first stream began, by the manager's clock.
+  explicit LogPosition(WallTime start) : start_(start) {}
+
+  bool is_new(const LogLine& line) {
+    const WallTime time = json::parse_rfc3339(line.time).value_or(WallTime{INT64_MAX});
+    const std::string task = line.detail("com.docker.swarm.task.id");
+    if (resumed_after_) {
+      const auto shown = resumed_after_->find(task);
+      if (time <= (shown == resumed_after_->end() ? start_ : shown->second)) return false;
+    }
+    if (last_.size() == kMaxTasks && !last_.contains(task)) last_.erase(last_.begin());
+    last_[task] = time;
+    return true;
+  }
+
+  // Returns the time from which the next stream must begin.
+  WallTime resume() {
+    resumed_after_ = last_;
+    WallTime since = start_;
+    for (const auto& [task, time] : last_) since = std::min(since, time);
+    return since;
+  }
+
+ private:
+  static constexpr size_t kMaxTasks = 10'000;
+
+  WallTime start_;
+  std::map<std::string, WallTime> last_;
+  std::optional<std::map<std::string, WallTime>> resumed_after_;
+};
 
 // Returns the details that do not identify the task: the container's labels.
 std::string shown_details(const LogLine& line) {
@@ -74,26 +120,31 @@ void print_frame(const Console& console, const StreamFrame& frame, const std::st
   (frame.from_stderr ? console.err : console.out)(text);
 }
 
+// `position`: null unless another manager may continue the stream.
 Status stream_logs(const Console& console, EngineClient& engine, EngineClient& names,
-                   const LogSource& source, const LogsOptions& options) {
+                   const LogSource& source, const LogsOptions& options, LogPosition* position) {
+  const bool has_details = !options.raw || position != nullptr;
+  const bool has_time = options.timestamps || position != nullptr;
   TaskPrefix prefix(names, options.prefix, source.slot_width);
   StreamDecoder decoder;
   Status failure;
   // For standard output and standard error: the task whose last line has not ended
   std::array<std::optional<std::string>, 2> open_lines;
   const auto on_frame = [&](const StreamFrame& frame) -> Status {
-    if (options.raw) {
+    if (!has_details) {
       print_frame(console, frame, std::string(frame.text));
       return {};
     }
-    ES_TRY(const LogLine line, parse_log_line(frame.text, options.timestamps));
+    ES_TRY(const LogLine line, parse_log_line(frame.text, has_time));
+    if (position != nullptr && !position->is_new(line)) return {};
     std::string text(line.text);
     std::optional<std::string>& open_line = open_lines[frame.from_stderr ? 1 : 0];
     const std::string task = line.detail("com.docker.swarm.task.id");
     if (open_line != task) {
       if (open_line) print_frame(console, frame, "\n");
-      text = (line.time.empty() ? "" : std::string(line.time) + " ") + prefix.of(line) +
-             (options.details ? shown_details(line) : "") + text;
+      text = (options.timestamps ? std::string(line.time) + " " : "") +
+             (options.raw ? "" : prefix.of(line)) + (options.details ? shown_details(line) : "") +
+             text;
     }
     open_line = text.ends_with('\n') ? std::nullopt : std::optional(task);
     print_frame(console, frame, text);
@@ -106,8 +157,8 @@ Status stream_logs(const Console& console, EngineClient& engine, EngineClient& n
                           {"follow", options.follow ? "1" : ""},
                           {"tail", options.tail},
                           {"since", options.since},
-                          {"timestamps", options.timestamps ? "1" : ""},
-                          {"details", options.raw ? "" : "1"}});
+                          {"timestamps", has_time ? "1" : ""},
+                          {"details", has_details ? "1" : ""}});
   request.on_body = [&](std::string_view bytes) {
     if (source.has_terminal) {  // output of a terminal has no frames
       console.out(bytes);
@@ -120,6 +171,26 @@ Status stream_logs(const Console& console, EngineClient& engine, EngineClient& n
   return failure;
 }
 
+// The output of a terminal has no times, so another manager continues at its end.
+Status follow_logs(Call& call, const LogSource& source, LogsOptions options) {
+  use_any_manager(call);
+  ES_TRY(const Json info, EngineClient(call.endpoint).get("/info"));
+  LogPosition position(time_at(info, "/SystemTime"));
+  return follow_across_managers(call, [&] {
+    EngineClient engine = reading_client(call);
+    EngineClient for_names(call.endpoint);
+    for_names.set_accepts_stale(true);
+    Status ended = stream_logs(call.console, engine, for_names, source, options,
+                               source.has_terminal ? nullptr : &position);
+    options.since = json::rfc3339(position.resume());
+    options.tail = source.has_terminal ? "0" : "all";
+    if (!ended.ok()) return ended;
+    // A daemon that stops ends its streams in order.
+    const auto alive = engine.get("/version");
+    return alive.ok() ? ended : Status(alive.error());
+  });
+}
+
 }  // namespace
 
 Result<int> service_logs(Call& call) {
@@ -128,10 +199,9 @@ Result<int> service_logs(Call& call) {
   const bool is_container = call.command.group() == "container";
   const std::string command(call.command.name);
   const bool is_stack = call.command.group() == "stack";
-  const std::string name = is_container ? " 3kx9" : is_stack ? " shop" : " web";
+  const std::string name = is_stack ? " shop" : " web";
   Syntax syntax(call, {command + name, command + " -f --tail 20" + name,
                        command + " --since 10m --timestamps" + name});
-  options.raw = is_container;
   syntax.flag(options.follow, "f,follow", "Keep printing new output");
   syntax.value("n,tail", "N",
                "Number of lines to show from the end of each log (default " + options.tail + ")",
@@ -160,10 +230,14 @@ Result<int> service_logs(Call& call) {
   EngineClient engine = reading_client(call);
   EngineClient for_names(call.endpoint);  // for requests while the stream is open
   for_names.set_accepts_stale(true);
-  ES_TRY(const LogSource source, (is_container ? find_container
-                                  : is_stack   ? stack_source
-                                               : find_source)(engine, names.front()));
-  ES_CHECK(stream_logs(call.console, engine, for_names, source, options));
+  ES_TRY(const LogSource source,
+         is_container ? find_any_source(call, engine, names.front())
+                      : (is_stack ? stack_source : find_source)(engine, names.front()));
+  if (is_container) options.raw = !source.path.starts_with("/services/");
+  if (options.follow && !call.failover_context.empty() && !source.path.starts_with("/containers/"))
+    ES_CHECK(follow_logs(call, source, options));
+  else
+    ES_CHECK(stream_logs(call.console, engine, for_names, source, options, nullptr));
   return kExitSuccess;
 }
 

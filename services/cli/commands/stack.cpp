@@ -2,6 +2,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "platform/linux/os/file.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/document.h"
@@ -14,8 +15,10 @@
 #include "services/cli/format/object_list.h"
 #include "services/cli/format/task_listing.h"
 #include "services/cli/progress/wait.h"
+#include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/built_images.h"
 #include "services/cli/stack/deployment.h"
+#include "services/cli/stack/local_engine.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
 
@@ -26,8 +29,24 @@ namespace {
 using compose::StackObject;
 
 constexpr const char* kComposeHelp =
-    "Compose file, or \"-\" for standard input; later files override earlier ones";
+    "Compose file, or \"-\" for standard input; later files override earlier ones (default: "
+    "compose.yaml)";
+constexpr const char* kNoComposeFile =
+    "missing compose file: there is no compose.yaml here; use -c FILE";
 constexpr const char* kProfileHelp = "Enable the services of a profile";
+
+// Without -c, takes the files that Docker Compose would. Returns false if there is none.
+bool add_default_file(std::vector<std::string>& files) {
+  for (const std::string stem : {"compose", "docker-compose"}) {
+    for (const char* extension : {".yaml", ".yml"}) {
+      if (!files.empty() || !os::exists(stem + extension)) continue;
+      files.push_back(stem + extension);
+      if (const std::string more = stem + ".override" + extension; os::exists(more))
+        files.push_back(more);
+    }
+  }
+  return !files.empty();
+}
 
 Result<compose::Project> load_with_profiles(const std::vector<std::string>& files,
                                             const std::string& name,
@@ -73,37 +92,56 @@ Result<int> stack_deploy(Call& call) {
   std::vector<std::string> profiles;
   std::vector<std::string> names;
   DeployOptions options;
-  WaitOptions wait;
-  Syntax syntax(call, {"stack deploy -c compose.yaml shop",
-                       "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
+  ShipOptions ship;
+  StackWait wait;
+  bool detaches = false;
+  bool replaces_files = false;
+  Syntax syntax(call,
+                {"stack deploy -c compose.yaml shop", "stack deploy --build -c compose.yaml shop",
+                 "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
   syntax.texts(profiles, "profile", "NAME", kProfileHelp);
+  syntax.flag(ship.builds, "build",
+              "Have this machine's Docker or Podman build the images for the nodes, and send them");
+  syntax.flag(ship.sends_images, "send-images",
+              "Send the other images from there, too, so that the nodes need no registry");
+  syntax.flag(replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.flag(options.prunes, "prune", "Remove services that are no longer in the compose files");
   syntax.flag(options.with_registry_auth, "with-registry-auth",
               "Send registry credentials to the nodes that run the tasks");
   syntax.text(options.resolve, "resolve-image", "WHEN",
               "When to resolve image digests: always, changed or never (default always)");
-  syntax.flag(wait.detach, "d,detach", "Do not wait for the services to converge");
+  syntax.flag(detaches, "d,detach", "Do not wait for the services to converge");
+  syntax.value("wait-timeout", "DURATION",
+               "Fail if no service makes progress for this long (default 10m)",
+               [&](const std::string& text) -> Status {
+                 ES_TRY(wait.timeout, parse_duration(text));
+                 return wait.timeout.ns > 0 ? Status() : invalid("must be more than 0s");
+               });
   syntax.flag(options.is_dry_run, "dry-run", "Show what would change, and change nothing");
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (files.empty()) return syntax.usage_error("missing compose file; use -c FILE");
+  if (!add_default_file(files)) return syntax.usage_error(kNoComposeFile);
   if (const std::string& resolve = options.resolve;
       resolve != "always" && resolve != "changed" && resolve != "never")
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
+  const bool ships = ship.builds || ship.sends_images;
+  if (ships && options.is_dry_run)
+    return syntax.usage_error("--dry-run sends no image; leave out --build and --send-images");
+
   ES_TRY(compose::Project project, load_with_profiles(files, names[0], profiles));
-  ES_TRY(auto objects, plan_with_warnings(call.console, project));
+  ES_TRY(auto objects, plan_with_warnings(call.console, project, replaces_files));
+  if (ships) ES_CHECK(ship_images(call.console, call.endpoint, project, objects, ship));
   EngineClient engine(call.endpoint);
   ES_CHECK(choose_built_images(call.console, engine, objects));
-  ES_CHECK(deploy_stack(call.console, engine, names[0], objects, options));
-  if (wait.detach || options.is_dry_run) return kExitSuccess;
-  std::vector<std::string> services;
-  for (const StackObject& one : objects) {
-    if (one.kind == "service") services.push_back(one.name);
-  }
-  ES_CHECK(wait_for_stack(call.console, engine, names[0], services, wait.quiet));
+  if (!ship.builds && !options.is_dry_run && options.resolve == "always")
+    print_loaded_images(call.console, engine, objects);
+  options.endpoint = call.endpoint;
+  ES_TRY(const auto services, deploy_stack(call.console, engine, names[0], objects, options));
+  if (detaches || options.is_dry_run) return kExitSuccess;
+  ES_CHECK(wait_for_stack(call.console, engine, names[0], services, wait));
   return kExitSuccess;
 }
 
@@ -114,7 +152,7 @@ Result<int> stack_config(Call& call) {
   syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
   syntax.texts(profiles, "profile", "NAME", kProfileHelp);
   if (const auto code = syntax.parse()) return *code;
-  if (files.empty()) return syntax.usage_error("missing compose file; use -c FILE");
+  if (!add_default_file(files)) return syntax.usage_error(kNoComposeFile);
 
   ES_TRY(compose::Project project, load_with_profiles(files, "stack", profiles));
   ES_CHECK(plan_with_warnings(call.console, project));

@@ -3,6 +3,7 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/progress/wait.h"
+#include "services/cli/remote/failover.h"
 #include "services/cli/status/overview.h"
 #include "services/cli/status/status_text.h"
 #include "services/json/write.h"
@@ -45,6 +46,7 @@ Result<int> cluster_status(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   const Console& console = call.console;
+  if (options.watches) use_any_manager(call);
   EngineClient engine(call.endpoint);
   ES_TRY(auto first, fetch_overview(engine, false));
   if (!options.watches) return print_status(console, options, first);

@@ -17,6 +17,7 @@
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/remote/failover.h"
 #include "services/json/json.h"
 #include "services/version/version.h"
 
@@ -97,13 +98,28 @@ Result<int> system_events(Call& call) {
     *time = *parameter;
   }
 
-  const std::string target =
-      "/events" +
-      query({{"since", since}, {"until", until}, {"filters", filters_document(filters)}});
-  ES_CHECK(EngineClient(call.endpoint).follow("GET", target, [&](const Json& event) {
+  // Another manager has seen the same events of the cluster, at about the same times.
+  use_any_manager(call);
+  std::string resume_at = since;
+  if (!call.failover_context.empty() && since.empty()) {
+    ES_TRY(const Json info, EngineClient(call.endpoint).get("/info"));
+    resume_at = text_at(info, "/SystemTime");
+  }
+  const auto print = [&](const Json& event) {
+    resume_at = json::rfc3339({number_at(event, "/timeNano") + 1});
     if (!format.empty()) return print_document(call.console, event, format);
     call.console.out(event_line(event));
     return Status();
+  };
+  ES_CHECK(follow_across_managers(call, [&] {
+    const Status ended = EngineClient(call.endpoint)
+                             .follow("GET",
+                                     "/events" + query({{"since", resume_at},
+                                                        {"until", until},
+                                                        {"filters", filters_document(filters)}}),
+                                     print);
+    const bool is_early = ended.ok() && until.empty() && !call.failover_context.empty();
+    return is_early ? unavailable("the daemon has stopped") : ended;
   }));
   return kExitSuccess;
 }

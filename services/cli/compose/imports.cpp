@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
+#include "services/cli/compose/build_arguments.h"
 #include "services/cli/compose/keys.h"
 
 namespace es::cli::compose {
@@ -45,6 +46,15 @@ void rebase_path(Value* path, const std::string& way) {
 }
 
 void rebase_service(Value& service, const std::string& way) {
+  if (Value* const build = service.find("build"); build != nullptr && *build) {
+    Value* context = build->kind == Value::Kind::kScalar ? build : build->find("context");
+    if (context == nullptr) {
+      context = &build->children.emplace_back();
+      context->kind = Value::Kind::kScalar;
+      context->key = "context";
+    }
+    if (!is_remote_context(context->text)) rebase_path(context, way);
+  }
   for (Value& list : service.children) {
     for (Value& one : list.children) {
       const bool is_short = one.kind == Value::Kind::kScalar;

@@ -16,6 +16,8 @@
 #include "services/cli/compose/imports.h"
 #include "services/cli/compose/keys.h"
 
+extern char** environ;
+
 namespace es::cli::compose {
 
 namespace {

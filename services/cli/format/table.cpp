@@ -69,21 +69,41 @@ bool drop_note_columns(const Table& table, Layout& layout) {
   return layout.shown.size() < count;
 }
 
+bool has_names(const TableColumn& column) {
+  return column.header.ends_with("NAME") || column.header == "NAMES";
+}
+
 // No column gets narrower than its `min_width` or `floor_width`, whichever is less.
-void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns,
-                    size_t floor_width) {
+void shrink_columns(const Table& table, Layout& layout, size_t terminal_columns, size_t floor_width,
+                    bool spares_names = false) {
   for (size_t too_much = layout.total(); too_much > terminal_columns; --too_much) {
     size_t widest = layout.shown.size();
     for (size_t i = 0; i < layout.shown.size(); ++i) {
       const TableColumn& column = table.columns[layout.shown[i]];
-      const bool may_shrink =
-          column.min_width != 0 && layout.widths[i] > std::min(column.min_width, floor_width);
+      const bool may_shrink = column.min_width != 0 && !(spares_names && has_names(column)) &&
+                              layout.widths[i] > std::min(column.min_width, floor_width);
       if (may_shrink && (widest == layout.shown.size() || layout.widths[i] > layout.widths[widest]))
         widest = i;
     }
     if (widest == layout.shown.size()) return;
     --layout.widths[widest];
   }
+}
+
+// Hides columns until the others fit with whole names, or until none is left to hide.
+void make_room_for_names(const Table& table, Layout& layout, size_t terminal_columns) {
+  if (std::ranges::none_of(table.columns, has_names)) return;
+  for (const std::string_view header :
+       {"ENGINE VERSION", "SCOPE", "DRIVER", "ID", "NETWORK ID", "CONTAINER ID", "MODE", "UPDATED",
+        "CREATED", "DESIRED STATE", "IMAGE"}) {
+    Layout narrowest = layout;
+    shrink_columns(table, narrowest, terminal_columns, SIZE_MAX, true);
+    if (narrowest.total() <= terminal_columns) break;
+    for (size_t i = layout.shown.size(); i-- > 0;) {
+      if (table.columns[layout.shown[i]].header == header) layout.hide(i);
+    }
+  }
+  shrink_columns(table, layout, terminal_columns, SIZE_MAX, true);
 }
 
 std::string fit_cell(const TableColumn& column, std::string text, size_t width) {
@@ -146,6 +166,7 @@ std::string Table::render_clean(size_t terminal_columns) const {
   if (is_too_wide()) drop_empty(*this, layout);
   const bool shows_notes = std::ranges::none_of(columns, &TableColumn::has_notes) ||
                            (is_too_wide() && drop_note_columns(*this, layout));
+  if (is_too_wide()) make_room_for_names(*this, layout, terminal_columns);
   if (is_too_wide()) shrink_columns(*this, layout, terminal_columns, SIZE_MAX);
   if (is_too_wide()) shrink_columns(*this, layout, terminal_columns, kMinCutWidth);
   std::vector<std::string> headers;

@@ -23,7 +23,8 @@ struct Table {
   // If `terminal_columns` is 0, there is no terminal, and nothing is cut. If a terminal is too
   // narrow, render() first makes the gaps smaller, then hides empty columns, then shows notes below
   // the rows instead of the columns that have notes, and then cuts texts, the widest column first.
-  // It goes below a `min_width` only if all columns have reached theirs.
+  // Other commands need the column NAME, so it hides columns such as ID and MODE before it cuts that
+  // one. It goes below a `min_width` only if all columns have reached theirs.
   std::string render(size_t terminal_columns) const;
 
  private:

@@ -116,7 +116,7 @@ void Convergence::verify(const Json& service, const TaskProgress& progress, Inst
   const std::string state = text_at(service, "/UpdateStatus/State");
   // Until the leader has ended an update, it may still roll it back.
   const bool is_updating = state == "updating" || state == "rollback_started";
-  if ((left <= Duration{} && !is_updating) || progress.is_idle) {
+  if (((left <= Duration{} || trusts_tasks_) && !is_updating) || progress.is_idle) {
     step.outcome = Outcome::kConverged;
     step.lines.push_back({"verify", "Service " + text_at(service, "/ID") + " converged", 0, false});
     step.summary += "; converged";
@@ -134,6 +134,11 @@ Convergence::Step Convergence::step(const Json& service, const Json& tasks, cons
                                     Instant now) {
   TaskProgress progress = measure_progress(service, tasks, nodes);
   add_devices_to_reason(service, progress);
+  trusts_tasks_ =
+      trusts_tasks_ && progress.is_converged && std::ranges::none_of(tasks, [](const Json& task) {
+        return text_at(task, "/Status/State") == "running" &&
+               number_at(task, "/Status/Restarts/FailureStreak") > 0;
+      });
   Step step{Outcome::kWait, std::move(progress.lines), progress.summary, pause_reason(service)};
   const std::string state = text_at(service, "/UpdateStatus/State");
   const std::string message = text_at(service, "/UpdateStatus/Message");

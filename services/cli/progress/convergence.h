@@ -32,6 +32,9 @@ class Convergence {
   // Tasks that crash before `time` are no failure: they may need a service that is still starting.
   void tolerate_crashes_until(Instant time) { tolerant_until_ = time; }
 
+  // If all tasks run at the first step, and none has failed lately, there is no monitor period.
+  void trust_running_tasks() { trusts_tasks_ = true; }
+
   // Returns cause_of() the task that made the update fail. `tasks` are all tasks of the service.
   std::string update_cause(const Json& tasks, const Json& nodes) const;
 
@@ -45,6 +48,7 @@ class Convergence {
   std::optional<Instant> pending_since_;
   Instant unhealthy_since_ = kNever;
   Instant tolerant_until_;
+  bool trusts_tasks_ = false;
   std::map<std::string, uint64_t> old_end_counts_;  // by slot: the ends that say nothing new
   std::string failure_message_;  // of the update; names the task, but only until a rollback ends
 };

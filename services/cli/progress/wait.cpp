@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <csignal>
 #include <ctime>
+#include <set>
 
 #include "core/base/printable.h"
 #include "core/model/dependency.h"
@@ -12,6 +13,7 @@
 #include "services/cli/format/schedule_text.h"
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
+#include "services/cli/progress/last_output.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -82,6 +84,9 @@ struct WatchedService {
   Convergence::Step last = {};
   std::optional<int64_t> iteration = {};  // of the run of a job that the user has started
 
+  bool is_unchanged = false;  // these two: see StackService
+  bool must_complete = false;
+
   bool has(Convergence::Outcome outcome) const { return last.outcome == outcome; }
 };
 
@@ -108,9 +113,13 @@ Status poll_service(EngineClient& engine, const Json& nodes, bool is_in_stack,
          tasks_of_service(engine, watched.name, watched.iteration ? "" : "_up-to-date=true"));
   if (watched.iteration) ES_CHECK(keep_tasks_of_run(service, *watched.iteration, tasks));
   Convergence::Step step = watched.convergence.step(service, tasks, nodes, os::steady_now());
-  if (is_in_stack && step.outcome == Convergence::Outcome::kFailure &&
-      has_run_once(service, tasks, nodes)) {
+  const bool expects_exit = watched.is_unchanged || watched.must_complete ||
+                            step.outcome == Convergence::Outcome::kFailure;
+  if (is_in_stack && expects_exit && has_run_once(service, tasks, nodes)) {
     step = {Convergence::Outcome::kConverged, {}, "complete", ""};
+  } else if (watched.must_complete && step.outcome == Convergence::Outcome::kConverged &&
+             !service.contains("JobStatus") && !tasks.empty()) {
+    step = {Convergence::Outcome::kWait, {}, "running; waiting for its end", ""};
   } else if (step.has_update_failed) {
     ES_TRY(const Json all, tasks_of_service(engine, watched.name, ""));
     const std::string cause = watched.convergence.update_cause(all, nodes);
@@ -120,14 +129,17 @@ Status poll_service(EngineClient& engine, const Json& nodes, bool is_in_stack,
   return {};
 }
 
-// A task may wait for any time, but not for a service that has failed. One pass reaches the end of
+bool waits_for(const WatchedService& one, const WatchedService& other) {
+  return one.has(Convergence::Outcome::kWait) &&
+         one.last.dependency_wait.starts_with(std::string(kWaitPrefix) + other.name + " ");
+}
+
+// A task may wait for a long time, but not for a service that has failed. One pass reaches the end of
 // a chain, because a stack's services come after their dependencies.
 void fail_dependants(std::vector<WatchedService>& services) {
   for (WatchedService& one : services) {
     for (const WatchedService& other : services) {
-      if (!one.has(Convergence::Outcome::kWait) || !other.has(Convergence::Outcome::kFailure) ||
-          !one.last.dependency_wait.starts_with(std::string(kWaitPrefix) + other.name + " "))
-        continue;
+      if (!waits_for(one, other) || !other.has(Convergence::Outcome::kFailure)) continue;
       one.last.outcome = Convergence::Outcome::kFailure;
       one.last.error = "it waits for its dependency " + other.name + ", which has failed";
     }
@@ -138,9 +150,12 @@ void fail_dependants(std::vector<WatchedService>& services) {
 Status poll_services(EngineClient& engine, bool is_stack, std::vector<WatchedService>& services) {
   ES_TRY(const Json nodes, list_without("Description", engine, "/nodes"));
   for (WatchedService& one : services) {
-    if (one.has(Convergence::Outcome::kConverged)) continue;
+    // A dependency may fail after it has converged.
+    const bool had_converged = one.has(Convergence::Outcome::kConverged);
+    const auto waits_for_it = [&](const WatchedService& other) { return waits_for(other, one); };
+    if (had_converged && std::ranges::none_of(services, waits_for_it)) continue;
     ES_CHECK(poll_service(engine, nodes, is_stack, one));
-    if (!one.has(Convergence::Outcome::kConverged)) continue;
+    if (had_converged || !one.has(Convergence::Outcome::kConverged)) continue;
     for (WatchedService& other : services) {
       other.convergence.tolerate_crashes_until(os::steady_now() + kDependencyTimeout);
       if (other.has(Convergence::Outcome::kFailure))
@@ -163,11 +178,35 @@ std::vector<ProgressLine> stack_lines(const Console& console,
   return lines;
 }
 
+// Fails the services that still wait when none has shown a new state for the timeout.
+class ProgressTimeout {
+ public:
+  explicit ProgressTimeout(Duration timeout) : timeout_(timeout) {}
+
+  void check(std::vector<WatchedService>& services) {
+    const Instant now = os::steady_now();
+    for (const WatchedService& one : services) {
+      if (seen_.insert(one.name + " " + one.last.summary).second) last_progress_ = now;
+    }
+    for (WatchedService& one : services) {
+      if (now - last_progress_ < timeout_ || !one.has(Convergence::Outcome::kWait)) continue;
+      one.last.outcome = Convergence::Outcome::kFailure;
+      one.last.error = "no progress for " + go_duration(timeout_) + ": " + one.last.summary;
+    }
+  }
+
+ private:
+  Duration timeout_;
+  Instant last_progress_;
+  std::set<std::string> seen_;
+};
+
 // Polls until each service has converged or failed. Returns false after Ctrl-C. `stack`: empty for
 // a single service.
 Result<bool> watch_services(const Console& console, EngineClient& engine, const std::string& stack,
-                            std::vector<WatchedService>& services, bool quiet) {
+                            std::vector<WatchedService>& services, StackWait options) {
   const InterruptScope scope;
+  ProgressTimeout timeout(options.timeout);
   engine.set_cancelled([] { return was_interrupted != 0; });
   ProgressDisplay display(console);
   Instant last_response = os::steady_now();
@@ -175,7 +214,8 @@ Result<bool> watch_services(const Console& console, EngineClient& engine, const 
     const Status polled = poll_services(engine, !stack.empty(), services);
     if (polled.ok()) {
       last_response = os::steady_now();
-      if (!quiet)
+      if (!stack.empty()) timeout.check(services);
+      if (!options.quiet)
         display.show(stack.empty() ? services[0].last.lines : stack_lines(console, services));
       const auto waits = [](const WatchedService& one) {
         return one.has(Convergence::Outcome::kWait);
@@ -198,7 +238,7 @@ Status wait_for_service(const Console& console, EngineClient& engine, const std:
   std::vector<WatchedService> services(1);
   services[0].name = name;
   services[0].iteration = iteration;
-  ES_TRY(const bool has_ended, watch_services(console, engine, "", services, quiet));
+  ES_TRY(const bool has_ended, watch_services(console, engine, "", services, {quiet}));
   if (!has_ended || services[0].has(Convergence::Outcome::kConverged)) return {};
   return Error{Errc::kPrecondition, services[0].last.error};
 }
@@ -218,14 +258,20 @@ Status wait_for_run(const Console& console, EngineClient& engine, const std::str
 }
 
 Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
-                      const std::vector<std::string>& names, bool quiet) {
+                      const std::vector<StackService>& deployed, StackWait options) {
   std::vector<WatchedService> services;
-  for (const std::string& name : names) services.push_back({name});
-  ES_TRY(const bool has_ended, watch_services(console, engine, stack, services, quiet));
+  for (const StackService& one : deployed) {
+    services.push_back({one.name, {}, {}, {}, one.is_unchanged, one.must_complete});
+    if (one.is_unchanged) services.back().convergence.trust_running_tasks();
+  }
+  ES_TRY(const bool has_ended, watch_services(console, engine, stack, services, options));
+  engine.set_cancelled({});
   size_t failure_count = 0;
   for (const WatchedService& one : services) {
     if (!has_ended || !one.has(Convergence::Outcome::kFailure)) continue;
     console.err("edgeswarm: " + one_line(one.name + ": " + one.last.error) + "\n");
+    const char* const filter = one.last.has_update_failed ? "" : "_up-to-date=true";
+    print_last_output(console, engine, tasks_of_service(engine, one.name, filter).value_or({}));
     ++failure_count;
   }
   if (failure_count == 0) return {};

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/time.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/console.h"
 
@@ -21,10 +22,22 @@ Status wait_until_converged(const Console& console, EngineClient& engine,
 Status wait_for_run(const Console& console, EngineClient& engine, const std::string& job,
                     bool quiet);
 
-// Does the same for the services `names` of a stack at once, with one line for each. Prints the
-// cause of each failure on standard error. A service may also run once and exit with code 0.
+struct StackService {
+  std::string name;
+  bool is_unchanged = false;   // so it needs no monitor period if its tasks run
+  bool must_complete = false;  // another service waits for its exit
+};
+
+struct StackWait {
+  bool quiet = false;
+  Duration timeout = minutes(10);  // while no service shows anything new
+};
+
+// Does the same for the services of a stack at once, with one line for each. Prints the cause of each
+// failure on standard error, with the last output of the task. A service may also run once and exit
+// with code 0.
 Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
-                      const std::vector<std::string>& names, bool quiet);
+                      const std::vector<StackService>& deployed, StackWait options);
 
 // Sleeps for `duration`, or until a signal is handled.
 void sleep_for(Duration duration);

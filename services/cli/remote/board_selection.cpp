@@ -32,19 +32,21 @@ enum class CommandScope {
   kReadsBoard,    // the result depends on the board, so the user is told which it is
   kChangesBoard,  // the user must say which board
   kLocal,         // contexts do not apply
+  kEachBoard,     // the command visits the boards of the context itself
   kOwn,           // needs no daemon, or selects one itself
 };
 
 CommandScope scope_of(const Command& command) {
   constexpr std::pair<CommandScope, std::string_view> kScopes[] = {
       {CommandScope::kChangesBoard,
-       "init,join,leave,restore,shutdown,doctor,swarm unlock,bundle apply,volume create,volume "
+       "init,join,leave,restore,shutdown,swarm unlock,bundle apply,volume create,volume "
        "prune,"
        "volume rm,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
        "info,version,system df,container ls,image ls,image inspect,image history,image save,"
        "volume ls,volume inspect"},
       {CommandScope::kStatus, "status"},
+      {CommandScope::kEachBoard, "doctor"},
       // Whoever runs it over ssh has chosen this board.
       {CommandScope::kLocal, "system dial-stdio"},
       {CommandScope::kOwn, "node add,completion,logout,stack config"}};
@@ -176,6 +178,10 @@ Status select_for_scope(Call& call, CommandScope scope) {
   if (name == kDefaultContext ||
       (is_one && scope != CommandScope::kCluster && scope != CommandScope::kStatus))
     return {};
+  if (scope == CommandScope::kEachBoard) {
+    call.context = name;
+    return {};
+  }
   if (scope == CommandScope::kChangesBoard) {
     return invalid("`" + std::string(call.command.name) + "` acts on one board, but the context " +
                    name + " has " + std::to_string(endpoints.size()) +
@@ -185,6 +191,7 @@ Status select_for_scope(Call& call, CommandScope scope) {
   if (is_one && (!contexts.pins.contains(name) || contexts.pins.at(name).cluster.empty()))
     return {};
   call.endpoint = board.endpoint;
+  if (!is_one && board.refusal.empty()) call.failover_context = name;
   const std::string url = one_line(endpoint_url(board.endpoint));
   if (scope == CommandScope::kReadsBoard)
     call.console.err("Showing " + url + "; -H selects another board.\n");

@@ -20,7 +20,8 @@ struct SelectedBoard {
 // reason of each board; those of Contexts.
 Result<SelectedBoard> find_manager(const std::string& context);
 
-// If a context is to decide, sets the endpoint of `call` as its command requires. Errors: kInvalid
+// If a context is to decide, sets the endpoint of `call` as its command requires. Call::context stays
+// set only for `doctor` with several boards. Errors: kInvalid
 // (the command changes one board, and the context has several), those of find_manager() and
 // Contexts.
 Status apply_context(Call& call);

@@ -7,6 +7,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/portable.h"
 #include "services/cli/client/endpoint.h"
 #include "services/config/config_file.h"
 
@@ -51,9 +52,9 @@ Result<std::string> copy_to_board(const SshUrl& url, const std::string& path) {
 
 Result<std::string> query_board(const SshUrl& url, const std::string& script, int input) {
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return os::os_error("cannot create a pipe");
-  os::FileHandle reader(ends[0]);
-  os::FileHandle writer(ends[1]);
+  if (pipe(ends) != 0) return os::os_error("cannot create a pipe");
+  os::FileHandle reader = os::adopt(ends[0], os::Blocking::kYes);
+  os::FileHandle writer = os::adopt(ends[1], os::Blocking::kYes);
   ES_TRY(SshProcess ssh,
          SshProcess::start(url, sh_command(script), {.input = input, .output = writer.get()}));
   writer = {};

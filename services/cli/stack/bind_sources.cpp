@@ -7,18 +7,19 @@
 
 #include "core/base/base64.h"
 #include "core/model/config_archive.h"
-#include "platform/linux/layers/packed_tree.h"
+#include "platform/linux/layers/file_list.h"
+#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/document.h"
+#include "services/cli/stack/file_image.h"
 
 namespace es::cli {
 
 namespace {
 
-constexpr size_t kMaxReadOnlyBytes = 1 << 20;
-// After compression. Leaves 1 MiB of kMaxFileBytesPerTask for the other files of a task.
-constexpr size_t kMaxFillBytes = 7 << 20;
+// Above this content, an image takes the place of configs, which every manager holds in memory.
+constexpr size_t kMaxConfigContentBytes = 1 << 20;
 
 struct BindSource {
   std::string location;  // of the first service that binds it
@@ -64,44 +65,43 @@ std::string path_from(std::string directory, const std::string& path) {
   return (up.empty() ? "." : up) + (directory.size() > 1 ? path.substr(directory.size()) : path);
 }
 
-Result<std::string> pack_source(const BindSources& all, const std::string& path) {
-  const BindSource& source = all.at(path);
-  ES_CHECK(source.status);
-  // Services that share a new directory may run as different users.
-  if (source.is_missing)
-    return layers::pack_empty_directory(source.is_volume && source.mount_count > 1 ? 0777 : 0755);
-  if (!S_ISDIR(source.info.st_mode) && !S_ISREG(source.info.st_mode))
-    return invalid("it is neither a file nor a directory");
-  std::vector<std::string> inner_volumes;
-  for (const auto& [other_path, other] : all) {
-    if (std::string rest = path_below(path, other_path); other.is_volume && !rest.empty())
-      inner_volumes.push_back(std::move(rest));
-  }
-  auto packed = layers::pack_tree(
-      path, inner_volumes,
-      source.is_volume ? layers::TreeLimits{kMaxFillArchiveBytes, kMaxFillArchiveBytes}
-                       : layers::TreeLimits{kMaxReadOnlyBytes, kMaxMountedArchiveBytes});
-  if (packed.ok() ? packed->size() <= kMaxFillBytes : packed.error().code != Errc::kLimit)
-    return packed;
-  return invalid(source.is_volume
-                     ? "it is too large to fill a volume from (7 MiB compressed, 64 MiB in all)"
-                     : "it has more than 1 MiB, so it cannot travel with the stack");
+// An ordinary config is enough for most read-only files. Users can inspect it.
+Status add_plain_file(const std::string& path, const struct stat& info, Json& spec) {
+  if (info.st_size == 0 || static_cast<uint64_t>(info.st_size) > kBindPartBytes) return {};
+  ES_TRY(const std::string content, os::read_file(path, kBindPartBytes));
+  spec["Archive"] = text_at(spec, "/Data");
+  spec["Data"] = base64(content);
+  spec["Owner"]["UID"] = std::to_string(info.st_uid);
+  spec["Owner"]["GID"] = std::to_string(info.st_gid);
+  spec["Owner"]["Mode"] = info.st_mode & 0777;
+  return {};
 }
 
-// An ordinary config is enough for most files. Any node can mount it, and users can inspect it.
-Status read_source(const BindSources& all, const std::string& path, Json& spec) {
-  const struct stat& info = all.at(path).info;
-  if (S_ISREG(info.st_mode) && info.st_size > 0 &&
-      static_cast<uint64_t>(info.st_size) <= kBindPartBytes) {
-    ES_TRY(const std::string content, os::read_file(path, kBindPartBytes));
-    spec["Data"] = base64(content);
-    spec["Owner"]["UID"] = std::to_string(info.st_uid);
-    spec["Owner"]["GID"] = std::to_string(info.st_gid);
-    spec["Owner"]["Mode"] = info.st_mode & 0777;
+// The tag of the image is the digest of the list, so that a fresh checkout finds the same image.
+Status read_source(const BindSource& source, const std::string& repository, Json& spec) {
+  ES_CHECK(source.status);
+  if (source.is_missing) {
+    // Services that share a new directory may run as different users.
+    spec["Data"] = base64(
+        layers::pack_empty_directory(source.is_volume && source.mount_count > 1 ? 0777 : 0755));
     return {};
   }
-  ES_TRY(const std::string archive, pack_source(all, path));
-  spec["Data"] = base64(archive);
+  if (!S_ISDIR(source.info.st_mode) && !S_ISREG(source.info.st_mode))
+    return invalid("it is neither a file nor a directory");
+  ES_TRY(const layers::FileList files, layers::list_files(walk_of(spec)));
+  const std::string list = layers::print_file_list(files);
+  spec["Files"] = base64(list);
+  uint64_t bytes = 0;
+  for (const auto& [path, file] : files) bytes += file.size_bytes;
+  if (bytes <= kMaxConfigContentBytes) {
+    const Result<std::string> archive = layers::pack_tree(walk_of(spec));
+    if (!archive.ok() && archive.error().code != Errc::kLimit) return archive.error();
+    if (archive.ok()) spec["Data"] = base64(*archive);
+  }
+  if (!spec.contains("Data"))
+    spec["Image"] = repository + ":" + layers::digest_of(list).substr(sizeof "sha256", 24);
+  else if (text_at(spec, "/Use") == kBindAsFile)
+    return add_plain_file(text_at(spec, "/Path"), source.info, spec);
   return {};
 }
 
@@ -111,7 +111,8 @@ std::string path_below(const std::string& directory, const std::string& path) {
   return path.starts_with(directory + "/") ? path.substr(directory.size()) : "";
 }
 
-void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects) {
+void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects,
+                      bool replaces_files) {
   const BindSources sources = find_bind_sources(objects);
   for (const auto& [path, source] : sources) {
     const std::string name = path_from(project.directory, path);
@@ -120,8 +121,15 @@ void add_bind_sources(const compose::Project& project, std::vector<compose::Stac
     spec["Missing"] = source.is_missing;
     spec["Use"] = source.is_volume                                    ? kBindAsVolume
                   : source.is_missing || S_ISDIR(source.info.st_mode) ? kBindAsDirectory
+                  : source.is_written                                 ? kBindAsFileVolume
                                                                       : kBindAsFile;
-    if (const Status read = read_source(sources, path, spec); !read.ok()) {
+    if (replaces_files) spec["Replaces"] = true;
+    for (const auto& [other_path, other] : sources) {
+      if (const std::string rest = path_below(path, other_path); other.is_volume && !rest.empty())
+        spec["Emptied"].push_back(rest);
+    }
+    if (const Status read = read_source(source, file_image_repository(project.name, name), spec);
+        !read.ok()) {
       spec["Error"] = "cannot mount " + name + ": " + read.error().message +
                       "; put it into the image, or copy it to the node and bind its absolute path" +
                       (source.is_volume ? ", or use a named volume and `edgeswarm cp`" : "");

@@ -1,5 +1,5 @@
 #pragma once
-// Reads the files and directories that a stack binds by a relative path (docs/decisions/0049). This
+// Reads the files and directories that a stack binds by a relative path (docs/decisions/0064). This
 // needs no cluster, so a bundle can carry the result. resolve_binds() completes it in a deploy.
 
 #include <string>
@@ -12,15 +12,25 @@ namespace es::cli {
 // The kind of a StackObject that describes one such path. Its name is the path from the project's
 // directory, such as "./conf". Its specification has these members:
 //   Path     absolute, as in the mounts of the services
-//   Use      kBindAsFile, kBindAsDirectory or kBindAsVolume
+//   Use      kBindAsFile or kBindAsDirectory, which are read-only; kBindAsVolume or kBindAsFileVolume
 //   Missing  true if the path does not exist
+//   Emptied  the paths in it that are volumes of their own, such as "/a/b"
+//   Files    base64: a layers::FileList
 //   Data     base64: an archive (core/model/config_archive.h), or with Owner a plain file
 //   Owner    UID, GID and Mode of a plain file
+//   Archive  with Owner: base64 of the archive of that file
+//   Image    instead of Data, if it is large: the name of its image (file_image.h)
+//   Replaces true with kReplaceFilesFlag
 //   Error    instead of Data: why it cannot travel, with the remedy
 constexpr const char* kBindKind = "bind";
 constexpr const char* kBindAsFile = "file";
 constexpr const char* kBindAsDirectory = "directory";
 constexpr const char* kBindAsVolume = "volume";
+constexpr const char* kBindAsFileVolume = "file-volume";
+
+constexpr const char* kReplaceFilesFlag = "--replace-files";
+constexpr const char* kReplaceFilesHelp =
+    "In the directories that the stack binds, remove files that are gone, and allow large changes";
 
 // Must stay below the daemon's limit for a config.
 constexpr size_t kBindPartBytes = 1'000'000;
@@ -29,6 +39,7 @@ constexpr size_t kBindPartBytes = 1'000'000;
 std::string path_below(const std::string& directory, const std::string& path);
 
 // Appends an object of kBindKind for each source of the mounts with compose::kRelativeMember.
-void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects);
+void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects,
+                      bool replaces_files);
 
 }  // namespace es::cli

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "core/base/printable.h"
+#include "core/model/dependency.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
@@ -53,12 +54,41 @@ Status resolve_host_paths(EngineClient& engine, std::vector<StackObject>& object
   return {};
 }
 
+// A `docker compose up` that was refused has created the networks of the project, with the names
+// that the stack needs. The daemon refuses to remove one that is in use.
+void remove_compose_networks(const Console& console, EngineClient& engine,
+                             const std::vector<StackObject>& objects) {
+  for (const StackObject& one : objects) {
+    if (one.kind != "network" || one.spec.is_null()) continue;
+    const Json network = engine.get("/networks/" + path_escape(one.name)).value_or({});
+    const Json& labels = value_at(network, "/Labels");
+    if (text_at(network, "/Name") == one.name && labels.contains("com.docker.compose.network") &&
+        !labels.contains(kStackLabel) && engine.remove("/networks/" + text_at(network, "/Id")).ok())
+      console.out("Removing network " + one_line(one.name) + ", which Docker Compose has left\n");
+  }
+}
+
+void mark_awaited_completions(const std::vector<StackObject>& objects,
+                              std::vector<StackService>& services) {
+  for (const StackObject& one : objects) {
+    const Json& labels = value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels");
+    for (const Dependency& dependency :
+         parse_dependencies(text_of(json::member(labels, kDependsOnLabel))).value_or({})) {
+      const auto other = std::ranges::find(services, dependency.service, &StackService::name);
+      if (dependency.condition == DependencyCondition::kCompleted && other != services.end())
+        other->must_complete = true;
+    }
+  }
+}
+
 struct Deployment {
   const Console& console;
   EngineClient& engine;
   std::string stack;
   bool with_registry_auth;
   std::string resolve;                                // "always", "changed" or "never"
+  uint64_t restored_number = 0;                       // of the release, for a rollback
+  std::vector<StackService> services = {};            // those that have been deployed
   std::map<std::string, StackObjects> existing = {};  // by kind
   // By kind: the networks, secrets and configs that are created, or get a new version
   std::map<std::string, StackObjects> fresh = {};
@@ -156,9 +186,12 @@ struct Deployment {
     ES_TRY(const Json response, try_request(one.kind, old, spec));
     for (std::string& change : changes_between(before, value_at(response, "/Spec")))
       changes.push_back(std::move(change));
-    if (mode_member(spec).ends_with("Job") && !has_schedule(spec) && !has_schedule(old))
-      changes.emplace_back("the job runs again");
+    if (runs_again(spec, old)) changes.emplace_back("the job runs again");
     return changes;
+  }
+
+  static bool runs_again(const Json& spec, const Json& old) {
+    return mode_member(spec).ends_with("Job") && !has_schedule(spec) && !has_schedule(old);
   }
 
   // Returns what a deploy would do with the object, as lines; empty: nothing.
@@ -196,23 +229,77 @@ struct Deployment {
   Result<UpdateResult> create_or_update(const StackObject& one) {
     const bool is_service = one.kind == "service";
     const auto known = existing[one.kind].find(one.name);
+    if (is_service && with_registry_auth)
+      engine.set_registry_auth(
+          registry_auth_for(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image")));
     if (known == existing[one.kind].end()) {
       console.out("Creating " + one.kind + " " + one_line(one.name) + "\n");
-      ES_TRY(const Json response,
-             engine.post("/" + one.kind + "s/create",
-                         is_service ? complete_service(one.spec, {}) : one.spec));
+      ES_TRY(const Json response, engine.post("/" + one.kind + "s/create", one.spec));
       return parse_update_result(response, text_at(response, "/ID"));
     }
     if (one.kind == "network") return UpdateResult();
-    if (is_service || fresh[one.kind].contains(one.name))
+    const auto service = std::ranges::find(services, one.name, &StackService::name);
+    if (is_service && service->is_unchanged) {
+      console.out("Service " + one.name + " is unchanged\n");
+      if (runs_again(one.spec, {})) return UpdateResult();
+    } else if (is_service || fresh[one.kind].contains(one.name)) {
       console.out("Updating " + one.kind + " " + one.name + "\n");
-    return update_object(engine, "/" + one.kind + "s/" + known->second, [&](Json& object) {
-      object["Spec"] = is_service ? complete_service(one.spec, object["Spec"]) : one.spec;
-      return Status();
-    });
+    }
+    // An unchanged service gets its update all the same, which resumes one that has paused.
+    return update_object(engine, "/" + one.kind + "s/" + known->second,
+                         [&](Json& object) {
+                           object["Spec"] = one.spec;
+                           return Status();
+                         },
+                         {{"rollbackIfStateless", is_service && restored_number == 0 ? "1" : ""}});
+  }
+
+  // A deploy that fails removes nothing, unless a new service needs the port of an old one.
+  Status apply(const StackObject& one, StackObjects& to_prune) {
+    auto changed = create_or_update(one);
+    if (!changed.ok() && !to_prune.empty() && changed.error().reason == Reason::kPortInUse) {
+      ES_CHECK(remove_objects(console, engine, "service", std::exchange(to_prune, {})));
+      changed = create_or_update(one);
+    }
+    if (!changed.ok()) return located(one, changed.error());
+    for (const std::string& warning : changed->warnings)
+      console.err(one_line(one.location + warning) + "\n");
+    return {};
+  }
+
+  // Pins the image of the service, has the daemon check it, and adds it to `services`. A rollback
+  // does not repeat a job.
+  Status prepare(StackObject& one) {
+    ES_TRY(const Json old, current(one));
+    one.spec = complete_service(one.spec, value_at(old, "/Spec"));
+    ES_TRY(const Json response, try_request(one.kind, old, one.spec));
+    services.push_back(
+        {one.name,
+         !old.is_null() && (restored_number != 0 || !runs_again(one.spec, old)) &&
+             changes_between(value_at(old, "/Spec"), value_at(response, "/Spec")).empty()});
+    return {};
+  }
+
+  // A service that the files do not name belongs to the release, too, unless it is pruned.
+  void record_release(const std::vector<StackObject>& prepared, bool prunes) {
+    Json specs = Json::array();
+    for (const StackObject& one : prepared) specs.push_back(one.spec);
+    for (const auto& [name, id] : prunes ? StackObjects() : existing["service"]) {
+      if (std::ranges::count(prepared, name, &StackObject::name) > 0) continue;
+      if (const auto other = engine.get("/services/" + id); other.ok())
+        specs.push_back(value_at(*other, "/Spec"));
+    }
+    const auto recorded = engine.post(
+        releases_path(stack) +
+            query({{"restored", restored_number == 0 ? "" : std::to_string(restored_number)}}),
+        specs);
+    if (!recorded.ok())
+      console.err("WARNING: `stack rollback` cannot return to this release: " +
+                  one_line(recorded.error().message) + "\n");
   }
 
   Status run(const std::vector<StackObject>& objects, bool prunes, bool is_dry_run) {
+    if (!is_dry_run) remove_compose_networks(console, engine, objects);
     ES_CHECK(find_existing(objects));
     ES_CHECK(check_definitions(engine, stack, objects));
     for (const StackObject& one : objects) {
@@ -224,18 +311,16 @@ struct Deployment {
       if (one.kind == "service") to_prune.erase(one.name);
     }
     if (is_dry_run) return preview_all(objects, to_prune);
-    for (const StackObject& one : objects) {
-      if (one.spec.is_null()) continue;
-      auto changed = create_or_update(one);
-      // A deploy that fails removes nothing, unless a new service needs the port of an old one.
-      if (!changed.ok() && !to_prune.empty() && changed.error().reason == Reason::kPortInUse) {
-        ES_CHECK(remove_objects(console, engine, "service", std::exchange(to_prune, {})));
-        changed = create_or_update(one);
-      }
-      if (!changed.ok()) return located(one, changed.error());
-      for (const std::string& warning : changed->warnings)
-        console.err(one_line(one.location + warning) + "\n");
+    std::vector<StackObject> prepared;
+    for (const StackObject& one : objects) {  // the services come last
+      if (one.kind != "service" && !one.spec.is_null()) ES_CHECK(apply(one, to_prune));
+      if (one.kind != "service") continue;
+      if (const Status ready = prepare(prepared.emplace_back(one)); !ready.ok())
+        return located(one, ready.error());
     }
+    mark_awaited_completions(prepared, services);
+    record_release(prepared, prunes);
+    for (const StackObject& one : prepared) ES_CHECK(apply(one, to_prune));
     return remove_objects(console, engine, "service", to_prune);
   }
 };
@@ -243,21 +328,39 @@ struct Deployment {
 }  // namespace
 
 Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
-                                                    compose::Project& project) {
+                                                    compose::Project& project,
+                                                    bool replaces_files) {
   auto objects = compose::plan_stack(project);
-  if (objects.ok()) add_bind_sources(project, *objects);
+  if (objects.ok()) add_bind_sources(project, *objects, replaces_files);
   for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
   return objects;
 }
 
-Status deploy_stack(const Console& console, EngineClient& engine, const std::string& stack,
-                    const std::vector<StackObject>& objects, const DeployOptions& options) {
+Result<std::vector<StackService>> deploy_stack(const Console& console, EngineClient& engine,
+                                               const std::string& stack,
+                                               const std::vector<StackObject>& objects,
+                                               const DeployOptions& options) {
   Deployment deployment{console, engine, stack, options.with_registry_auth, options.resolve};
   std::vector<StackObject> resolved = objects;
-  ES_CHECK(resolve_binds(console, engine, stack, resolved));
+  ES_CHECK(
+      resolve_binds(console, engine, options.is_dry_run ? "" : options.endpoint, stack, resolved));
   ES_CHECK(resolve_host_paths(engine, resolved));
   label_shared_data(resolved);
-  return deployment.run(resolved, options.prunes, options.is_dry_run);
+  ES_CHECK(deployment.run(resolved, options.prunes, options.is_dry_run));
+  return std::move(deployment.services);
+}
+
+Result<std::vector<StackService>> restore_release(const Console& console, EngineClient& engine,
+                                                  const std::string& stack, uint64_t number,
+                                                  const Json& specs) {
+  Deployment deployment{console, engine, stack, false, "never", number};
+  std::vector<StackObject> objects;
+  for (const Json& spec : specs) {
+    const std::string name = text_at(spec, "/Name");
+    objects.push_back({"service", name, "service " + name + ": ", spec});
+  }
+  ES_CHECK(deployment.run(objects, true, false));
+  return std::move(deployment.services);
 }
 
 }  // namespace es::cli

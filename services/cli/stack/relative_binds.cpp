@@ -8,11 +8,17 @@
 #include "core/base/printable.h"
 #include "core/model/config_archive.h"
 #include "core/model/mount.h"
+#include "core/model/volume.h"
 #include "platform/linux/layers/layer_store.h"
+#include "services/cli/client/archive_upload.h"
+#include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/spec/flag.h"
 #include "services/cli/stack/bind_sources.h"
+#include "services/cli/stack/built_images.h"
+#include "services/cli/stack/file_image.h"
+#include "services/cli/stack/merge_preview.h"
 
 namespace es::cli {
 
@@ -46,42 +52,64 @@ bool has_mount_of(const Json& spec, const std::string& source) {
   });
 }
 
+// How the content of a path reaches the nodes: in configs, or in an image.
+struct Delivery {
+  ArchiveUse use = ArchiveUse::kMount;
+  size_t part_count = 0;
+  std::string image = {};  // its name, and once it is loaded, its digest
+};
+
 struct RelativeBind {
   StackObject source;
   std::string path;         // absolute
-  std::string object_name;  // of its volume; with a suffix, of its configs
+  std::string object_name;  // with a suffix, the name of its configs and of a file's volume
+  bool is_file = false;
   bool is_volume = false;
-  bool is_kept = false;    // it stays a bind mount
-  bool is_filled = false;  // a container has had the volume, and its configs stay as they are
-  size_t part_count = 0;
+  bool is_kept = false;                             // it stays a bind mount
+  bool is_opened = false;                           // a container has had the volume
+  std::vector<schema::VolumeOverview> copies = {};  // see copies_with_data()
+  std::optional<Delivery> deployed = {};            // as a volume
+  Delivery delivery = {};
 
   std::string part_name(size_t part) const { return object_name + "." + std::to_string(part); }
+  std::string volume_name() const { return is_file ? object_name + "-file" : object_name; }
+  bool is_plain() const { return !is_volume && source.spec.contains("Owner"); }
+  std::string data() const {
+    const bool takes_archive = is_volume && source.spec.contains("Archive");
+    return from_base64(text_at(source.spec, takes_archive ? "/Archive" : "/Data")).value_or("");
+  }
 };
 
 class BindResolver {
  public:
-  BindResolver(EngineClient& engine, const std::string& stack) : engine_(engine), stack_(stack) {}
+  BindResolver(const Console& console, EngineClient& engine, const std::string& stack)
+      : console_(console), engine_(engine), stack_(stack) {}
 
-  Status run(const Console& console, std::vector<StackObject>& objects) {
+  Status run(const std::string& endpoint, std::vector<StackObject>& objects) {
     for (const StackObject& one : objects) {
       if (one.kind != kBindKind) continue;
+      const std::string use = text_at(one.spec, "/Use");
       binds_.push_back({one, text_at(one.spec, "/Path"), bind_object_name(stack_, one.name),
-                        text_at(one.spec, "/Use") == kBindAsVolume});
+                        use == kBindAsFile || use == kBindAsFileVolume,
+                        use == kBindAsVolume || use == kBindAsFileVolume});
     }
     if (binds_.empty()) return {};
     ES_CHECK(read_cluster());
     std::vector<StackObject> resolved;
     for (RelativeBind& bind : binds_) {  // a directory comes before all that is in it
       ES_CHECK(decide(bind, objects));
-      if (!bind.is_kept && !bind.is_filled) ES_CHECK(add_configs(bind, resolved));
+      console_.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
+      if (!bind.is_kept) ES_CHECK(plan_delivery(bind, resolved));
+    }
+    for (RelativeBind& bind : binds_) {
+      if (const Status loaded = load_image(endpoint, bind); !loaded.ok())
+        return prefixed(bind.source.location + bind.source.name + ": ", loaded.error());
     }
     for (StackObject& one : objects) {
-      if (one.kind == "service") rewrite(one);
+      if (one.kind == "service") ES_CHECK(rewrite(one));
       if (one.kind != kBindKind) resolved.push_back(std::move(one));
     }
     objects = std::move(resolved);
-    for (const RelativeBind& bind : binds_)
-      console.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
     return {};
   }
 
@@ -116,28 +144,47 @@ class BindResolver {
     return false;
   }
 
-  Status decide(RelativeBind& bind, const std::vector<StackObject>& objects) {
-    const bool is_file = text_at(bind.source.spec, "/Use") == kBindAsFile;
-    bool is_deployed = false;  // as a volume
+  // Returns what a deployed service merges into the volume; nothing if none mounts that.
+  std::optional<Delivery> find_delivery(const RelativeBind& bind) const {
     for (const Json& spec : deployed_) {
-      if (is_file || !has_mount_of(spec, bind.object_name)) continue;
-      is_deployed = true;
-      const Json& configs = value_at(spec, "/TaskTemplate/ContainerSpec/Configs");
-      const auto is_next_part = [&](const Json& config) {
-        return text_at(config, "/ConfigName") == bind.part_name(bind.part_count);
-      };
-      while (std::ranges::any_of(configs, is_next_part)) ++bind.part_count;
+      if (!has_mount_of(spec, bind.volume_name())) continue;
+      Delivery found{ArchiveUse::kFill};
+      for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
+        if (text_at(config, "/ConfigName") != bind.part_name(found.part_count)) continue;
+        found.use = parse_archive_target(text_at(config, "/File/Name"))
+                        .value_or(ArchiveTarget{found.use, {}})
+                        .use;
+        ++found.part_count;
+      }
+      for (const Json& label : value_at(spec, "/TaskTemplate/ContainerSpec/Labels")) {
+        const std::optional<FileImage> image = parse_file_image(text_of(label));
+        if (image && image->reference.starts_with(file_image_repository(stack_, bind.source.name)))
+          found = {image->target.use, 0, image->reference};
+      }
+      return found;
     }
-    // Its data must not vanish when the last service that writes is removed.
-    bind.is_volume = bind.is_volume || is_deployed;
-    bind.is_filled = is_deployed && opened_.contains(bind.object_name);
+    return std::nullopt;
+  }
+
+  Status decide(RelativeBind& bind, const std::vector<StackObject>& objects) {
+    // A fresh checkout may lack a file that was deployed before.
+    if (flag_at(bind.source.spec, "/Missing")) {
+      bind.is_file = true;
+      bind.is_file = find_delivery(bind).has_value();
+    }
+    bind.deployed = find_delivery(bind);
+    ES_TRY(bind.copies, copies_with_data(engine_, bind.volume_name()));
+    // Its data must not vanish when the last service that writes is removed, or gets `:ro`.
+    const bool is_deployed = bind.deployed.has_value();
+    bind.is_volume = bind.is_volume || is_deployed || !bind.copies.empty();
+    bind.is_opened = is_deployed && opened_.contains(bind.volume_name());
     bind.is_kept = !is_deployed && is_bound_already(bind, objects);
     for (const RelativeBind& outer : binds_) {
-      if (is_deployed || bind.is_kept || !bind.is_volume ||
+      if (is_deployed || bind.is_kept || !bind.is_volume || bind.is_file ||
           path_below(outer.path, bind.path).empty())
         continue;
       bind.is_kept = outer.is_kept;
-      if (!outer.is_filled) continue;
+      if (!outer.is_opened) continue;
       return Error{Errc::kPrecondition,
                    bind.source.location + bind.source.name + " is in " + outer.source.name +
                        ", whose data is in volume " + outer.object_name +
@@ -147,20 +194,67 @@ class BindResolver {
     return {};
   }
 
-  Status add_configs(RelativeBind& bind, std::vector<StackObject>& objects) const {
+  // Pre: bind.deployed is set.
+  bool has_same_content(const RelativeBind& bind) {
+    if (!bind.delivery.image.empty())
+      return bind.deployed->image.starts_with(bind.delivery.image + "@");
+    std::string data;
+    for (size_t part = 0; part < bind.deployed->part_count; ++part) {
+      const Json config = engine_.get("/configs/" + bind.part_name(part)).value_or({});
+      data += from_base64(text_at(config, "/Spec/Data")).value_or("");
+    }
+    return data == bind.data();
+  }
+
+  Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
+    const Json& spec = bind.source.spec;
+    const bool replaces = flag_at(spec, "/Replaces");
+    if (bind.deployed && flag_at(spec, "/Missing") && (bind.is_file || !replaces)) {
+      bind.delivery = *bind.deployed;
+      return {};
+    }
+    if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
+    bind.delivery.image = text_at(spec, "/Image");
+    if (bind.is_volume) {
+      const bool is_same = bind.deployed && has_same_content(bind);
+      bind.delivery.use = is_same ? bind.deployed->use : ArchiveUse::kFill;
+      if (!is_same || replaces) {
+        ES_TRY(const bool removes, preview_merge(console_, engine_, bind.source, bind.copies));
+        if (removes) bind.delivery.use = ArchiveUse::kReplace;
+      }
+    }
+    add_configs(bind, objects);
+    return {};
+  }
+
+  // A dry run has no endpoint, and gets a digest that no image has.
+  Status load_image(const std::string& endpoint, RelativeBind& bind) {
+    std::string& image = bind.delivery.image;
+    if (image.empty() || image.find('@') != image.npos) return {};
+    ES_TRY(auto loaded, find_loaded_image(engine_, image));
+    if (!loaded && !endpoint.empty()) {
+      console_.out(one_line("Sending " + bind.source.name) + "\n");
+      ES_TRY(const auto archive, open_file_image(bind.source.spec));
+      ES_TRY(const http::Response response, upload_archive(endpoint, *archive, load_request(true)));
+      ES_CHECK(print_load_response(console_, response.body, true));
+      ES_TRY(loaded, find_loaded_image(engine_, image));
+      if (!loaded) return not_found("its image " + image + " is gone; try again");
+    }
+    image += "@" + (loaded ? loaded->digest : layers::digest_of(image));
+    return {};
+  }
+
+  void add_configs(RelativeBind& bind, std::vector<StackObject>& objects) const {
     const StackObject& source = bind.source;
-    if (source.spec.contains("Error"))
-      return invalid(source.location + text_at(source.spec, "/Error"));
-    const std::string data = from_base64(text_at(source.spec, "/Data")).value_or("");
-    for (bind.part_count = 0; bind.part_count * kBindPartBytes < data.size(); ++bind.part_count) {
-      const std::string name = bind.part_name(bind.part_count);
+    const std::string data = bind.data();
+    for (size_t& part = bind.delivery.part_count; part * kBindPartBytes < data.size(); ++part) {
+      const std::string name = bind.part_name(part);
       Json spec;
       spec["Name"] = name;
       spec["Labels"][kStackLabel] = stack_;
-      spec["Data"] = base64(data.substr(bind.part_count * kBindPartBytes, kBindPartBytes));
+      spec["Data"] = base64(data.substr(part * kBindPartBytes, kBindPartBytes));
       objects.push_back({"config", name, source.location + source.name + ": ", std::move(spec)});
     }
-    return {};
   }
 
   Json volume_mount(const std::string& name, const std::string& target, bool is_read_only) const {
@@ -178,13 +272,22 @@ class BindResolver {
   void attach(const RelativeBind& bind, Json mount, Json& spec) const {
     const std::string target = normalized_path(text_at(mount, "/Target"));
     if (bind.is_kept) return container(spec)["Mounts"].push_back(std::move(mount));
-    if (bind.is_volume)
-      container(spec)["Mounts"].push_back(
-          volume_mount(bind.object_name, target, flag_at(mount, "/ReadOnly")));
-    const ArchiveTarget archive{bind.is_volume ? ArchiveUse::kFill : ArchiveUse::kMount, target};
+    if (bind.is_volume) {
+      Json volume = volume_mount(bind.volume_name(), target, flag_at(mount, "/ReadOnly"));
+      if (bind.is_file) volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
+      container(spec)["Mounts"].push_back(std::move(volume));
+    }
+    const ArchiveTarget archive{bind.delivery.use, target};
+    if (!bind.delivery.image.empty()) {
+      Json& labels = container(spec)["Labels"];
+      size_t index = 0;
+      while (labels.contains(kFileImageLabelPrefix + std::to_string(index))) ++index;
+      labels[kFileImageLabelPrefix + std::to_string(index)] =
+          bind.delivery.image + " " + config_target_of(archive, 0);
+    }
     const Json& owner = value_at(bind.source.spec, "/Owner");
-    const bool is_plain = owner.is_object();
-    for (size_t part = 0; part < bind.part_count; ++part) {
+    const bool is_plain = bind.is_plain();
+    for (size_t part = 0; part < bind.delivery.part_count; ++part) {
       Json& config = container(spec)["Configs"].emplace_back();
       config["ConfigName"] = bind.part_name(part);
       config["File"] = is_plain ? owner : Json{{"UID", "0"}, {"GID", "0"}, {"Mode", 0444}};
@@ -198,8 +301,9 @@ class BindResolver {
     const std::string outer_target = normalized_path(text_at(outer_mount, "/Target"));
     for (const RelativeBind& inner : binds_) {
       const std::string rest = path_below(outer.path, inner.path);
-      if (rest.empty() || !inner.is_volume || (inner.is_kept && outer.is_kept) ||
-          !targets.insert(outer_target + rest).second)
+      // A mount point would keep a program from replacing the file in its directory.
+      if (rest.empty() || !inner.is_volume || (inner.is_file && outer.is_volume) ||
+          (inner.is_kept && outer.is_kept) || !targets.insert(outer_target + rest).second)
         continue;
       Json mount = outer_mount;
       mount["Source"] = inner.path;
@@ -218,7 +322,7 @@ class BindResolver {
     }
   }
 
-  void rewrite(StackObject& service) const {
+  Status rewrite(StackObject& service) const {
     const Json mounts = value_at(service.spec, kServiceMounts);
     std::set<std::string> targets;
     for (const Json& mount : mounts) targets.insert(normalized_path(text_at(mount, "/Target")));
@@ -232,6 +336,11 @@ class BindResolver {
       attach(*bind, mount, service.spec);
       attach_inner(*bind, mount, targets, service);
     }
+    if (!value_at(service.spec, "/TaskTemplate/ContainerSpec/Labels")
+             .contains(kFileImageLabelPrefix + std::to_string(kMaxFileImages)))
+      return {};
+    return invalid(service.location + "it binds more than " + std::to_string(kMaxFileImages) +
+                   " paths with over 1 MiB each; bind a directory that has several of them");
   }
 
   static std::string choice_text(const RelativeBind& bind) {
@@ -242,12 +351,14 @@ class BindResolver {
       return "as a read-only " + text_at(bind.source.spec, "/Use") +
              " that travels with the stack" +
              (is_missing ? "; it does not exist, so it is empty" : "");
-    return "as volume " + bind.object_name +
-           (bind.is_filled ? ", which keeps its data; changes of the directory are not copied"
-            : is_missing   ? ", which starts empty unless it exists"
-                           : ", which is filled once from the directory unless it exists");
+    return "as volume " + bind.volume_name() +
+           (!bind.copies.empty() ? ", which keeps its data"
+            : bind.is_file       ? ", which stays on its node once it is written to"
+            : is_missing         ? ", which starts empty"
+                                 : ", which starts with the files of the directory");
   }
 
+  const Console& console_;
   EngineClient& engine_;
   const std::string& stack_;
   std::vector<RelativeBind> binds_;  // by path
@@ -257,9 +368,9 @@ class BindResolver {
 
 }  // namespace
 
-Status resolve_binds(const Console& console, EngineClient& engine, const std::string& stack,
-                     std::vector<StackObject>& objects) {
-  return BindResolver(engine, stack).run(console, objects);
+Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
+                     const std::string& stack, std::vector<StackObject>& objects) {
+  return BindResolver(console, engine, stack).run(endpoint, objects);
 }
 
 }  // namespace es::cli

@@ -1,5 +1,5 @@
 #pragma once
-// Turns the relative bind mounts of a stack into configs and volumes (docs/decisions/0049).
+// Turns the relative bind mounts of a stack into configs, images and volumes (docs/decisions/0064).
 
 #include <string>
 #include <vector>
@@ -11,9 +11,10 @@
 namespace es::cli {
 
 // Replaces the objects of kBindKind (bind_sources.h) by configs, and the mounts that refer to them.
-// Prints what each path has become. Changes nothing in the cluster. Errors: kInvalid if a path is
-// needed and cannot travel; kPrecondition if a new volume would hide data; those of the daemon.
-Status resolve_binds(const Console& console, EngineClient& engine, const std::string& stack,
-                     std::vector<compose::StackObject>& objects);
+// Prints what each path has become. It changes nothing in the cluster, but loads the images of large
+// paths at `endpoint`, unless that is empty. Errors: kInvalid if a path is needed and cannot travel;
+// kPrecondition if a new volume would hide data; those of preview_merge() and of the daemon.
+Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
+                     const std::string& stack, std::vector<compose::StackObject>& objects);
 
 }  // namespace es::cli

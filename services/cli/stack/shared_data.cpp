@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/host_path.h"
+#include "core/model/volume.h"
 #include "services/json/lenient.h"
 
 namespace es::cli {
@@ -16,7 +17,8 @@ bool shares_data(const Json& first, const Json& second) {
       const std::string path = text_at(a, "/Source");
       const bool is_read_only_bind =
           text_at(a, "/Type") == "bind" && flag_at(a, "/ReadOnly") && flag_at(b, "/ReadOnly");
-      if (!path.empty() && !is_read_only_bind && is_within(text_at(b, "/Source"), path))
+      const bool is_file = value_at(a, "/VolumeOptions/Labels").contains(kSingleFileLabel);
+      if (!path.empty() && !is_read_only_bind && !is_file && is_within(text_at(b, "/Source"), path))
         return true;
     }
   }

@@ -80,7 +80,9 @@ agent::BoardMemory MemoryMonitor::read_board() const {
   const auto bytes = [&](std::string_view key) {
     return 1'024 * board::first_number(board::value_of(text, key)).value_or(0);
   };
-  return {bytes("MemTotal"), bytes("MemAvailable"), bytes("SwapFree"),
+  // The kernel counts the entries of a tmpfs as reclaimable, although it can never drop them.
+  const int64_t available_bytes = bytes("MemAvailable") - bytes("SReclaimable") / 2;
+  return {bytes("MemTotal"), std::max<int64_t>(available_bytes, 0), bytes("SwapFree"),
           cgroup::read_pressure("memory").value_or(wire::Pressure()).full_percent};
 }
 

@@ -53,9 +53,12 @@ bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view met
     return is("GET", "/edgeswarm/v1/volumes/{}/export", access->volume) ||
            is("PUT", "/edgeswarm/v1/volumes/{}/import", access->volume);
   const auto* access = std::get_if<wire::TaskAccess>(&target);
-  if (access == nullptr) return is("GET", "/images/get") || is("GET", "/volumes/{}");
+  if (access == nullptr)
+    return is("GET", "/images/get") || is("GET", "/volumes/{}") ||
+           is("PUT", "/edgeswarm/v1/volumes/{}/merge-preview");
   const std::string task = access->task.to_string();
-  if (access->purpose == StreamPurpose::kExec) return is("POST", "/containers/{}/exec", task);
+  if (access->purpose == StreamPurpose::kExec)
+    return is("POST", "/containers/{}/exec", task) || is("POST", "/containers/{}/restart", task);
   if (access->purpose == StreamPurpose::kCopy)
     return (method == "HEAD" || method == "GET" || method == "PUT") &&
            is(method, "/containers/{}/archive", task);

@@ -1,6 +1,9 @@
-"""Relative bind mounts travel with the stack, or become volumes that are filled once."""
+"""Relative bind mounts travel with the stack, or become volumes into which each deploy merges their files."""
+import glob
+import hashlib
 import json
 import os
+import shutil
 
 import pytest
 
@@ -39,15 +42,58 @@ def test_files_and_directories(lab):
     assert "./conf as a read-only directory" in said and "./data as volume b_data-" in said
     wait_for_output("1 1 1 ok")
     assert board.es(*args, "--dry-run").endswith("Nothing would change.")
-    assert "keeps its data" in deploy(2)
-    wait_for_output("2 2 1 ok")
+    assert "updates 1 file on m1" in deploy(2)
+    wait_for_output("2 2 2 ok")
     board.es("service", "rollback", "-d", "b_app")
     wait_for_output("1 1 1 ok")
 
 
-def test_too_large(lab):
-    lab.write("large", "x" * ((1 << 20) + 1))
-    lab["m1"].expect_refusal("more than 1 MiB", *deploy_args(lab, "l", "./large:/large"))
+def deploy_and_run(lab, name, volumes, script, *flags):
+    """Returns what the deploy and then the script have printed."""
+    result = lab["m1"].call(*(word for word in deploy_args(lab, name, *volumes) if word != "-d"), *flags)
+    assert result.returncode == 0, result.stderr
+    return result.stdout + result.stderr, lab["m1"].es("exec", f"{name}_app", "sh", "-c", script).split()
+
+
+def test_large_content(lab):
+    """It reaches a second board, and not through Raft."""
+    content = os.urandom(9 << 20)
+    lab.write("large/blob", content)
+    lab.board("w1").es("join", lab["m1"].es("join-token", "-q", "worker"))
+    lab.wait_ready(("m1", "w1"), 1)
+    lab["m1"].es("node", "update", "--availability", "pause", "m1")
+    _, seen = deploy_and_run(lab, "l", ["./large:/ro:ro", "./large/blob:/blob"], "md5sum </ro/blob; md5sum </blob")
+    assert seen == 2 * [hashlib.md5(content).hexdigest(), "-"]
+    assert not lab["m1"].es("config", "ls", "-q", "-f", "label=com.docker.stack.namespace=l")
+    lab["m1"].es("stack", "rm", "l")
+    lab["m1"].es("node", "update", "--availability", "active", "m1")
+    lab["w1"].es("leave")
+    lab["m1"].es("node", "rm", "--force", "w1")
+
+
+def test_both_sides_change(lab):
+    for name in ("kept", "edited", "gone"):
+        lab.write(f"both/{name}", "1\n")
+    deploy_and_run(lab, "c", ["./both:/d"], "echo own >/d/kept; echo own >/d/new")
+    for name in ("kept", "edited"):
+        lab.write(f"both/{name}", "2\n")
+    os.unlink(f"{lab.directory}/both/gone")
+    said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *")
+    assert seen == ["edited:2", "gone:1", "kept:own", "new:own"] and "./both/kept is not deployed" in said
+    assert deploy_and_run(lab, "c", ["./both:/d:ro"], "cd /d; grep . *")[1] == seen
+    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d", "--replace-files")[1] == ["edited", "kept", "new"]
+    (volume,) = glob.glob(f"{lab['m1'].data_dir}/volumes/c_both-*")
+    assert sorted(os.listdir(f"{volume}/replaced")) == ["edited", "gone"]
+    shutil.rmtree(f"{lab.directory}/both")  # as in a fresh checkout
+    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["edited", "kept", "new"]
+
+
+def test_old_copy_of_a_database(lab):
+    deploy_and_run(lab, "d", ["./db:/db"], "echo row >/db/table")
+    for number in range(101):
+        lab.write(f"db/{number}", "old")
+    lab["m1"].expect_refusal("--replace-files", *deploy_args(lab, "d", "./db:/db"))
+    assert deploy_and_run(lab, "d", ["./db:/db"], "ls /db | wc -l", "--replace-files")[1] == ["102"]
 
 
 def test_missing_absolute_path(lab):

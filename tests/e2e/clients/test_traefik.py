@@ -17,11 +17,13 @@ import pytest
 
 from lib.archives import archive_of_layers, gzip_layer
 from lib.lab import CACHE, ROOT
+from lib.lan import PREFIX
 from lib.waiting import wait_for
 
 TRAEFIK = f"{CACHE}/traefik/traefik"
 LOADER = "/lib64/ld-linux-x86-64.so.2"
 REQUESTS = 500
+FLOATING_ADDRESS = f"{PREFIX}.50"
 TLS = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 TLS.check_hostname, TLS.verify_mode = False, ssl.CERT_NONE
 
@@ -39,6 +41,7 @@ def lab(lab):
     if not os.path.exists(TRAEFIK):
         pytest.skip("no Traefik here (./dev tools e2e; it needs micromamba and x86-64)")
     manager = lab.form(("m1",), ("w1",))
+    manager.es("swarm", "update", "--floating-addr", f"{FLOATING_ADDRESS}/24")
     manager.es("image", "load", "-q", "-i", traefik_image(lab))
     program = lab.write("program.yaml", f"services: {{traefik: {{volumes: ['{TRAEFIK}:/traefik:ro']}}}}")
     manager.es("stack", "deploy", "--detach=false", "-c", f"{ROOT}/config/examples/traefik/compose.yaml", "-c", program,
@@ -47,10 +50,10 @@ def lab(lab):
     return lab
 
 
-def fetch(lab, host):
+def fetch(host):
     """The page, or what went wrong. Call it in the network of the LAN."""
     try:
-        with contextlib.closing(http.client.HTTPSConnection(lab["m1"].ip, timeout=10, context=TLS)) as connection:
+        with contextlib.closing(http.client.HTTPSConnection(FLOATING_ADDRESS, timeout=10, context=TLS)) as connection:
             connection.request("GET", "/", headers={"Host": host})
             response = connection.getresponse()
             return response.read().decode().strip() if response.status == 200 else f"status {response.status}"
@@ -60,7 +63,7 @@ def fetch(lab, host):
 
 def wait_for_route(lab, host):
     def has_both_tasks():
-        assert lab.lan.machine.in_network(lambda: {fetch(lab, host) for _ in range(4)}) == {"app-1", "app-2"}
+        assert lab.lan.machine.in_network(lambda: {fetch( host) for _ in range(4)}) == {"app-1", "app-2"}
         return True
     wait_for(f"both tasks at {host}", has_both_tasks, 60, 0.5)
 
@@ -79,7 +82,7 @@ def no_failed_request(lab):
 
     def send():
         while not is_over.wait(0.02) or responses.total() < REQUESTS:
-            responses[fetch(lab, "app.example")] += 1
+            responses[fetch( "app.example")] += 1
     with ThreadPoolExecutor(1) as thread:
         sent = thread.submit(lab.lan.machine.in_network, send)
         try:

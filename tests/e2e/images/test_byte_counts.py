@@ -1,7 +1,13 @@
 """The bytes that a roll-out and an update move. Docker would pull each new layer on each node."""
+import glob
+import os
+import shutil
+import subprocess
+import sys
+
 import pytest
 
-from lib.archives import busybox_layer
+from lib.archives import busybox_layer, gzip_layer
 from lib.releases import received_bytes, release_layer, roll_out, text_files
 from lib.scripted_registry import ScriptedRegistry
 
@@ -42,3 +48,25 @@ def test_update(lab):
     share = (bytes_of_roll_out(lab, 1) - size) / (NODES - 1) / size
     assert share <= 0.05
     print(f"{100 * share:.1f} %")
+
+
+def python_layer(lab, release):
+    """Modules as pip installs them: each .pyc file has the time of its source in the header (PEP 552)."""
+    directory = f"{lab.directory}/site-packages"
+    for package in "asyncio concurrent ctypes email http importlib json logging multiprocessing unittest urllib xml".split():
+        shutil.copytree(f"{os.path.dirname(os.__file__)}/{package}", f"{directory}/{package}", ignore=shutil.ignore_patterns("__pycache__"))
+    for path in glob.glob(f"{directory}/**", recursive=True):
+        os.utime(path, (release, release))
+    subprocess.run([sys.executable, "-m", "compileall", "-q", "--invalidation-mode", "timestamp", directory], check=True)
+    tar = subprocess.check_output(["tar", "-c", "--sort=name", "--remove-files", "-C", lab.directory, "site-packages"])
+    return gzip_layer(tar)
+
+
+def test_rebuilt_python_layer(lab):
+    """A node receives at most 10 % of the compressed layer."""
+    lab.releases += [python_layer(lab, 1_800_000_000 + number) for number in (1, 2)]
+    bytes_of_roll_out(lab, 2)
+    size = len(lab.releases[3][0])
+    share = (bytes_of_roll_out(lab, 3) - size) / (NODES - 1) / size
+    assert share <= 0.10
+    print(f"{share:.1%}")

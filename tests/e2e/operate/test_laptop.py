@@ -265,6 +265,47 @@ def test_context_prefers_a_manager(laptop):
     assert "acts on one board" in laptop.error_of("EDGESWARM_CONTEXT=mixed edgeswarm leave")
 
 
+def test_doctor_visits_all_boards(laptop):
+    laptop.sh("edgeswarm context create pair ssh://root@pi-3 ssh://pi@pi-2")
+    result = laptop.call("edgeswarm -c pair doctor")
+    assert result.stdout.count("running as a worker") == result.stdout.count("running as a manager") == 1, result
+
+
+def test_backup(laptop):
+    laptop.sh("echo a long passphrase >phrase; edgeswarm backup --images --volumes --passphrase-file phrase site.backup")
+    assert "busybox" in laptop.sh("edgeswarm backup inspect --passphrase-file phrase site.backup")
+
+
+def test_commands_outlive_their_manager(lab, laptop):
+    """The commands begin on pi-1, whose daemon then stops."""
+    laptop.sh("edgeswarm node promote pi-3")
+    laptop.sh("edgeswarm service create --name talk --constraint node.hostname==pi-3 --stop-grace-period 0s busybox "
+              "sh -c 'touch /said; httpd -p 8099 -h /; tail -f /said'")
+    commands = {"logs": "logs -f talk", "events": "events", "forward": "port-forward talk 8081:8099", "watch": "status --watch"}
+    programs = [laptop.start(f"exec edgeswarm {command} >{name}.out 2>&1") for name, command in commands.items()]
+
+    def shows(word):
+        laptop.sh(f"edgeswarm exec talk sh -c 'echo {word} >>/said'; edgeswarm node update --label-add {word}=$RANDOM$$ pi-3")
+        laptop.sh(f"grep -q {word} logs.out && grep -q 'node update' events.out && "
+                  f"curl -sS -m 5 --noproxy '*' http://127.0.0.1:8081/said | grep -q {word}")
+        return True
+    try:
+        wait_for("the first output", lambda: shows("before"), 30, 0.5)
+        lab["pi-1"].systemctl("stop", "edgeswarm")
+        laptop.sh(": >events.out")
+        wait_for("output from another manager", lambda: shows("after"), 15, 0.5)
+        wait_for("the lost board", lambda: laptop.call("grep -aq 'pi-1.*[Dd]own' watch.out").returncode == 0, 30, 0.5)
+        assert all(program.poll() is None for program in programs)
+    finally:
+        for program in programs:
+            os.killpg(program.pid, signal.SIGKILL)
+            program.communicate()
+        lab["pi-1"].systemctl("start", "edgeswarm")
+    wait_for("all boards", lambda: all(" Ready" in node for node in nodes(laptop)), 60, interval=0.5)
+    laptop.sh("edgeswarm service rm talk; edgeswarm node demote pi-3")
+    wait_for("two managers", lambda: nodes(laptop)[2] == "pi-3 Ready", 30, 0.5)
+
+
 def test_dead_boards(lab, laptop):
     """The first board loses its link while its login is open. No command waits the 20 s until ssh gives up."""
     for board in ("pi-1", "pi-2"):

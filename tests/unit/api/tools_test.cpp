@@ -117,9 +117,9 @@ TEST_CASE("after an update that changes nothing, PreviousSpec equals Spec, but a
     return user_in("PreviousSpec") + ">" + user_in("Spec");
   };
   CHECK(update("a") == ">a");
-  CHECK(update("b") == "a>b");
+  CHECK(update("b") == ">b");  // "a" has never run, so it is no way back
   CHECK(update("b") == "b>b");
-  CHECK(update("b", "&rollback=previous") == "b>a");
+  CHECK(update("b", "&rollback=previous") == "b>");
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ struct SmallBundle {
     std::vector<Content> contents;
     for (const std::string bytes : {"first", "", "third"})
       contents.push_back(
-          {{PartKind::kStack, "s", bytes.size(), layers::digest_of(bytes), {}, {}}, "", bytes});
+          {{PartKind::kStack, "s", bytes.size(), layers::digest_of(bytes), {}, {}}, {}, bytes});
     REQUIRE(write_bundle(path, {"field", 7, {}}, contents, key).ok());
     whole = os::read_small_file(path).value();
   }

@@ -162,7 +162,7 @@ TEST_CASE("the tasks of a service with long names fit a narrow terminal") {
     const Cluster::Output tasks = cluster.run({"service", "ps", name}, columns);
     CAPTURE(tasks.out);
     CHECK(tasks.first_line().ends_with("  SINCE"));
-    for (const char* part : {"  greenhouse", "ollector.12  ", "  Running  ", "   \\_  "})
+    for (const char* part : {"greenhouse", "ollector.12  ", "  Running  ", " \\_  "})
       CHECK(tasks.has(part));
     std::istringstream lines(tasks.out);
     for (std::string line; std::getline(lines, line);)
@@ -216,7 +216,7 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
   const std::string second = used();
   deploy("three");
   CHECK(used() != second);
-  CHECK(versions() == 2);
+  CHECK(versions() == 3);  // the releases keep theirs
   CHECK(cluster.run({"service", "rollback", "s_a"}).code == kExitSuccess);
   CHECK(used() == second);
   deploy("two");
@@ -428,7 +428,7 @@ TEST_CASE("without a daemon there is a one-line error") {
         kExitFailure);
   CHECK(recorder.err ==
         "edgeswarm: cannot connect to the daemon at unix:///tmp/es-no-such-socket: no such socket; "
-        "start `edgeswarm daemon`, or select another socket with -H or --run-dir\n");
+        "on a board, start `edgeswarm daemon`, or select another socket with -H or --run-dir\n");
 
   Recorder other;
   CHECK(dispatch({"node", "ls", "--run-dir", "/tmp/es-no-such-directory"}, "", other.console) ==

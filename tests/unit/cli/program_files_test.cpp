@@ -26,7 +26,7 @@ struct ProgramRig {
     const std::string bytes = script(word);
     std::vector<Content> contents;
     for (const PartKind kind : {PartKind::kProgram, PartKind::kCrun})
-      contents.push_back({{kind, "p", bytes.size(), layers::digest_of(bytes), {}, {}}, "", bytes});
+      contents.push_back({{kind, "p", bytes.size(), layers::digest_of(bytes), {}, {}}, {}, bytes});
     const std::string path = directory.path() + "/a.bundle";
     REQUIRE(write_bundle(path, {"field", 7, {}}, contents, crypto::PrivateKey::generate()).ok());
     const BundleFile file = BundleFile::open(path).value();

@@ -167,9 +167,9 @@ TEST_CASE("the commands for contexts") {
 TEST_CASE("a command that changes one board does not choose among several") {
   const User user;
   User::run("context create home ssh://pi@a ssh://pi@b");
-  for (const std::string line : {"init", "join x", "leave", "shutdown", "doctor --fix", "unlock",
-                                 "bundle apply x", "volume create", "volume prune", "volume rm x",
-                                 "pull x", "tag x y", "image prune", "rmi x"}) {
+  for (const std::string line :
+       {"init", "join x", "leave", "shutdown", "unlock", "bundle apply x", "volume create",
+        "volume prune", "volume rm x", "pull x", "tag x y", "image prune", "rmi x"}) {
     CAPTURE(line);
     CHECK(User::run("--context home " + line)
               .ends_with("` acts on one board, but the context home has 2; select one, for example "

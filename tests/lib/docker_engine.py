@@ -1,9 +1,12 @@
-"""Docker Swarm on machines of a lab, to compare with."""
+"""Docker on machines of a lab, to compare with."""
+import contextlib
 import os
 import subprocess
 
-from lib.namespaces import Machine, children_of
-from lib.waiting import wait_for
+from .archives import busybox_layer
+from .lab import CACHE
+from .namespaces import Machine, children_of
+from .waiting import wait_for
 
 NETWORK = "peers"
 
@@ -78,3 +81,12 @@ class DockerEngines:
         address = self.docker(first, "inspect", "-f",
                               f"{{{{.NetworkSettings.Networks.{NETWORK}.IPAddress}}}}", f"c{first}")
         return address, processes
+
+
+@contextlib.contextmanager
+def laptop_engine(lab):
+    """Debian's Docker with busybox. Yields the environment in which `docker` and `docker-compose` reach it."""
+    root = os.path.realpath(f"{CACHE}/host-programs")
+    with DockerEngines(lab, root, 1) as engines:
+        engines.docker(201, "import", lab.write("busybox.tar.gz", busybox_layer(lab)[0]), "busybox")
+        yield {"PATH": f"{root}/usr/bin:{os.environ['PATH']}:{CACHE}/bin", "DOCKER_HOST": f"unix://{engines.directory}/201/socket"}

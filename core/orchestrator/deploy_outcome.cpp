@@ -1,0 +1,82 @@
+#include "core/orchestrator/deploy_outcome.h"
+
+#include "core/model/job_schedule.h"
+#include "core/orchestrator/slot.h"
+#include "core/orchestrator/updater.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+// A clock that was set back says nothing against a task.
+bool has_passed(WallTime from, WallTime to, Duration period) {
+  return to < from || to - from >= period;
+}
+
+// The start of a container is not recorded, so the time since the creation of its task stands in
+// for it, unless the updater has doubts about the specification.
+bool has_outlasted(const Task& task, Duration monitor, bool is_doubted, WallTime wall) {
+  const TaskStatus& status = task.status;
+  if (status.state == TaskState::kComplete &&
+      (task.job_iteration || task.spec->restart.condition != RestartCondition::kAny))
+    return true;
+  if (task.job_iteration) return false;
+  if (is_doubted) return is_serving(status) && has_passed(task.meta.updated_at, wall, monitor);
+  if (task.attempt > status.restarts.failure_streak)
+    return true;  // a long run has reset the streak
+  const bool has_ended = is_terminal(status.state);
+  return (has_ended ? !status.container.container_id.empty() && !is_unhealthy(status)
+                    : is_serving(status)) &&
+         has_passed(task.meta.created_at, has_ended ? task.meta.updated_at : wall,
+                    task.start_delay + monitor);
+}
+
+bool is_rolled_back(const Service& service) {
+  return service.update_status && service.update_status->state >= UpdateState::kRollbackStarted;
+}
+
+}  // namespace
+
+DeployOutcome outcome_of(const state::Draft& draft, const Service& service, WallTime wall) {
+  const UpdateConfig update = service.spec.update.value_or(UpdateConfig());
+  if (is_rolled_back(service) || schedule_of(service.spec) ||
+      (is_in_state(service, UpdateState::kCompleted) &&
+       update.failure_action != FailureAction::kContinue))
+    return DeployOutcome::kSucceeded;
+  const bool is_paused = is_in_state(service, UpdateState::kPaused);
+  const bool is_doubted = is_paused || is_in_state(service, UpdateState::kUpdating);
+  DeployOutcome outcome = is_paused    ? DeployOutcome::kFailed
+                          : is_doubted ? DeployOutcome::kIncomplete
+                                       : DeployOutcome::kSucceeded;
+  for (const state::Ref<Task>& task : draft.tasks_of_service(service.id)) {
+    if (task->spec != service.spec.task) continue;
+    if (has_outlasted(*task, update.monitor.value_or(kDefaultMonitorPeriod), is_doubted, wall))
+      return DeployOutcome::kSucceeded;
+    const TaskState state = task->status.state;
+    if (state == TaskState::kFailed || state == TaskState::kRejected ||
+        task->status.restarts.failure_streak > 0)
+      outcome = DeployOutcome::kFailed;
+    else if (outcome == DeployOutcome::kSucceeded)
+      outcome = DeployOutcome::kIncomplete;
+  }
+  return outcome;
+}
+
+DeployOutcome outcome_of(const state::Draft& draft, const StackRelease& release, WallTime wall) {
+  if (release.outcome != DeployOutcome::kIncomplete) return release.outcome;
+  DeployOutcome all = DeployOutcome::kSucceeded;
+  for (ServiceSpec wanted : release.services) {
+    const state::Ref<Service> service = draft.service_by_name(wanted.name);
+    if (service) wanted.task.own().container.login = service->spec.task->container.login;
+    DeployOutcome one = DeployOutcome::kIncomplete;
+    if (service && service->spec == wanted)
+      one = outcome_of(draft, *service, wall);
+    else if (service && is_rolled_back(*service))
+      one = DeployOutcome::kFailed;
+    if (one == DeployOutcome::kFailed) return one;
+    if (one == DeployOutcome::kIncomplete) all = one;
+  }
+  return all;
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,17 @@
+#pragma once
+// Judges from the tables whether a specification works. Nothing is written for this, so a service
+// that has started stays silent (docs/decisions/0063).
+
+#include "core/model/stack_release.h"
+#include "core/state/draft.h"
+
+namespace es::orchestrator {
+
+// The present specification has succeeded once one of its tasks has outlasted the monitor period,
+// or has completed its work. `wall`: the leader's clock, or that of another manager.
+DeployOutcome outcome_of(const state::Draft& draft, const Service& service, WallTime wall);
+
+// Pre: `release` is the newest of its stack.
+DeployOutcome outcome_of(const state::Draft& draft, const StackRelease& release, WallTime wall);
+
+}  // namespace es::orchestrator

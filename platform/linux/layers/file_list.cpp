@@ -1,0 +1,73 @@
+#include "platform/linux/layers/file_list.h"
+
+#include <array>
+
+#include "core/base/text.h"
+#include "platform/linux/layers/rooted_dir.h"
+
+namespace es::layers {
+
+namespace {
+
+Error too_many_files() {
+  return {Errc::kLimit, "it has more than " + std::to_string(kMaxListedFiles) + " files"};
+}
+
+}  // namespace
+
+Result<std::string> content_digest(ByteSource& content) {
+  HashedSource hashed(content);
+  ES_CHECK(skip_all(hashed));
+  return hashed.digest().substr(sizeof "sha256", 32);
+}
+
+Result<FileList> list_files(SortedWalk walk) {
+  for (FileList files;;) {
+    ES_TRY(const std::optional<TarEntry> entry, walk.next());
+    if (!entry) return files;
+    if (entry->path.empty() && entry->kind == TarEntry::Kind::kDirectory) continue;
+    if (files.size() == kMaxListedFiles) return too_many_files();
+    std::unique_ptr<ByteSource> content = std::make_unique<StringSource>(entry->target);
+    if (entry->kind == TarEntry::Kind::kFile) {
+      ES_TRY(content, walk.open(*entry));
+    }
+    ES_TRY(std::string digest, content_digest(*content));
+    // The modes of links differ between systems, and mean nothing.
+    files[entry->path.empty() ? kSingleFilePath : entry->path] = {
+        entry->kind, entry->kind == TarEntry::Kind::kSymlink ? 0 : entry->mode, entry->size,
+        std::move(digest)};
+  }
+}
+
+std::string print_file_list(const FileList& files) {
+  std::string text;
+  for (const auto& [path, file] : files) {
+    for (const int64_t number : {static_cast<int64_t>(file.kind), int64_t{file.mode},
+                                 static_cast<int64_t>(file.size_bytes), file.modified_ns})
+      text.append(std::to_string(number)).push_back(' ');
+    text.append(file.digest).append(" ").append(path).push_back('\0');
+  }
+  return text;
+}
+
+Result<FileList> parse_file_list(std::string_view text) {
+  FileList files;
+  while (!text.empty()) {
+    std::string_view rest;
+    std::tie(rest, text) = cut_at(text, '\0');
+    if (rest.empty()) continue;
+    std::array<std::string_view, 5> words;
+    for (std::string_view& word : words) std::tie(word, rest) = cut_at(rest, ' ');
+    const auto kind = static_cast<TarEntry::Kind>(leading_number<uint8_t>(words[0]));
+    if (kind > TarEntry::Kind::kSymlink || rest.size() < 2 ||
+        "/" + RootedDir::clean(rest).value_or("") != rest)
+      return invalid("the list of files is damaged");
+    if (files.size() == kMaxListedFiles) return too_many_files();
+    files[std::string(rest)] = {kind, leading_number<uint32_t>(words[1]),
+                                leading_number<uint64_t>(words[2]), std::string(words[4]),
+                                leading_number<int64_t>(words[3])};
+  }
+  return files;
+}
+
+}  // namespace es::layers

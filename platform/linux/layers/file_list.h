@@ -1,0 +1,41 @@
+#pragma once
+// FileList: what a file or directory of a stack contains, without the content itself. Two lists show
+// which files a user has edited (docs/decisions/0064).
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "platform/linux/layers/packed_tree.h"
+
+namespace es::layers {
+
+// Bounds the memory of a node, which holds two lists during a merge: about 200 bytes for each entry.
+constexpr size_t kMaxListedFiles = 100'000;
+constexpr size_t kMaxFileListBytes = 32 << 20;
+// A tree that is only one file is listed as a directory with this file.
+constexpr const char* kSingleFilePath = "/bound-file";
+
+struct ListedFile {
+  TarEntry::Kind kind = TarEntry::Kind::kFile;
+  uint32_t mode = 0;
+  uint64_t size_bytes = 0;
+  std::string digest;       // see content_digest(); of a link, that of its target
+  int64_t modified_ns = 0;  // of a node's copy; 0: unknown
+};
+using FileList = std::map<std::string, ListedFile>;  // by paths such as "/a/b"
+
+// Returns the first 128 bits of SHA-256 in hexadecimal. Errors: those of `content`.
+Result<std::string> content_digest(ByteSource& content);
+
+// Reads all files. The top directory is not in the list. Errors: kLimit above kMaxListedFiles; those
+// of the walk.
+Result<FileList> list_files(SortedWalk walk);
+
+// The text has "KIND MODE SIZE MODIFIED DIGEST PATH" and a zero byte for each entry.
+std::string print_file_list(const FileList& files);
+// Errors: kInvalid, kLimit.
+Result<FileList> parse_file_list(std::string_view text);
+
+}  // namespace es::layers

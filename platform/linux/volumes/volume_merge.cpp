@@ -1,0 +1,243 @@
+#include "platform/linux/volumes/volume_merge.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+
+#include "core/base/text.h"
+#include "core/model/config_archive.h"
+#include "platform/linux/layers/layer_store.h"
+#include "platform/linux/layers/tree_archive.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "platform/linux/os/write_pacer.h"
+
+namespace es::volumes {
+
+namespace {
+
+using layers::ListedFile;
+using FileKind = layers::TarEntry::Kind;
+
+std::string version_of(const ports::VolumeContent& content) {
+  return (content.image.empty() ? layers::digest_of(content.archive) : content.image) +
+         (content.removes ? " replace" : " fill");
+}
+
+int64_t modified_ns_of(const struct stat& info) {
+  return int64_t{info.st_mtim.tv_sec} * 1'000'000'000 + info.st_mtim.tv_nsec;
+}
+
+// Programs often change the modes of directories, so those do not count.
+bool is_same_version(const ListedFile& a, const ListedFile& b) {
+  return a.kind == b.kind && a.digest == b.digest &&
+         (a.mode == b.mode || a.kind == FileKind::kDirectory);
+}
+
+Status copy_content(const std::string& from, const std::string& to, os::WritePacer& pacer) {
+  ES_TRY(os::FileHandle original, os::open_file(from, O_RDONLY));
+  ES_TRY(const os::FileHandle copy, os::create_file(to, {}, 0600));
+  for (layers::FilePart content(std::move(original));;) {
+    ES_TRY(const std::string_view chunk, content.next());
+    if (chunk.empty()) return {};
+    ES_CHECK(pacer.write(copy.get(), chunk));
+  }
+}
+
+// Pre: no container can reach `to`, or replace it.
+Status set_attributes(const std::string& to, const struct stat& info,
+                      std::optional<FileOwner> owner) {
+  const FileOwner ids = owner.value_or(FileOwner{info.st_uid, info.st_gid});
+  const timespec times[2] = {{0, UTIME_OMIT}, info.st_mtim};
+  if (lchown(to.c_str(), ids.uid, ids.gid) != 0 ||
+      (!S_ISLNK(info.st_mode) && chmod(to.c_str(), info.st_mode & 07777) != 0) ||
+      utimensat(AT_FDCWD, to.c_str(), times, AT_SYMLINK_NOFOLLOW) != 0)
+    return os::os_error("cannot set the attributes of " + to);
+  return {};
+}
+
+// Copies a file or a link, or makes an empty directory.
+Status stage(const std::string& from, const std::string& to, std::optional<FileOwner> owner,
+             os::WritePacer& pacer) {
+  struct stat info{};
+  if (lstat(from.c_str(), &info) != 0) return os::os_error("cannot read " + from);
+  if (S_ISREG(info.st_mode))
+    ES_CHECK(copy_content(from, to, pacer));
+  else if (S_ISDIR(info.st_mode)
+               ? mkdir(to.c_str(), 0700) != 0
+               : symlink(os::link_target(AT_FDCWD, from).c_str(), to.c_str()) != 0)
+    return os::os_error("cannot create " + to);
+  return set_attributes(to, info, owner);
+}
+
+}  // namespace
+
+// A damaged record is like none: that changes no file.
+Result<VolumeMerge> VolumeMerge::open(const std::string& directory) {
+  ES_TRY(layers::RootedDir data, layers::RootedDir::open(directory + "/_data"));
+  VolumeMerge merge(directory, std::move(data));
+  const Result<std::string> record =
+      os::read_file(directory + kMergeRecordFile, layers::kMaxFileListBytes);
+  if (!record.ok() && record.error().code == Errc::kIo) return record.error();
+  if (!record.ok()) {
+    merge.has_record_ = os::DirectoryReader(directory + "/_data").next() == nullptr;
+    return merge;
+  }
+  const auto [version, list] = cut_at(*record, '\0');
+  Result<layers::FileList> base = layers::parse_file_list(list);
+  merge.has_record_ = base.ok();
+  merge.version_ = base.ok() ? version : "";
+  merge.base_ = std::move(base).value_or({});
+  return merge;
+}
+
+// A file or a link in the place of a parent is not missing.
+bool VolumeMerge::is_missing(const std::string& path) const {
+  return !os::open_inside(data_.descriptor(), "." + path, O_PATH | O_NOFOLLOW,
+                          os::Links::kRefused) &&
+         errno == ENOENT;
+}
+
+// Owners and modes do not count, because many images change them at each start.
+bool VolumeMerge::matches(const std::string& path, const ListedFile& file) const {
+  const auto location = data_.locate(path.substr(1));
+  if (!location.ok()) return false;
+  const int parent = location->parent.get();
+  const os::FileHandle found(
+      openat(parent, location->name.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+  struct stat info{};
+  if (fstat(found.get(), &info) != 0) return false;
+  if (file.kind == FileKind::kDirectory) return S_ISDIR(info.st_mode);
+  if (file.kind == FileKind::kSymlink) {
+    layers::StringSource target(os::link_target(found.get(), ""));
+    return S_ISLNK(info.st_mode) && layers::content_digest(target).value() == file.digest;
+  }
+  if (!S_ISREG(info.st_mode) || static_cast<uint64_t>(info.st_size) != file.size_bytes)
+    return false;
+  if (file.modified_ns != 0 && file.modified_ns == modified_ns_of(info)) return true;
+  auto opened =
+      os::open_file("/proc/self/fd/" + std::to_string(found.get()), O_RDONLY | O_NONBLOCK);
+  if (!opened.ok()) return false;
+  layers::FilePart content(std::move(*opened), file.size_bytes);
+  return layers::content_digest(content).value_or("") == file.digest;
+}
+
+MergePlan VolumeMerge::plan(const layers::FileList& project) const {
+  MergePlan plan;
+  for (const auto& [path, file] : project) {
+    const auto base = base_.find(path);
+    const bool is_new = base == base_.end();
+    if (!is_new && is_same_version(base->second, file)) continue;
+    const bool is_directory = file.kind == FileKind::kDirectory;
+    if (is_new ? has_record_ && is_missing(path)
+               : !is_directory && base->second.kind != FileKind::kDirectory &&
+                     matches(path, base->second))
+      plan.taken.push_back(path);
+    else if (!matches(path, file) && !(is_directory && is_missing(path)))
+      plan.conflicts.push_back(path);
+  }
+  for (const auto& [path, file] : base_) {
+    if (!project.contains(path) && matches(path, file)) plan.obsolete.push_back(path);
+  }
+  return plan;
+}
+
+bool VolumeMerge::is_written() const {
+  layers::TreeArchive tree(os::FileHandle(dup(data_.descriptor())), "");
+  size_t count = 0;
+  for (auto member = tree.next_member(); !member.ok() || *member; member = tree.next_member()) {
+    if (!member.ok()) return true;
+    std::string path = (*member)->entry.path;
+    if (path.ends_with('/')) path.pop_back();
+    if (path.empty()) continue;
+    const auto base = base_.find(path);
+    if (base == base_.end() || !matches(path, base->second)) return true;
+    ++count;
+  }
+  return count != base_.size();
+}
+
+bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
+  return version_ == version_of(content);
+}
+
+// The project has had the file, so a failure here loses nothing that a container has written.
+void VolumeMerge::set_aside(const std::string& path) const {
+  const auto old = data_.locate(path.substr(1));
+  static_cast<void>(os::make_directories(directory_ + kReplacedDirectory, 0700).ok());
+  const auto replaced = layers::RootedDir::open(directory_ + kReplacedDirectory);
+  if (!old.ok() || !replaced.ok()) return;
+  const auto aside = replaced->create_parents(path.substr(1));
+  if (!aside.ok()) return;
+  unlinkat(aside->parent.get(), aside->name.c_str(), 0);
+  std::ignore =
+      linkat(old->parent.get(), old->name.c_str(), aside->parent.get(), aside->name.c_str(), 0);
+}
+
+// A replaced file keeps its owner, whom a container may have chosen.
+Status VolumeMerge::install(const std::string& path, const std::string& staged,
+                            ListedFile& file) const {
+  ES_TRY(const layers::RootedDir::Location location, data_.create_parents(path.substr(1)));
+  const int parent = location.parent.get();
+  struct stat info{};
+  if (fstatat(parent, location.name.c_str(), &info, AT_SYMLINK_NOFOLLOW) == 0) {
+    if (S_ISDIR(info.st_mode)) return {};
+    set_aside(path);
+    std::ignore = lchown(staged.c_str(), info.st_uid, info.st_gid);
+  }
+  if (lstat(staged.c_str(), &info) != 0 ||
+      renameat(AT_FDCWD, staged.c_str(), parent, location.name.c_str()) != 0)
+    return os::os_error("cannot write " + path.substr(1));
+  file.modified_ns = modified_ns_of(info);
+  return {};
+}
+
+Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<FileOwner> owner,
+                          const std::string& scratch) {
+  const std::string source = content.image.empty() ? scratch + "/" + kArchiveRoot : content.path;
+  if (content.image.empty())
+    ES_CHECK(layers::unpack_tree(content.archive, scratch, kMaxFillArchiveBytes));
+  ES_TRY(layers::FileList project, layers::list_files({source, {}}));
+  const MergePlan changes = plan(project);
+  struct stat top{};
+  const bool is_directory = lstat(source.c_str(), &top) == 0 && S_ISDIR(top.st_mode);
+  if (has_record_ && version_.empty()) {
+    // Otherwise, the files of an interrupted first merge would count as those of a container.
+    ES_CHECK(os::write_file_atomically(directory_ + kMergeRecordFile, {"", 1}, 0600));
+    if (is_directory) ES_CHECK(set_attributes(directory_ + "/_data", top, owner));
+  }
+  const auto staged = [&](size_t index) { return scratch + "/" + std::to_string(index); };
+  os::WritePacer pacer;
+  for (size_t i = 0; i < changes.taken.size(); ++i) {
+    ES_CHECK(stage(is_directory ? source + changes.taken[i] : source, staged(i), owner, pacer));
+    ES_CHECK(pacer.changed(data_.descriptor(), os::WritePacer::Change::kFile));
+  }
+  if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + scratch);
+  for (size_t i = 0; i < changes.taken.size(); ++i)
+    ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));
+  for (size_t i = content.removes ? changes.obsolete.size() : 0; i-- > 0;) {
+    const std::string& path = changes.obsolete[i];
+    const bool is_file = base_.at(path).kind != FileKind::kDirectory;
+    if (is_file) set_aside(path);
+    // A directory stays if a container has put something into it.
+    if (const auto location = data_.locate(path.substr(1)); location.ok())
+      unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
+    base_.erase(path);
+  }
+  if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
+  while (!project.empty()) {
+    auto one = project.extract(project.begin());
+    ListedFile& base = base_[one.key()];
+    if (!is_same_version(base, one.mapped())) base = std::move(one.mapped());
+  }
+  version_ = version_of(content);
+  return os::write_file_atomically(directory_ + kMergeRecordFile,
+                                   version_ + '\0' + layers::print_file_list(base_), 0600);
+}
+
+}  // namespace es::volumes

@@ -1,0 +1,72 @@
+#pragma once
+// VolumeMerge: a three-way merge of the files of a stack into a volume (docs/decisions/0064). The
+// base is the record of what earlier merges have brought. What a container has changed always stays.
+//
+// Containers may use the volume meanwhile, so no link in it is followed. A merge that is interrupted
+// leaves each file whole, and the next one completes it. All functions block.
+//
+//   <volume>/merged     the version of the last merge, a zero byte, and a FileList
+//   <volume>/replaced/  the last file that a merge has replaced or removed at each path
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/ports/runtime.h"
+#include "platform/linux/layers/file_list.h"
+#include "platform/linux/layers/rooted_dir.h"
+
+namespace es::volumes {
+
+constexpr const char* kMergeRecordFile = "/merged";
+constexpr const char* kReplacedDirectory = "/replaced";
+
+struct FileOwner {
+  uint32_t uid = 0;
+  uint32_t gid = 0;
+};
+
+// Paths of a FileList, in its order.
+struct MergePlan {
+  std::vector<std::string> taken;      // new in the project, or edited only there
+  std::vector<std::string> conflicts;  // changed on both sides
+  std::vector<std::string> obsolete;   // gone from the project, and unchanged in the volume
+};
+
+class VolumeMerge {
+ public:
+  // `directory`: that of the volume, with "_data". Errors: kIo.
+  static Result<VolumeMerge> open(const std::string& directory);
+
+  // Without a record, as after a move, all differences count as those of a container.
+  MergePlan plan(const layers::FileList& project) const;
+  // Returns true if the volume has anything but what merges have brought, or lacks some of that.
+  bool is_written() const;
+  const layers::FileList& base() const { return base_; }
+
+  // Returns true if the last merge was that of `content`.
+  bool has_merged(const ports::VolumeContent& content) const;
+  // `scratch`: an empty directory on the volume's disk. New files belong to `owner` if it is set.
+  // Errors: kIo, kInvalid, kLimit.
+  Status merge(const ports::VolumeContent& content, std::optional<FileOwner> owner,
+               const std::string& scratch);
+
+ private:
+  VolumeMerge(std::string directory, layers::RootedDir data)
+      : directory_(std::move(directory)), data_(std::move(data)) {}
+
+  bool is_missing(const std::string& path) const;
+  bool matches(const std::string& path, const layers::ListedFile& file) const;
+  Status install(const std::string& path, const std::string& staged,
+                 layers::ListedFile& file) const;
+  void set_aside(const std::string& path) const;
+
+  std::string directory_;
+  layers::RootedDir data_;
+  bool has_record_ = false;
+  std::string version_;
+  layers::FileList base_;
+};
+
+}  // namespace es::volumes

@@ -1,0 +1,15 @@
+#pragma once
+// What the routes of stacks share with those of services.
+
+#include "services/api/call.h"
+#include "services/json/path.h"
+
+namespace es::api {
+
+// Reads the specification in a request, and completes it as the cluster would store it. `existing`:
+// null for a new service. Adds the names of unknown members to `unknown`. Errors: kInvalid,
+// kUnsupported, kNotFound.
+Result<ServiceSpec> read_requested_spec(const Call& call, const Json& body, const Service* existing,
+                                        json::UnknownNames& unknown);
+
+}  // namespace es::api

@@ -1,0 +1,32 @@
+# The client, which the presets client-* build in place of everything else (decision 0065). Some of these files also have
+# functions for the daemon; the linker drops those before it looks for what they call.
+
+# client_library(NAME DIRECTORY PATTERN... [EXCEPT regex]): one translation unit from the files DIRECTORY/PATTERN.cpp.
+function(client_library name directory)
+  cmake_parse_arguments(arg "" "EXCEPT" "" ${ARGN})
+  list(TRANSFORM arg_UNPARSED_ARGUMENTS REPLACE ".+" "${CMAKE_SOURCE_DIR}/${directory}/\\0.cpp")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
+  if(arg_EXCEPT)
+    list(FILTER sources EXCLUDE REGEX "/(${arg_EXCEPT})\\.cpp$")
+  endif()
+  add_library(client_${name} OBJECT ${sources})
+  es_own_target(client_${name})
+  target_link_libraries(client_${name} PUBLIC tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
+endfunction()
+
+client_library(core core base/* text_template/* model/* wire/* state/* identity/join_token identity/base32 identity/packed_address)
+client_library(platform platform/linux
+  board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
+  crypto/aead crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
+  layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
+  layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
+  layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
+  os/atomic_file os/blocking_socket os/cancellation os/directory os/file os/open_inside os/wall_clock os/write_pacer)
+client_library(services services
+  json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
+  bundle/bundle_file bundle/manifest bundle/programs bundle/transfer)
+client_library(cli services/cli * EXCEPT "cli/doctor/.*|cli/shutdown|provision|installer|program_update|directory_source")
+
+add_subdirectory(../version version)
+add_subdirectory(../cli/dashboard dashboard)
+es_program(edgeswarm . client_cli client_services client_platform client_core es_version es_embedded_dashboard)

@@ -1,0 +1,112 @@
+"""The loop of docs/guide/your-program.md, with config/examples/hello and a real Docker as the laptop's engine."""
+import json
+import pathlib
+import shutil
+
+import pytest
+
+from lib.docker_engine import laptop_engine
+from lib.lab import ROOT
+from lib.outside import Outside
+from lib.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(("m1",), ("w1",), with_image=False)
+    lab.outside = Outside(lab)
+    lab.project = pathlib.Path(shutil.copytree(f"{ROOT}/config/examples/hello", f"{lab.directory}/hello"))
+    with laptop_engine(lab) as environment, pytest.MonkeyPatch.context() as patch:
+        for name, value in environment.items():
+            patch.setenv(name, value)
+        yield lab
+
+
+def deploy(lab, *flags):
+    result = lab["m1"].call("stack", "deploy", *flags, "hello", cwd=lab.project, timeout=150)
+    return result.returncode, result.stdout + result.stderr
+
+
+def ship(lab, page):
+    (lab.project / "index.html").write_text(page)
+    status, said = deploy(lab, "--build")
+    assert status == 0, said
+    expect_page(lab, page)
+    return said
+
+
+def expect_page(lab, page):
+    wait_for(f"the page {page}", lambda: {page} == {
+        lab.outside.run("busybox", "wget", "-qO-", f"http://{board.ip}:8080/") for board in lab.boards.values() for _ in range(3)})
+
+
+def history(lab, stack="hello"):
+    return lab["m1"].es("stack", "history", "--format", "{{.Number}} {{.Outcome}}", stack).splitlines()
+
+
+def test_build_and_edit(lab):
+    status, said = deploy(lab)
+    assert status == 1 and "--build" in said, said
+    ship(lab, "one")
+    assert "Updating service hello_web" in ship(lab, "two")
+
+
+def test_unchanged(lab):
+    tasks = {task["ID"] for task in lab["m1"].running("hello_web")}
+    for flags in ((), ("--build",)):
+        status, said = deploy(lab, *flags)
+        assert status == 0 and "hello_web is unchanged" in said, said
+    assert {task["ID"] for task in lab["m1"].running("hello_web")} == tasks
+
+
+def test_bad_builds_go_back(lab):
+    """The deploy fails with the task's last words, and the last working build serves, also after a second bad one."""
+    dockerfile = lab.project / "Dockerfile"
+    good = dockerfile.read_text()
+    for word in ("first", "second"):
+        dockerfile.write_text(f"{good}CMD echo {word} mistake; exit 3\n")
+        status, said = deploy(lab, "--build")
+        assert status == 1 and f"{word} mistake" in said.rpartition("Updating")[2], said
+        expect_page(lab, "two")
+    dockerfile.write_text(good + "COPY missing /\n")
+    status, said = deploy(lab, "--build")
+    assert status == 1 and "nothing was deployed" in said, said
+    dockerfile.write_text(good)
+
+
+def test_rollback(lab):
+    assert history(lab) == ["1 succeeded", "2 succeeded", "3 failed", "4 failed"]
+    lab["m1"].expect_refusal("never succeeded", "stack", "rollback", "hello", "3")
+    lab["m1"].es("stack", "rollback", "hello", "1", timeout=120)
+    expect_page(lab, "one")
+    lab["m1"].es("stack", "rollback", "hello", timeout=120)
+    expect_page(lab, "two")
+    assert [line.split()[0] for line in history(lab)] == ["2", "3", "4", "5", "6"]
+
+
+def test_release_as_a_whole(lab):
+    """Other images come from the laptop, too. A service with data pauses; a rollback restores its secret, and keeps its data."""
+    def deploy_store(secret, command, **more):
+        store = {"image": "busybox", "command": ["sh", "-c", command], "secrets": ["key"], "volumes": ["data:/data"], "init": True}
+        lab.write("store/key", secret)
+        path = lab.write("store/compose.yaml", json.dumps(
+            {"services": {"db": store, **more}, "secrets": {"key": {"file": "key"}}, "volumes": {"data": {}}}))
+        return lab["m1"].call("stack", "deploy", "--send-images", "-c", path, "store", timeout=120)
+
+    result = deploy_store("old", "echo start >>/data/log; sleep 1d")
+    assert result.returncode == 0, result.stderr
+    result = deploy_store("new", "echo bad >>/data/log; exit 1", extra={"image": "busybox", "command": "sleep 1d", "init": True})
+    assert result.returncode == 1 and "paused" in result.stderr, result.stderr
+    lab["m1"].es("stack", "rollback", "store", timeout=120)
+    assert lab["m1"].es("exec", "store_db", "sh", "-c", "cat /run/secrets/key; echo; uniq /data/log").split() == [
+        "old", "start", "bad", "start"]
+    assert lab["m1"].es("stack", "services", "--format", "{{.Name}}", "store") == "store_db"
+
+
+def test_after_compose_up(lab):
+    """`docker compose up` is refused with advice, and what it has created does not block the deploy."""
+    path = lab.write("left/compose.yaml", "services: {app: {image: busybox, command: sleep 1d, init: true}}")
+    result = lab["m1"].machine.run("docker-compose", "-H", f"unix://{lab['m1'].socket_path}", "-f", path, "up", "-d", check=False)
+    assert result.returncode != 0 and "stack deploy" in result.stderr, result.stderr
+    lab["m1"].es("stack", "deploy", "-c", path, "left")
+    assert lab["m1"].es("exec", "left_app", "echo", "ok") == "ok"
