@@ -10,12 +10,15 @@ namespace es::agent {
 namespace {
 
 ports::MirrorPass pass_for(const wire::OutgoingMirror& mirror, bool is_interim = false) {
+  const bool is_move = mirror.move && !is_interim;
   return {mirror.id,
           mirror.to,
           mirror.name,
           mirror.created_at,
           mirror.settings.freeze_timeout,
-          mirror.move && !is_interim ? mirror.move->id : VolumeMoveId()};
+          is_move ? mirror.move->id : VolumeMoveId(),
+          is_move ? Duration() : mirror.settings.max_age / 8,
+          is_move ? 0 : mirror.settings.requested_comparisons};
 }
 
 // The next pass must be complete before the mirror is too old, even if it takes twice as long. The

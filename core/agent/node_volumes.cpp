@@ -45,9 +45,35 @@ std::vector<MirrorSummary> NodeVolumes::mirrors_at(Instant now) const {
 
 std::optional<wire::VolumeInventory> NodeVolumes::take_inventory(Instant now) {
   if (std::exchange(is_reported_, true) || !volumes_) return std::nullopt;
-  return wire::VolumeInventory{
-      *volumes_,      mirrors_at(now),  passes_.move_reports(), mirrors_.has_value(),
-      paths_.found(), passes_.failing()};
+  return wire::VolumeInventory{*volumes_,
+                               mirrors_at(now),
+                               passes_.move_reports(),
+                               mirrors_.has_value(),
+                               paths_.found(),
+                               passes_.failing(),
+                               findings_,
+                               lease_reports_};
+}
+
+void NodeVolumes::set_lease_reports(std::vector<LeaseReport> reports) {
+  if (std::exchange(lease_reports_, std::move(reports)) != lease_reports_) mark_unreported();
+}
+
+void NodeVolumes::set_findings(const wire::FindingsReport& report) {
+  if (std::ranges::count(findings_, report) > 0 || !assignments_) return;
+  std::erase_if(findings_, [&](const wire::FindingsReport& one) {
+    return one.mirror == report.mirror ||
+           std::ranges::count(assignments_->outgoing, one.mirror, &wire::OutgoingMirror::id) == 0;
+  });
+  findings_.push_back(report);
+  mark_unreported();
+}
+
+std::optional<Duration> NodeVolumes::mirror_age(Instant now, VolumeMirrorId id) const {
+  for (const MirrorSummary& one : mirrors_at(now)) {
+    if (one.id == id && one.is_complete) return one.age;
+  }
+  return std::nullopt;
 }
 
 std::vector<wire::MirrorReadings> NodeVolumes::readings(Instant now) const {
@@ -102,6 +128,10 @@ std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name
     return "waiting until a leader or its mirror's node confirms that this node still owns "
            "volume " +
            name;
+  if (without_lease_.contains(name))
+    return "waiting for the lease of volume " + name +
+           "; if no other board runs, use `edgeswarm volume failover --off " + name +
+           "` on this one";
   return std::nullopt;
 }
 
@@ -143,7 +173,9 @@ void NodeVolumes::add_mirror_changes(Requests& requests) const {
       if (mirror.is_complete)
         change = {Change::Kind::kSetAside, mirror.id, set_aside_name(mirror.name, mirror.id)};
     } else if (assigned->promoted_at) {
-      if (!mirror.is_complete || find_volume(assigned->name) != nullptr) continue;
+      if (!mirror.is_complete || find_volume(assigned->name) != nullptr ||
+          leased_.contains(mirror.id))
+        continue;
       change = {Change::Kind::kPromote, mirror.id, assigned->name, *assigned->promoted_at};
     } else if (!assigned->is_discarded) {
       continue;

@@ -45,7 +45,17 @@ class NodeVolumes {
   const std::optional<wire::VolumeAssignments>& assignments() const { return assignments_; }
   // See node::OwnershipCheck.
   void set_unconfirmed(std::set<std::string> names) { unconfirmed_ = std::move(names); }
+  // See node::LeaseHolder: no container may open these.
+  void set_without_lease(std::set<std::string> names) { without_lease_ = std::move(names); }
+  // See node::LeaseGranter: these are not promoted yet.
+  void set_leased(std::set<VolumeMirrorId> mirrors) { leased_ = std::move(mirrors); }
+  void set_lease_reports(std::vector<LeaseReport> reports);
+  void set_findings(const wire::FindingsReport& report);
+  bool is_listed() const { return volumes_.has_value(); }
+  const VolumeSummary* find_volume(const std::string& name) const;
   bool has_mirror(VolumeMirrorId id) const;
+  // Nothing unless it is complete, and its age is known.
+  std::optional<Duration> mirror_age(Instant now, VolumeMirrorId id) const;
   // Returns true if the mirror has become the volume `name` here, or is about to.
   bool was_promoted(VolumeMirrorId id, const std::string& name) const;
   // Returns why no container may open the volume now; nothing if one may.
@@ -62,7 +72,6 @@ class NodeVolumes {
   bool is_released(const std::string& name) const;
   // It is being handed over, or a mirror is about to become it.
   bool is_in_transit(const std::string& name) const;
-  const VolumeSummary* find_volume(const std::string& name) const;
   void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;
   void add_mirror_changes(Requests& requests) const;
   std::vector<MirrorSummary> mirrors_at(Instant now) const;
@@ -77,6 +86,10 @@ class NodeVolumes {
   MirrorPasses passes_;
   NodePaths paths_;
   std::set<std::string> unconfirmed_;
+  std::set<std::string> without_lease_;
+  std::set<VolumeMirrorId> leased_;
+  std::vector<LeaseReport> lease_reports_;
+  std::vector<wire::FindingsReport> findings_;  // of the mirrors that are assigned
 };
 
 }  // namespace es::agent

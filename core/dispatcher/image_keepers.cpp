@@ -126,6 +126,19 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
   Plan plan;
   const state::ImageCatalog catalog(tables);
   for (const auto& use : catalog.uses()) choose(rank(tables, liveness, use), use, plan);
+  // An image of a registry enters the catalog when the first of these nodes reports its copy.
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    if (!copy->wants_failover()) continue;
+    for (const std::string& image : state::images_of_users(tables, *copy)) {
+      const std::string digest = ImagePin::parse(image).digest;
+      for (const VolumeMirror& mirror : copy->mirrors) {
+        const auto node = tables.node(mirror.node_id);
+        if (node && !mirror.is_discarded && !plan[node->id].keeps(digest) &&
+            catalog.find(digest).empty() && plan[node->id].kept.size() < kMaxStoredImages)
+          plan[node->id].kept.push_back({digest, node->description.platform, image});
+      }
+    }
+  }
   std::vector<NodeId> changed;
   for (const auto& [id, node] : tables.rows<Node>()) {
     for (const StoredImage& image : node->images) {

@@ -6,12 +6,30 @@
 
 namespace es::dispatcher {
 
+namespace {
+
+wire::LeaseAssignment lease_of(const VolumeCopy& copy) {
+  const VolumeFailover& failover = copy.failover;
+  wire::LeaseAssignment lease{copy.name, copy.created_at, failover.epoch, failover.mirror};
+  const auto mirror = std::ranges::find(copy.mirrors, failover.mirror, &VolumeMirror::id);
+  if (mirror != copy.mirrors.end()) lease.node = mirror->node_id;
+  lease.max_age = copy.mirror.value_or(MirrorSettings()).max_age;
+  lease.is_armed = failover.state == FailoverState::kArmed;
+  return lease;
+}
+
+}  // namespace
+
 wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId node) {
   wire::VolumeAssignments all;
   for (const auto& copy : tables.copies_mirrored_on(node)) {
     for (const VolumeMirror& mirror : copy->mirrors) {
-      if (mirror.node_id == node)
-        all.incoming.push_back({mirror.id, copy->node_id, copy->name, mirror.is_discarded});
+      if (mirror.node_id != node) continue;
+      all.incoming.push_back({mirror.id, copy->node_id, copy->name, mirror.is_discarded});
+      if (copy->failover.state != FailoverState::kArmed || copy->failover.mirror != mirror.id)
+        continue;
+      all.incoming.back().armed_epoch = copy->failover.epoch;
+      all.incoming.back().settings = copy->mirror.value_or(MirrorSettings());
     }
   }
   for (const auto& copy : tables.copies_on(node)) {
@@ -24,9 +42,11 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
       continue;
     }
     if (!copy->promoted_from.empty()) {
-      all.incoming.push_back({copy->promoted_from, {}, copy->name, false, copy->created_at});
+      all.incoming.push_back(
+          {copy->promoted_from, {}, copy->name, false, copy->created_at, copy->leased_epoch});
       continue;
     }
+    if (copy->failover.epoch != 0) all.leases.push_back(lease_of(*copy));
     for (const VolumeMirror& mirror : copy->mirrors) {
       const bool is_target = copy->move && copy->move->to == mirror.node_id;
       if (mirror.is_discarded || !(is_target || copy->is_mirrored())) continue;

@@ -102,6 +102,9 @@ class Driver final : public ports::Transport::Listener,
     handle(node::MirrorsChanged{std::move(mirrors)});
   }
   void pass_caught_up(VolumeMirrorId mirror) override { handle(node::PassChanged{mirror, {}}); }
+  void pass_found(VolumeMirrorId mirror, PassFindings findings) override {
+    handle(node::PassFound{{mirror, std::move(findings)}});
+  }
   void pass_ended(VolumeMirrorId mirror, Status status) override {
     handle(node::PassChanged{mirror, std::move(status)});
   }
@@ -175,6 +178,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(agent::RemoveContainer& effect);
   void execute(agent::ProbeContainer& effect);
   void execute(agent::SetVolumeAside& effect);
+  void execute(node::FenceVolumes& effect) { ports_.runtime.fence_volumes(effect.deadlines); }
   void execute(agent::MirrorRequest& effect);
   void execute(agent::AnnounceHealth&) {}  // the host sees every effect
 

@@ -212,7 +212,8 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
   for (VolumeSummary& one : volumes) {
     if (one.mirror &&
         (one.mirror->max_age.ns < 0 || one.mirror->max_age > hours(24 * 30) ||
-         one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1)))
+         one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1) ||
+         one.mirror->failover_delay.ns < 0 || one.mirror->failover_delay > hours(24)))
       one.mirror.reset();
   }
 }
@@ -227,6 +228,15 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
   for (MirrorSummary& mirror : inventory.mirrors) {
     if (mirror.age && (mirror.age->ns < 0 || *mirror.age > hours(24 * 36'500))) mirror.age.reset();
   }
+  if (inventory.findings.size() > kMaxVolumesPerNode) inventory.findings.clear();
+  for (auto& [mirror, findings] : inventory.findings) {
+    for (std::string* text : {&findings.full_read_reason, &findings.difference})
+      *text = one_line(shortened(*text, kMaxPassErrorBytes));
+  }
+  if (inventory.leases.size() > 2 * kMaxVolumesPerNode) inventory.leases.clear();
+  std::erase_if(inventory.leases, [](const LeaseReport& one) {
+    return one.epoch > INT64_MAX || one.lost_span.ns < 0 || one.lost_span > hours(24 * 365);
+  });
   for (wire::MoveReport& move : inventory.moves)
     move.error = one_line(shortened(move.error, kMaxPassErrorBytes));
 }

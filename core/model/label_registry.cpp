@@ -109,6 +109,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kReleasedLabel, LabelPlace::kVolume},
     {kSingleFileLabel, LabelPlace::kVolume},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
+    {kFailoverLabel, LabelPlace::kVolume, check_mirror_label, since(10)},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},
 
 #ifdef ES_SAMPLE_OBJECTS  // see core/state/sample.h

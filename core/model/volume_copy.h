@@ -14,6 +14,7 @@
 #include "core/base/time.h"
 #include "core/model/meta.h"
 #include "core/model/volume.h"
+#include "core/model/volume_failover.h"
 #include "core/model/volume_mirror.h"
 
 namespace es {
@@ -102,6 +103,10 @@ struct VolumeCopy {
   bool is_absent = false;  // as in VolumeSummary
   // The target of the last move, if that has failed; a drain then tries again.
   NodeId move_failed_on = {};
+  VolumeFailover failover = {};
+  // While `promoted_from` is set: the earlier owner may still have a lease of this epoch; 0: none.
+  uint64_t leased_epoch = 0;
+  std::optional<PastFailover> failed_over = {};
 
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
@@ -112,6 +117,7 @@ struct VolumeCopy {
            (name.find(".released-") != name.npos || name.find(".restored-") != name.npos);
   }
   bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
+  bool wants_failover() const { return mirror && mirror->failover_delay.ns > 0; }
   // It was a mirror, and no task has mounted it since.
   bool is_former_mirror() const {
     return state == CopyState::kUnbound && name.find(".mirror-") != name.npos;
@@ -139,7 +145,10 @@ struct VolumeCopy {
         field(20, "Missing", &V::is_missing), field(21, "Disputed", &V::is_disputed),
         field(22, "Replaced", &V::replaced_created_at),
         field(23, "Absent", &V::is_absent, since(10)),
-        field(24, "MoveFailedOn", &V::move_failed_on, since(10)));
+        field(24, "MoveFailedOn", &V::move_failed_on, since(10)),
+        field(25, "Failover", &V::failover, since(10)),
+        field(26, "LeasedEpoch", &V::leased_epoch, since(10)),
+        field(27, "FailedOver", &V::failed_over, since(10)));
   }
   bool operator==(const VolumeCopy&) const = default;
 };

@@ -10,6 +10,10 @@ Status check_mirror_label(std::string_view name, std::string_view value) {
     if (value == "off" || (duration >= seconds(1) && duration <= hours(24 * 30))) return {};
     return invalid("must be off, or a duration from 1s to 720h, with its unit, such as 5m");
   }
+  if (name == kFailoverLabel) {
+    if (value == "off" || (duration >= seconds(20) && duration <= hours(24))) return {};
+    return invalid("must be off, or a duration from 20s to 24h, with its unit, such as 30s");
+  }
   if (duration >= milliseconds(100) && duration <= minutes(1)) return {};
   return invalid("must be a duration from 100ms to 1m, with its unit, such as 5s");
 }
@@ -22,7 +26,9 @@ std::optional<MirrorSettings> mirror_settings_of(const Labels& labels, MirrorSet
     return true;
   };
   const bool has_age = take(kMirrorLabel, base.max_age);
-  if (!take(kFreezeTimeoutLabel, base.freeze_timeout) && !has_age) return std::nullopt;
+  const bool has_failover = take(kFailoverLabel, base.failover_delay);
+  if (!take(kFreezeTimeoutLabel, base.freeze_timeout) && !has_age && !has_failover)
+    return std::nullopt;
   return base;
 }
 

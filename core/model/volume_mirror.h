@@ -19,8 +19,9 @@ namespace es {
 using VolumeMirrorId = Id<struct VolumeMirrorTag>;
 using VolumeMoveId = Id<struct VolumeMoveTag>;
 
-// Labels of a volume. The first is a duration or "off".
+// Labels of a volume. The first two are a duration or "off".
 constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
+constexpr const char* kFailoverLabel = "edgeswarm.volume.failover";
 constexpr const char* kFreezeTimeoutLabel = "edgeswarm.volume.freeze-timeout";
 constexpr Duration kDefaultFreezeTimeout = seconds(5);
 
@@ -33,20 +34,44 @@ constexpr size_t kMaxPassErrorBytes = 256;
 struct MirrorSettings {
   Duration max_age = {};  // 0: no mirror
   Duration freeze_timeout = kDefaultFreezeTimeout;
+  Duration failover_delay = {};  // 0: a mirror is promoted only by a command
+  // Clients raise these to have the owner make a pass at once, and compare all data.
+  uint64_t requested_passes = 0;
+  uint64_t requested_comparisons = 0;
 
   static constexpr auto fields() {
-    return field_list(field(1, "MaxAge", &MirrorSettings::max_age),
-                      field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout));
+    using M = MirrorSettings;
+    return field_list(field(1, "MaxAge", &M::max_age),
+                      field(2, "FreezeTimeout", &M::freeze_timeout),
+                      field(3, "FailoverDelay", &M::failover_delay, since(10)),
+                      field(4, "RequestedPasses", &M::requested_passes, since(10)),
+                      field(5, "RequestedComparisons", &M::requested_comparisons, since(10)));
   }
   bool operator==(const MirrorSettings&) const = default;
 };
 
-// Checks the value of one of the two labels. Errors: kInvalid; the message describes a correct one.
+// Checks the value of one of the three labels. Errors: kInvalid; the message describes a correct one.
 Status check_mirror_label(std::string_view name, std::string_view value);
 // Returns `base` with what the labels change; nothing if they have no valid setting.
 std::optional<MirrorSettings> mirror_settings_of(const Labels& labels, MirrorSettings base = {});
 // Rounded up, in the largest unit that gives at least 2: "42s", "5m", "3h", "12d".
 std::string age_text(Duration age);
+
+// What the owner of a volume has found in its passes to one mirror. It seldom changes.
+struct PassFindings {
+  // Why the last pass has read whole files, and not only what was written; empty: it has not.
+  std::string full_read_reason = {};
+  uint64_t comparison = 0;      // the last of MirrorSettings::requested_comparisons that has ended
+  std::string difference = {};  // that the last comparison has found; the next pass has repaired it
+
+  static constexpr auto fields() {
+    using P = PassFindings;
+    return field_list(field(1, "FullReadReason", &P::full_read_reason),
+                      field(2, "Comparison", &P::comparison),
+                      field(3, "Difference", &P::difference));
+  }
+  bool operator==(const PassFindings&) const = default;
+};
 
 struct VolumeMirror {
   VolumeMirrorId id;
@@ -60,6 +85,7 @@ struct VolumeMirror {
   // may overwrite it.
   bool is_adopted = false;
   bool is_failing = false;  // many passes to it have failed in a row
+  PassFindings findings = {};
 
   static constexpr auto fields() {
     using M = VolumeMirror;
@@ -67,7 +93,8 @@ struct VolumeMirror {
                       field(3, "Complete", &M::is_complete),
                       field(4, "Discarded", &M::is_discarded),
                       field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted),
-                      field(7, "Failing", &M::is_failing, since(10)));
+                      field(7, "Failing", &M::is_failing, since(10)),
+                      field(8, "Findings", &M::findings, since(10)));
   }
   bool operator==(const VolumeMirror&) const = default;
 };

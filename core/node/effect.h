@@ -124,6 +124,11 @@ struct AssignAddress {
   Duration lifetime;
 };
 
+// See ports::Runtime::fence_volumes(). No result.
+struct FenceVolumes {
+  ports::VolumeDeadlines deadlines;
+};
+
 // Close all connections and accept no new ones.
 struct CloseTransport {};
 
@@ -137,7 +142,7 @@ using Effect =
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
                  agent::CopyImage, WatchArp, BroadcastArp, AssignAddress, agent::WatchDevices,
                  agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts,
-                 agent::ScanPaths>;
+                 agent::ScanPaths, FenceVolumes>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

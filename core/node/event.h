@@ -102,6 +102,13 @@ struct ContainerChanged {
   ports::ContainerEvent event;
 };
 
+// The daemon is about to exit, and its tasks must outlive it. It waits until no failover is armed.
+struct DaemonStopping {};
+// The operator lets the tasks of the volume run without a lease (`volume failover --off`).
+struct LeaseWaived {
+  std::string volume;
+};
+
 // A client is about to stop the task's container, and wants a new task (`docker restart`).
 struct RestartRequested {
   TaskId task;
@@ -160,9 +167,12 @@ struct VolumesChanged {
   std::vector<VolumeSummary> volumes;
 };
 
-// See ports::Mirrors::Listener for these two.
+// See ports::Mirrors::Listener for these three.
 struct MirrorsChanged {
   std::vector<MirrorSummary> mirrors;
+};
+struct PassFound {
+  wire::FindingsReport report;
 };
 struct PassChanged {
   VolumeMirrorId mirror;
@@ -220,15 +230,17 @@ struct ArpReceived {
 // Time has passed.
 struct Tick {};
 
-using EventBody = std::variant<
-    PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync, TaskPreparing,
-    Persisted, TaskPrepared, ContainerChanged, ClientCommand, ClientRead, CertificateSigned,
-    SigningRequestMade, CertificateRenewalDue, DescriptionChanged, LeaveRequested, Tick,
-    StoreReopened, ManagersFound, AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused,
-    BulkLost, AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
-    ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed, RestartRequested,
-    ImagesChanged, ImageCopied, LanChanged, ArpReceived, DevicesScanned, MirrorsChanged,
-    PassChanged, EvictionRequested, DiskChecked, PathsScanned, TunnelUsed>;
+using EventBody =
+    std::variant<PeerMessage, UnauthenticatedMessage, PeerLost, GossipDatagram, GossipSync,
+                 TaskPreparing, Persisted, TaskPrepared, ContainerChanged, ClientCommand,
+                 ClientRead, CertificateSigned, SigningRequestMade, CertificateRenewalDue,
+                 DescriptionChanged, LeaveRequested, Tick, StoreReopened, ManagersFound,
+                 AddressChanged, SecretDrawn, CertificateInstalled, PeerRefused, BulkLost,
+                 AssignmentsUnsent, CommandUnsent, ContainerProbed, VolumesChanged, LinkChanged,
+                 ShutdownChanged, HostNetworkChanged, PathCheckRequested, PathsProbed,
+                 RestartRequested, ImagesChanged, ImageCopied, LanChanged, ArpReceived,
+                 DevicesScanned, MirrorsChanged, PassChanged, EvictionRequested, DiskChecked,
+                 PathsScanned, TunnelUsed, PassFound, DaemonStopping, LeaseWaived>;
 
 struct Event {
   Instant now;

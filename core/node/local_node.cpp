@@ -47,7 +47,7 @@ Instant LocalNode::run_to_completion(Step& step) {
       router_.forget(removed);
     }
     arbiter_.advance(step);
-    ownership_.advance(step);
+    fencing_.advance(step);
     agent_deadline = agent_.tick(step.now, step.wall);
     pump_agent(step);
   } while (!step.to_self.empty());
@@ -117,7 +117,7 @@ Instant LocalNode::next_deadline(Instant agent_deadline) const {
                    gossip_.next_deadline(), session_.next_deadline(), manager_.next_deadline(),
                    renewer_.next_deadline(), discovery_.next_deadline(), arbiter_.next_deadline(),
                    router_.next_deadline(), paths_.next_deadline(), election_.next_deadline(),
-                   restore_.next_deadline(), ownership_.next_deadline()});
+                   restore_.next_deadline(), fencing_.next_deadline()});
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its

@@ -17,7 +17,7 @@
 
 #include "core/node/fencing/clone_arbiter.h"
 #include "core/node/fencing/conflict_resolver.h"
-#include "core/node/fencing/ownership_check.h"
+#include "core/node/fencing/volume_fencing.h"
 #include "core/node/membership/address_election.h"
 #include "core/node/membership/certificate_renewer.h"
 #include "core/node/membership/peer_authorizer.h"
@@ -77,6 +77,7 @@ class LocalNode {
   const state::Tables* tables() const { return manager_.tables(); }
   const Replica* replica() const { return manager_.replica(); }
   const agent::Agent& agent() const { return agent_; }
+  const VolumeFencing& fencing() const { return fencing_; }
   const WriteQueue& writes() const { return writes_; }
   const SessionRouter& router() const { return router_; }
   const gossip::Gossip& gossip() const { return gossip_; }
@@ -168,7 +169,7 @@ class LocalNode {
   ConflictResolver resolver_;
   SessionRouter router_{session_, manager_};
   RestoreProtocol restore_{membership_, writes_, agent_, session_, manager_, discovery_};
-  OwnershipCheck ownership_{membership_, writes_, gossip_, agent_, manager_};
+  VolumeFencing fencing_{membership_, writes_, gossip_, agent_, manager_};
   bool left_ = false;
 };
 

@@ -39,6 +39,7 @@ auto agent_handlers(agent::Agent& agent, const Step& step) {
       [&](const VolumesChanged& event) { agent.set_volumes(event.volumes); },
       [&](const MirrorsChanged& event) { agent.volumes().set_mirrors(step.now, event.mirrors); },
       [&](const PassChanged& event) { agent.pass_changed(step.now, event.mirror, event.result); },
+      [&](const PassFound& event) { agent.volumes().set_findings(event.report); },
       [&](const PathsScanned& event) { agent.set_paths(step.now, event.paths); },
       [&](const ImagesChanged& event) { agent.set_images(event.images); },
       [&](const DevicesScanned& event) { agent.set_devices(event.scan); },
@@ -88,6 +89,8 @@ void LocalNode::route(Step& step, const EventBody& body) {
             manager_.set_shutting_down(step.now, is_requested);
             session_.reopen(step, is_requested ? "this node shuts down" : "this node stays on");
           },
+          [&](const DaemonStopping&) { fencing_.daemon_stops(); },
+          [&](const LeaseWaived& event) { fencing_.waive_lease(event.volume); },
           [&](const ClientCommand& event) { manager_.submit(step, event); },
           [&](const ClientRead& event) { manager_.submit(step, event); },
           [&](const CommandUnsent& event) {
@@ -258,9 +261,9 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           [&](const wire::ClusterRestored& body) { receive_restored(step, from, body, relay); },
           [&](const wire::SurvivorReport& body) { receive_survivor_report(sender, body); },
           [&](const DiskBusy&) { manager_.forwarder().disk_busy(step.now); },
-          [&](const wire::OwnershipQuery& body) { ownership_.receive(step, sender, body); },
+          [&](const wire::OwnershipQuery& body) { fencing_.receive(step, sender, body); },
           [&](const wire::OwnershipReply& body) {
-            ownership_.receive(step, sender, body, is_trusted_manager(step, from));
+            fencing_.receive(step, sender, body, is_trusted_manager(step, from));
           },
           [&](const Removed&) { end_membership(step, "it was removed from the cluster"); },
           [&](const IdentityChallenge& body) { answer_challenge(step, sender, body); },

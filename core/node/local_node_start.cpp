@@ -143,7 +143,7 @@ Result<std::unique_ptr<LocalNode>> LocalNode::start(
   ES_CHECK(node->manager_.start(loaded));
   if (node->replica()) ES_CHECK(check_can_heal(*node->replica(), node->membership()));
   ES_CHECK(restore_agent(node->agent_, now, wall, loaded, containers));
-  node->ownership_.start(now, loaded);
+  node->fencing_.start(now, loaded);
   node->discovery_.start(now, node->options_.address);
   return node;
 }

@@ -29,6 +29,7 @@ void record_mirror_settings(const Node& node, const VolumeSummary& volume, Volum
     copy.mirrors.clear();
     copy.move.reset();
   }
+  copy.leased_epoch = 0;
   if (!copy.mirror && node.manager) copy.mirror = volume.mirror;
   copy.promoted_from = {};
   copy.has_options = volume.has_options;
@@ -107,8 +108,12 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
   for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
     if (known->mirrors.empty() || draft.cluster()->feature_level < kHostPathsFeatureLevel) continue;
     VolumeCopy copy = *known;
-    for (VolumeMirror& mirror : copy.mirrors)
+    for (VolumeMirror& mirror : copy.mirrors) {
       mirror.is_failing = std::ranges::count(inventory.failing_mirrors, mirror.id) > 0;
+      const auto report =
+          std::ranges::find(inventory.findings, mirror.id, &wire::FindingsReport::mirror);
+      if (report != inventory.findings.end()) mirror.findings = report->findings;
+    }
     if (copy != *known) draft.put(std::move(copy));
   }
   for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {

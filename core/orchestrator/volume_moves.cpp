@@ -198,12 +198,13 @@ void release_copy(state::Draft& draft, const VolumeCopy& copy) {
   released.claims.clear();
   released.mirrors.clear();
   released.move.reset();
+  released.failover = {};
   released.move_error.clear();
   draft.put(std::move(released));
 }
 
 void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
-                    WallTime wall, Prng& prng) {
+                    WallTime wall, Prng& prng, std::optional<PastFailover> failover) {
   VolumeCopy promoted;
   promoted.id = VolumeCopyId::draw(prng);
   promoted.name = copy.name;
@@ -216,6 +217,9 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.promoted_from = mirror.id;
   const bool is_handed_over =
       copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id;
+  promoted.failed_over = std::move(failover);
+  if (!is_handed_over && copy.failover.mirror == mirror.id)
+    promoted.leased_epoch = copy.failover.epoch;
   for (const VolumeMirror& other : copy.mirrors) {
     // The next pass would overwrite it. Without a record, its node sets it aside.
     const bool may_be_newer = !is_handed_over && other.is_complete && !other.is_discarded &&

@@ -54,6 +54,6 @@ void release_copy(state::Draft& draft, const VolumeCopy& copy);
 // Releases the copy, and binds the volume to the node of `mirror`, one of its mirrors. If the copy
 // was handed over, it becomes a mirror; otherwise, it may have newer data, and is set aside.
 void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
-                    WallTime wall, Prng& prng);
+                    WallTime wall, Prng& prng, std::optional<PastFailover> failover = {});
 
 }  // namespace es::orchestrator

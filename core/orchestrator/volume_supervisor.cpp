@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/volume_failover.h"
 #include "core/state/image_catalog.h"
 
 namespace es::orchestrator {
@@ -13,7 +14,9 @@ namespace {
 using state::Ref;
 
 bool needs_supervision(const VolumeCopy& copy) {
-  return copy.state != CopyState::kReleased && (copy.is_mirrored() || !copy.mirrors.empty());
+  return copy.state != CopyState::kReleased &&
+         (copy.is_mirrored() || !copy.mirrors.empty() || copy.wants_failover() ||
+          !copy.failover.mirror.empty() || !copy.failover.obstacle.empty());
 }
 
 // Returns false if the mirror needs a replacement.
@@ -220,10 +223,12 @@ std::set<NodeId> VolumeSupervisor::run(Round& round) {
   for (const Ref<Node>& node : round.draft.nodes()) advance_drain(round, *node);
   for (const VolumeCopyId id : std::set(watched_)) {
     const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
-    if (copy && needs_supervision(*copy))
-      reconcile_mirrors(round, copy);
-    else
+    if (!copy || !needs_supervision(*copy)) {
       watched_.erase(id);
+      continue;
+    }
+    reconcile_mirrors(round, copy);
+    if (reconcile_failover(round, round.draft.find<VolumeCopy>(id))) affected.insert(copy->node_id);
   }
   deadline_ = round.wake;
   return affected;

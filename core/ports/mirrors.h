@@ -29,6 +29,9 @@ struct MirrorPass {
   // Set for a move: nothing is frozen, and the last round waits for Mirrors::finish_pass(). After
   // the commit, the volume gets this as VolumeSummary::handed_over, durably; then the pass ends.
   VolumeMoveId move = {};
+  // How long a pass may spend on a comparison of all data, which goes on in the next one; 0: none.
+  Duration comparison_time = {};
+  uint64_t comparison = 0;  // a new number starts one; otherwise, one starts each week
 
   bool operator==(const MirrorPass&) const = default;
 };
@@ -60,6 +63,8 @@ class Mirrors {
     virtual void mirrors_changed(std::vector<MirrorSummary> mirrors) = 0;
     // The pass of a move has little left to send, and waits for finish_pass().
     virtual void pass_caught_up(VolumeMirrorId mirror) = 0;
+    // Before pass_ended(), if the pass has succeeded.
+    virtual void pass_found(VolumeMirrorId /*mirror*/, PassFindings /*findings*/) {}
     // Once for each start_pass(). An error says what a user can do about it.
     virtual void pass_ended(VolumeMirrorId mirror, Status status) = 0;
   };

@@ -110,6 +110,9 @@ struct AdoptedContainer {
   ContainerEvent last;  // ContainerStarted: it still runs, or starts
 };
 
+// By the name of a volume, on the monotonic clock. Not set: as an earlier daemon has left it.
+using VolumeDeadlines = std::map<std::string, std::optional<Instant>>;
+
 class Runtime {
  public:
   virtual ~Runtime() = default;
@@ -139,6 +142,9 @@ class Runtime {
   // `new_name` exists. The host reports the result with the next node::VolumesChanged. Pre: no
   // running container mounts it.
   virtual void set_volume_aside(const std::string& name, const std::string& new_name) = 0;
+  // The containers of these volumes, also later ones, are killed within about a second after the
+  // deadline, whatever has happened to the daemon. All others no longer have one.
+  virtual void fence_volumes(const VolumeDeadlines& deadlines) = 0;
   // Containers with a network of their own reach others according to this network state. The state
   // of an earlier daemon stays in effect until the first call.
   virtual void update_network(const std::vector<wire::NetworkState>& state,

@@ -99,4 +99,15 @@ std::vector<ImageCatalog::Use> ImageCatalog::uses() const {
   return all;
 }
 
+std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy& copy) {
+  std::vector<std::string> images;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    if (std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0) continue;
+    for (std::string& image : images_of(service->spec.task->container)) {
+      if (!ImagePin::parse(image).digest.empty()) images.push_back(std::move(image));
+    }
+  }
+  return images;
+}
+
 }  // namespace es::state

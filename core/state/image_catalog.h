@@ -54,4 +54,7 @@ class ImageCatalog {
   std::map<std::string, std::vector<Entry>> entries_;  // a name is never a digest
 };
 
+// Returns the pinned images of the services whose slots use the copy.
+std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy& copy);
+
 }  // namespace es::state

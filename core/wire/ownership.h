@@ -1,6 +1,6 @@
 #pragma once
-// Messages with which a node that has booted asks whether it still owns its mirrored volumes
-// (core/node/fencing/ownership_check.h).
+// Messages with which a node asks whether it still owns its mirrored volumes: after a boot, and for
+// each lease (core/node/fencing/volume_fencing.h).
 
 #include <string>
 #include <vector>
@@ -29,12 +29,45 @@ struct KnownMirror {
   bool operator==(const KnownMirror&) const = default;
 };
 
+struct LeaseRequest {
+  VolumeMirrorId mirror;
+  uint64_t incarnation = 0;     // the grant repeats this
+  int64_t requested_at_ns = 0;  // and this, the owner's monotonic time
+  Duration max_age;             // that the mirror should have
+  bool is_leaving = false;      // the owner shuts down in order
+
+  static constexpr auto fields() {
+    using L = LeaseRequest;
+    return field_list(field(1, "Mirror", &L::mirror), field(2, "Incarnation", &L::incarnation),
+                      field(3, "RequestedAt", &L::requested_at_ns), field(4, "MaxAge", &L::max_age),
+                      field(5, "Leaving", &L::is_leaving));
+  }
+  bool operator==(const LeaseRequest&) const = default;
+};
+
+struct LeaseGrant {
+  VolumeMirrorId mirror;
+  uint64_t incarnation = 0;
+  int64_t requested_at_ns = 0;
+  bool is_fresh = false;  // the mirror is fit for a failover
+
+  static constexpr auto fields() {
+    using L = LeaseGrant;
+    return field_list(field(1, "Mirror", &L::mirror), field(2, "Incarnation", &L::incarnation),
+                      field(3, "RequestedAt", &L::requested_at_ns),
+                      field(4, "Fresh", &L::is_fresh));
+  }
+  bool operator==(const LeaseGrant&) const = default;
+};
+
 // To the managers, and to the nodes of the mirrors. The owner also keeps this on its disk.
 struct OwnershipQuery {
   std::vector<KnownMirror> mirrors;
+  std::vector<LeaseRequest> leases = {};
 
   static constexpr auto fields() {
-    return field_list(field(1, "Mirrors", &OwnershipQuery::mirrors));
+    return field_list(field(1, "Mirrors", &OwnershipQuery::mirrors),
+                      field(2, "Leases", &OwnershipQuery::leases));
   }
   bool operator==(const OwnershipQuery&) const = default;
 };
@@ -43,10 +76,12 @@ struct OwnershipQuery {
 struct OwnershipReply {
   std::vector<VolumeMirrorId> confirmed;  // the sender has these, and they are still mirrors
   std::vector<VolumeMirrorId> replaced;   // their volume was promoted elsewhere, or released
+  std::vector<LeaseGrant> grants = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Confirmed", &OwnershipReply::confirmed),
-                      field(2, "Replaced", &OwnershipReply::replaced));
+                      field(2, "Replaced", &OwnershipReply::replaced),
+                      field(3, "Grants", &OwnershipReply::grants));
   }
   bool operator==(const OwnershipReply&) const = default;
 };

@@ -155,14 +155,37 @@ struct IncomingMirror {
   std::string name;
   bool is_discarded = false;
   std::optional<WallTime> promoted_at = {};  // the time of creation of the new volume
+  uint64_t armed_epoch = 0;      // of a failover to it that is armed, or was at the promotion
+  MirrorSettings settings = {};  // only with `armed_epoch`
 
   static constexpr auto fields() {
     using M = IncomingMirror;
     return field_list(field(1, "ID", &M::id), field(2, "From", &M::from),
                       field(3, "Name", &M::name), field(4, "Discarded", &M::is_discarded),
-                      field(5, "PromotedAt", &M::promoted_at));
+                      field(5, "PromotedAt", &M::promoted_at),
+                      field(6, "ArmedEpoch", &M::armed_epoch), field(7, "Settings", &M::settings));
   }
   bool operator==(const IncomingMirror&) const = default;
+};
+
+// To the owner of a volume whose failover has ever been armed; see VolumeFailover.
+struct LeaseAssignment {
+  std::string name;
+  WallTime created_at;
+  uint64_t epoch = 0;
+  VolumeMirrorId mirror = {};  // empty: the failover is off
+  NodeId node = {};            // of the mirror
+  Duration max_age = {};
+  bool is_armed = false;
+
+  static constexpr auto fields() {
+    using L = LeaseAssignment;
+    return field_list(field(1, "Name", &L::name), field(2, "CreatedAt", &L::created_at),
+                      field(3, "Epoch", &L::epoch), field(4, "Mirror", &L::mirror),
+                      field(5, "Node", &L::node), field(6, "MaxAge", &L::max_age),
+                      field(7, "Armed", &L::is_armed));
+  }
+  bool operator==(const LeaseAssignment&) const = default;
 };
 
 // All that a node must do with volumes. It is one value, because a move ends with changes in several
@@ -173,12 +196,13 @@ struct VolumeAssignments {
   std::vector<IncomingMirror> incoming = {};
   std::vector<std::string> paths = {};        // to examine: the bind sources of all services
   std::vector<std::string> bound_paths = {};  // those that have held data on this node
+  std::vector<LeaseAssignment> leases = {};
 
   static constexpr auto fields() {
     using V = VolumeAssignments;
     return field_list(field(1, "Volumes", &V::volumes), field(2, "Outgoing", &V::outgoing),
                       field(3, "Incoming", &V::incoming), field(4, "Paths", &V::paths),
-                      field(5, "BoundPaths", &V::bound_paths));
+                      field(5, "BoundPaths", &V::bound_paths), field(6, "Leases", &V::leases));
   }
   bool operator==(const VolumeAssignments&) const = default;
 };
@@ -270,6 +294,17 @@ struct MoveReport {
   bool operator==(const MoveReport&) const = default;
 };
 
+struct FindingsReport {
+  VolumeMirrorId mirror;
+  PassFindings findings;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Mirror", &FindingsReport::mirror),
+                      field(2, "Findings", &FindingsReport::findings));
+  }
+  bool operator==(const FindingsReport&) const = default;
+};
+
 // Each list has at most kMaxVolumesPerNode entries.
 struct VolumeInventory {
   std::vector<VolumeSummary> volumes;  // all named ones, by name
@@ -278,13 +313,15 @@ struct VolumeInventory {
   bool has_mirrors = false;  // `mirrors` has all of them; otherwise, they are not known yet
   HostPaths paths = {};
   std::vector<VolumeMirrorId> failing_mirrors = {};  // of this node's volumes
+  std::vector<FindingsReport> findings = {};         // the same, once a pass has succeeded
+  std::vector<LeaseReport> leases = {};
 
   static constexpr auto fields() {
     using V = VolumeInventory;
     return field_list(field(1, "Volumes", &V::volumes), field(2, "Mirrors", &V::mirrors),
                       field(3, "Moves", &V::moves), field(4, "HasMirrors", &V::has_mirrors),
-                      field(5, "Paths", &V::paths),
-                      field(6, "FailingMirrors", &V::failing_mirrors));
+                      field(5, "Paths", &V::paths), field(6, "FailingMirrors", &V::failing_mirrors),
+                      field(7, "Findings", &V::findings), field(8, "Leases", &V::leases));
   }
   bool operator==(const VolumeInventory&) const = default;
 };

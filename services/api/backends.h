@@ -173,6 +173,8 @@ class TaskBackend {
   // Has the task replaced when its container ends, whatever its restart policy says. Does not stop
   // the container.
   virtual void request_restart(TaskId task) = 0;
+  // Lets the tasks of the volume run without a lease. Returns false if they need none on this node.
+  virtual bool waive_lease(const std::string& volume) = 0;
 };
 
 // The cluster, as this node knows it.

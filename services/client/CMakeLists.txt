@@ -14,7 +14,8 @@ function(client_library name directory)
   target_link_libraries(client_${name} PUBLIC tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
 endfunction()
 
-client_library(core core base/* text_template/* model/* wire/* state/* identity/join_token identity/base32 identity/packed_address)
+client_library(core core base/* text_template/* model/* wire/* state/* identity/join_token identity/base32 identity/packed_address
+  identity/node_validation)
 client_library(platform platform/linux
   board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
   crypto/aead crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256

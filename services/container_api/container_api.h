@@ -9,6 +9,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/readable.h"
+#include "platform/linux/mirrors/local_mirrors.h"
 #include "platform/linux/runtime/container_runtime.h"
 #include "services/api/router.h"
 
@@ -32,6 +33,8 @@ struct Context : api::Extension {
   const layers::LayerStore& store;
   // The result is not null while there are tasks. Do not keep it.
   std::function<runtime::ContainerRuntime*()> runtime;
+  // The result is null outside a cluster. Do not keep it.
+  std::function<mirrors::LocalMirrors*()> mirrors = [] { return nullptr; };
   std::list<std::shared_ptr<Exec>> execs;  // the oldest first
   // By the ID of the exec: waits for the end of a command that no longer needs a job.
   std::map<std::string, loop::Readable> exec_ends;

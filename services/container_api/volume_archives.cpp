@@ -170,10 +170,81 @@ std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transf
   return std::nullopt;
 }
 
+// `since`: the mirror must have the data of this time, so a pass is due.
+Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirrorId mirror,
+                           Instant since) {
+  constexpr Duration kPassTimeout = minutes(2);
+  using Hold = std::shared_ptr<mirrors::LocalMirrors::Hold>;
+  for (const Instant end = os::steady_now() + kPassTimeout; os::steady_now() < end;) {
+    ES_TRY(const Hold hold, job.call<Hold>([&](const Done<Hold>& done) {
+      mirrors::LocalMirrors* const local = context_of(call).mirrors();
+      done(local != nullptr ? local->hold(mirror, call->argument(0), since) : Hold());
+    }));
+    if (!hold) {
+      ES_CHECK(job.cancellation().sleep(milliseconds(100)));
+      continue;
+    }
+    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(hold->data_path));
+    return send_tree(job, *call, root, [&] {
+      return hold->is_broken
+                 ? Error{Errc::kConflict, "its mirror was promoted or removed meanwhile"}
+                 : Status();
+    });
+  }
+  return Error{Errc::kTimeout, "no pass has reached its mirror"};
+}
+
+// Returns the mirror that can stand in for the copy on the node of the transfer.
+std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transfer& transfer) {
+  const NodeId owner = transfer.node.empty() ? call.membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(call, false)) {
+    if (copy->node_id != owner || !copy->is_mirrored() || copy->move || copy->is_absent ||
+        call.cluster.liveness(owner) != NodeState::kReady)
+      continue;
+    for (const VolumeMirror& one : copy->mirrors) {
+      if (one.is_complete && !one.is_discarded && !one.is_failing &&
+          call.cluster.liveness(one.node_id) == NodeState::kReady)
+        return one;
+    }
+  }
+  return std::nullopt;
+}
+
+// A mirror is still by itself, so it needs no second copy, which the owner's card would have to take.
+Status export_mirror(const loop::Job& job, const CallPtr& call, const VolumeMirror& mirror,
+                     NodeId self) {
+  const Instant since = os::steady_now();
+  ES_CHECK(job.call<orchestrator::CommandResult>([&](Done<orchestrator::CommandResult> done) {
+    call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, true}, std::move(done));
+  }));
+  if (mirror.node_id == self) return export_local_mirror(job, call, mirror.id, since);
+  ForwardedRequest request(job, "on the node of its mirror: ");
+  ES_CHECK((Transfer{call->argument(0), mirror.node_id}.forward(
+      request, *call,
+      "&mirror=" + mirror.id.to_string() +
+          "&age-ms=" + std::to_string((os::steady_now() - since).ms()),
+      nullptr)));
+  return send_archive(job, *call, {}, request);
+}
+
 void export_volume(const CallPtr& call) {
   ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
-  const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer)](
-                        const loop::Job& job) -> Status {
+  const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer),
+                     mirror = mirror_to_export(*call, transfer),
+                     self = call->membership.status().node](const loop::Job& job) -> Status {
+    if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty()) {
+      const uint64_t age_ms =
+          std::min<uint64_t>(parse_count(call->query("age-ms")).value_or(0), 60'000);
+      return export_local_mirror(job, call, *id,
+                                 os::steady_now() - milliseconds(static_cast<int64_t>(age_ms)));
+    }
+    if (mirror) {
+      const Status sent = export_mirror(job, call, *mirror, self);
+      if (sent.ok()) return sent;
+      ES_TRY(const bool has_begun,
+             job.call<bool>([&](const Done<bool>& done) { done(call->responder.started()); }));
+      if (has_begun) return sent;
+    }
     if (!transfer.node.empty()) {
       ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
       ES_CHECK(transfer.forward(

@@ -13,6 +13,10 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
       api_({system_, host_, tasks_, node_.member, membership, storage_}, &context_,
            node_.log.with_component("api")),
       metrics_server_(node_, {system_, host_, tasks_, node_.member, membership, storage_}) {
+  context_.mirrors = [this] {
+    Member* const member = node_.member.get();
+    return member != nullptr ? &member->local_mirrors() : nullptr;
+  };
   node_.member.connect_stream = [this](NodeId from, const wire::StreamTarget& target,
                                        Done<os::FileHandle> done) {
     if (const auto* order = std::get_if<UpgradeOrder>(&target))

@@ -12,6 +12,9 @@ namespace {
 // How many functions other threads can post at once: results of the store and of images. Large,
 // because a thread that posts to a full mailbox blocks.
 constexpr size_t kMailboxCapacity = 65'536;
+// Must leave time to stop within the 5 s that the process has.
+constexpr Duration kDisarmTimeout = seconds(3);
+constexpr Duration kDisarmPollInterval = milliseconds(20);
 
 }  // namespace
 
@@ -88,7 +91,22 @@ Status Daemon::open_services(std::string_view unlock_key) {
 
 void Daemon::stop(std::function<void()> done) {
   containers_->kill_orphans(nullptr);  // the daemon cannot wait for the end of their grace period
-  api_->close(std::move(done));
+  Member* const member = member_.get();
+  if (member == nullptr || !member->node().fencing().is_armed() || member->is_shutting_down())
+    return api_->close(std::move(done));
+  member->driver().handle(node::DaemonStopping{});
+  const Instant deadline = resources_->loop.now() + kDisarmTimeout;
+  disarm_timer_.emplace(resources_->loop, [this, deadline, done = std::move(done)] {
+    const bool is_armed = member_.get() != nullptr && member_.get()->node().fencing().is_armed();
+    if (is_armed && resources_->loop.now() < deadline)
+      return disarm_timer_->after(kDisarmPollInterval);
+    if (is_armed)
+      resources_->log.warn(
+          "no leader has disarmed a failover; its tasks end unless this daemon is back soon",
+          {{"lease", kLeaseDuration}});
+    api_->close(done);
+  });
+  disarm_timer_->after({});
 }
 
 }  // namespace es::daemon

@@ -27,7 +27,7 @@ class Daemon {
   static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings settings,
                                                const Process& process, const Logger& log);
 
-  // Closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
+  // Has failovers disarmed, and closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
   // turn of the loop; the daemon may be destroyed after it.
   void stop(std::function<void()> done);
 
@@ -58,6 +58,7 @@ class Daemon {
   std::optional<MembershipSteps> steps_;
   std::optional<Watchdog> watchdog_;
   std::optional<Enrollment> enrollment_;
+  std::optional<loop::Timer> disarm_timer_;
 };
 
 }  // namespace es::daemon

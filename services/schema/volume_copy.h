@@ -15,11 +15,17 @@ struct MirrorOverview {
   NodeId node_id;
   std::string node;  // the host name
   bool is_complete = false;
+  // Why the last pass has read large files whole, and not only what was written.
+  std::optional<std::string> full_read_reason = {};
+  uint64_t comparison = 0;                     // the last requested comparison that has ended
+  std::optional<std::string> difference = {};  // that the last comparison has found; it is repaired
 
   static constexpr auto fields() {
     using M = MirrorOverview;
-    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
-                      field(3, "Node", &M::node), field(4, "Complete", &M::is_complete));
+    return field_list(
+        field(1, "ID", &M::id), field(2, "NodeID", &M::node_id), field(3, "Node", &M::node),
+        field(4, "Complete", &M::is_complete), field(5, "FullReadReason", &M::full_read_reason),
+        field(6, "Comparison", &M::comparison), field(7, "Difference", &M::difference));
   }
 };
 
@@ -41,9 +47,17 @@ struct VolumeOverview {
   std::optional<std::string> move_error;  // why the last move has failed
   // In the output of `status`: the node and the age of the newest mirror, as "pi-2, 42s old".
   std::optional<std::string> mirror;
-  std::optional<bool> is_mirror_complete;   // in the output of `status`
-  std::optional<std::string> mirror_error;  // in `status`: why the last sync has failed
-  std::optional<int64_t> mirror_age_s;      // in `status`, if the age is known
+  std::optional<bool> is_mirror_complete;        // in the output of `status`
+  std::optional<std::string> mirror_error;       // in `status`: why the last sync has failed
+  std::optional<int64_t> mirror_age_s;           // in `status`, if the age is known
+  uint64_t requested_comparisons = 0;            // by `volume verify`
+  std::optional<bool> is_failover_armed;         // only if it has the label
+  std::optional<std::string> failover_obstacle;  // why it is not armed
+  // The node that had the volume until a failover, while the old copy there is not set aside yet; and
+  // on that copy, afterwards.
+  std::optional<std::string> failed_over_from;
+  std::optional<int64_t>
+      lost_span_s;  // with that: the old copy has at most this much of newer writes
 
   static constexpr auto fields() {
     using V = VolumeOverview;
@@ -56,7 +70,12 @@ struct VolumeOverview {
         field(12, "MoveError", &V::move_error), field(13, "Mirror", &V::mirror),
         field(14, "MirrorComplete", &V::is_mirror_complete),
         field(15, "MirrorError", &V::mirror_error), field(16, "MirrorAgeSeconds", &V::mirror_age_s),
-        field(17, "SetAside", &V::is_set_aside), field(18, "Absent", &V::is_absent));
+        field(17, "SetAside", &V::is_set_aside), field(18, "Absent", &V::is_absent),
+        field(19, "RequestedComparisons", &V::requested_comparisons),
+        field(20, "FailoverArmed", &V::is_failover_armed),
+        field(21, "FailoverObstacle", &V::failover_obstacle),
+        field(22, "FailedOverFrom", &V::failed_over_from),
+        field(23, "LostSpanSeconds", &V::lost_span_s));
   }
 };
 

@@ -71,6 +71,7 @@ int run(char** argv, char** envp) {
   if (!parse_options(argv, options)) return 2;
   if (options.probe_timeout_ms != 0) return run_probe(options, envp);
   if (options.freeze_timeout_ms != 0) return run_freeze(options);
+  if (options.is_fence) return run_fence(options);
   if (options.is_exec) return run_exec(options, envp);
   // At a shutdown, init sends SIGTERM and SIGHUP to all processes. Without the shim, the program
   // would get SIGPIPE for its next line of output.

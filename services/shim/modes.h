@@ -12,6 +12,9 @@ int run_exec(const Options& options, char** envp);
 // Freezes cgroups, and thaws them again whatever happens to the daemon.
 int run_freeze(const Options& options);
 
+// Kills the processes of a cgroup whenever the time in its lease file has passed, until that is empty.
+int run_fence(const Options& options);
+
 // Runs one probe of a health check through `crun exec` (or runc), and returns its exit code. The shim
 // enforces the timeout, so a probe that hangs also ends if the daemon dies; the shim then ends by
 // SIGALRM.

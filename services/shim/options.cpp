@@ -54,6 +54,10 @@ bool parse_option(Bytes text, Options& out) {
     out.is_exec = true;
     return true;
   }
+  if (after_prefix(text, bytes_of("--fence")).data) {
+    out.is_fence = true;
+    return true;
+  }
   if (after_prefix(text, bytes_of("--stdin")).data) {
     out.has_input = true;
     return true;

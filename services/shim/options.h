@@ -29,7 +29,8 @@ constexpr size_t kMaxSegments = 16;
 constexpr size_t kMaxProbeTimeoutMs = 1 << 30;
 
 struct Options {
-  bool is_exec = false;  // run a command for a client
+  bool is_exec = false;   // run a command for a client
+  bool is_fence = false;  // watch a lease; `runtime` has the directory of a cgroup
   // 1..kMaxProbeTimeoutMs: run a probe with this timeout; 0: monitor a container.
   size_t probe_timeout_ms = 0;
   // 1..kMaxProbeTimeoutMs: freeze the cgroups whose files are in `runtime` for at most so long.

@@ -188,15 +188,17 @@ inline long unmount_lazily(const char* path) {
   return raw_syscall(__NR_umount2, address(path), 2 /* MNT_DETACH */);
 }
 
-// Returns the wall clock's time. Uses 64-bit seconds on 32-bit ARM, too.
-inline int64_t now_ns() {
+constexpr long kWallClock = 0;       // CLOCK_REALTIME
+constexpr long kMonotonicClock = 1;  // CLOCK_MONOTONIC
+// Uses 64-bit seconds on 32-bit ARM, too.
+inline int64_t now_ns(long clock = kWallClock) {
 #if defined(__arm__)
   constexpr long kNumber = __NR_clock_gettime64;
 #else
   constexpr long kNumber = __NR_clock_gettime;
 #endif
   __kernel_timespec time{};
-  raw_syscall(kNumber, 0 /* CLOCK_REALTIME */, address(&time));
+  raw_syscall(kNumber, clock, address(&time));
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 

@@ -344,6 +344,31 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
     found.warn("tasks-missing", cause, kServiceTasks);
 }
 
+void check_failover(const VolumeOverview& volume, const Findings& found) {
+  if (volume.is_failover_armed == false)
+    found.warn("failover-not-armed",
+               "its failover is not armed" + with_colon(volume.failover_obstacle.value_or("")),
+               "edgeswarm volume inspect {}");
+  for (const schema::MirrorOverview& mirror : volume.mirrors) {
+    if (mirror.difference)
+      found.warn("mirror-differed",
+                 "its mirror on " + mirror.node + " was repaired: " + *mirror.difference +
+                     "; a card may be failing",
+                 "edgeswarm volume verify {}");
+  }
+  if (!volume.failed_over_from) return;
+  const std::string writes = "the writes of up to " +
+                             age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
+                             *volume.failed_over_from + " was lost";
+  if (volume.is_set_aside)
+    found.warn("failed-over",
+               "it is the copy from before a failover, and only it may have " + writes,
+               "save what you need; then on " + volume.node + ": edgeswarm volume rm {}");
+  else
+    found.warn("failed-over", "it has failed over to " + volume.node + ", and may lack " + writes,
+               "when " + *volume.failed_over_from + " returns, it sets its copy aside");
+}
+
 void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
@@ -354,7 +379,8 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
         "it is missing on " + volume.node + ", so its tasks wait; is its disk connected?",
         volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
                                           : "if it is lost: edgeswarm volume release {}");
-  if (volume.is_set_aside)
+  check_failover(volume, found);
+  if (volume.is_set_aside && !volume.failed_over_from)
     found.warn("copy-set-aside",
                "it is another copy of volume " + volume.name.substr(0, volume.name.rfind(".re")) +
                    ", and may have data that this lacks; mount it, or remove it",

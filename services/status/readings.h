@@ -17,4 +17,11 @@ void add_mirror_state(schema::VolumeOverview& volume, const Readings& readings);
 // Replaces the readings of all nodes, and the state of all mirrors.
 void add_readings(schema::Overview& overview, const Readings& readings);
 
+// Returns "pi-2, 4s old, failover armed". Pre: add_mirror_state().
+inline std::string mirror_text(const schema::VolumeOverview& volume) {
+  return volume.mirror.value_or("") + (!volume.is_failover_armed   ? ""
+                                       : *volume.is_failover_armed ? ", failover armed"
+                                                                   : ", failover not armed");
+}
+
 }  // namespace es::status

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|move|network|per_byte|pull|status|store [COUNT]
+# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|status|store [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -19,7 +19,9 @@
 #              Swarm; time until a small image runs on COUNT nodes
 #   memory     requests to a task within its reservation beside each kind of offender, for COUNT seconds
 #              each (default 120), on a virtual board with 512 MB
-#   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
+#   mirror     reads, freeze, age and writes of the mirror of PostgreSQL with COUNT MB (default 2000) on models
+#              of SD cards, compared with rsync; outage of a move to it
+#   move         outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
 #              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
@@ -34,9 +36,9 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
   memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
-  card | create | exec | failover | grow | idle | images | move | network | per_byte | pull | status | store) ;;
+  card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup

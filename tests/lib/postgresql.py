@@ -26,9 +26,12 @@ def start_database(lab, volume=VOLUME):
     wait_for("the table", lambda: query(manager, "CREATE TABLE IF NOT EXISTS readings (number integer PRIMARY KEY)") == [], 30, 0.5)
 
 
-def query(board, statement, timeout=10):
-    """Runs a statement through the published port of a board, and returns the words of its result. Raises Failed."""
-    return _run_client(board, "psql", "-XAtq", "-c", statement, timeout=timeout)
+def query(board, statement, timeout=10, machine=None):
+    """Runs a statement through the published port of a board, and returns the words of its result. Raises Failed.
+
+    `machine`: where the client runs; by default, outside the cluster.
+    """
+    return _run_client(board, "psql", "-XAtq", "-c", statement, timeout=timeout, machine=machine)
 
 
 def check_integrity(board):
@@ -36,8 +39,8 @@ def check_integrity(board):
     assert _run_client(board, "pg_amcheck", "--all", "--install-missing", "--heapallindexed", "--parent-check", timeout=120) == []
 
 
-def _run_client(board, program, *args, timeout=10):
-    command = board.lab.lan.machine.inside(f"{CACHE}/examples{POSTGRES}/bin/{program}", "-h", board.ip, "-U", "postgres", *args,
+def _run_client(board, program, *args, timeout=10, machine=None):
+    command = (machine or board.lab.lan.machine).inside(f"{CACHE}/examples{POSTGRES}/bin/{program}", "-h", board.ip, "-U", "postgres", *args,
                                            new_process_tree=False)
     environment = {"PATH": os.environ["PATH"], "LD_LIBRARY_PATH": library_path(), "PGPASSWORD": PASSWORD, "PGCONNECT_TIMEOUT": "3"}
     try:

@@ -302,6 +302,7 @@ Status ClusterScenario::expect_volume(Line& line) {
   std::vector<std::string> mirrors;
   std::string phase = "none";
   std::string opened = "none";
+  std::string failover = "none";
   std::string error;
   for (const Ref<VolumeCopy>& copy : tables->copies_named(name)) {
     if (copy->state != CopyState::kBound) continue;
@@ -311,7 +312,8 @@ Status ClusterScenario::expect_volume(Line& line) {
         mirrors.push_back(tables->node(mirror.node_id)->description.hostname);
     }
     if (copy->move) phase = to_string(copy->move->phase);
-    error = copy->move_error;
+    error = copy->move_error + copy->failover.obstacle;
+    failover = to_string(copy->failover.state);
     if (const auto board = world_.board(copy->hostname);
         board.ok() && (*board)->runtime().volumes().contains(name))
       opened = label_value((*board)->runtime().volumes().at(name).labels, sim::kOpenedLabel);
@@ -320,6 +322,7 @@ Status ClusterScenario::expect_volume(Line& line) {
   std::ranges::sort(mirrors);
   ES_CHECK(expect_name(line, "mirrors", list_text(mirrors)));
   ES_CHECK(expect_name(line, "move", phase));
+  ES_CHECK(expect_name(line, "failover", failover));
   ES_CHECK(expect_name(line, "opened", opened));
   ES_CHECK(expect_sentence(line, "error", error));
   ES_CHECK(expect_name(line, "bound", list_text(nodes)));

@@ -280,9 +280,12 @@ Status ClusterScenario::volume(Line& line) {
     board->runtime().remove_volume(name);
   else if (verb == "no-space" || verb == "space")
     board->mirrors().set_full(verb == "no-space");
+  else if (verb == "failover-off")
+    board->handle(node::LeaseWaived{name});
   else
-    return invalid("'" + verb +
-                   "' is none of create, rm, move, promote, update, no-space and space");
+    return invalid(
+        "'" + verb +
+        "' is none of create, rm, move, promote, update, failover-off, no-space and space");
   return {};
 }
 

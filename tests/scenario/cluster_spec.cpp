@@ -151,10 +151,12 @@ Status take_mounts(Line& line, std::vector<Mount>& mounts) {
         mount.volume.labels[kDisposableLabel] = "true";
       else if (flag.starts_with("mirror-"))
         mount.volume.labels[kMirrorLabel] = flag.substr(flag.find('-') + 1);
+      else if (flag == "failover")
+        mount.volume.labels = {{kMirrorLabel, "10s"}, {kFailoverLabel, "30s"}};
       else if (flag == "nfs")
         mount.volume.driver.options = {{"type", "nfs"}, {"o", "addr=nas"}, {"device", ":/export"}};
       else if (!flag.empty())
-        return invalid("'" + flag + "' is none of ro, disposable, mirror-AGE and nfs");
+        return invalid("'" + flag + "' is none of ro, disposable, mirror-AGE, failover and nfs");
       given.push_back(std::move(mount));
     }
   }

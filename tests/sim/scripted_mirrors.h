@@ -33,6 +33,8 @@ class ScriptedMirrors final : public ports::Mirrors {
 
   // Null if there is no complete mirror with this ID.
   const Volume* find(VolumeMirrorId mirror) const;
+  // Pre: find() is not null.
+  Instant taken_at(VolumeMirrorId mirror) const { return *stored_.at(mirror).taken_at; }
   size_t count() const { return stored_.size(); }
   // While it is full, passes to this board fail.
   void set_full(bool is_full) { is_full_ = is_full; }

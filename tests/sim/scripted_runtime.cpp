@@ -62,6 +62,8 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   state.reserved = config.resources.reservations;
   if (state.behaviour.exits_with != 0) state.slot = config.name.substr(0, config.name.rfind('.'));
   for (const Mount& one : config.mounts) mount(state, one);
+  state.fenced_at = kNever;
+  fence(config.task, state);
   state.devices = config.settings.devices;
   if (!state.devices.empty()) open_devices(config.task, state);
   hold(state, true);
@@ -127,6 +129,32 @@ bool ScriptedRuntime::has_open(const std::string& volume, const std::string& slo
   return std::ranges::any_of(containers_, [&](const auto& one) {
     return one.second.holds && one.second.volumes.contains(volume) &&
            (slot.empty() || one.second.slot == slot);
+  });
+}
+
+Instant ScriptedRuntime::last_open(const std::string& volume) const {
+  return has_open(volume)              ? schedule_.now()
+         : closed_at_.contains(volume) ? closed_at_.at(volume)
+                                       : Instant();
+}
+
+void ScriptedRuntime::fence_volumes(const ports::VolumeDeadlines& deadlines) {
+  deadlines_ = deadlines;
+  for (auto& [task, state] : containers_) fence(task, state);
+}
+
+// The fence needs no daemon. It is as late as it may be: a clock that is 10 % slow, its rounding, and a
+// container that takes two seconds to die.
+void ScriptedRuntime::fence(TaskId task, ContainerState& state) {
+  constexpr Duration kLateness = kLeaseDuration / 10 + seconds(3);
+  Instant at = kNever;
+  for (const auto& [name, deadline] : deadlines_) {
+    if (state.volumes.contains(name))
+      at = earlier(at, deadline ? *deadline + kLateness : state.fenced_at);
+  }
+  if (std::exchange(state.fenced_at, at) == at || at == kNever) return;
+  schedule_.after(std::max(at - schedule_.now(), Duration()), [this, task, at, run = state.run] {
+    if (containers_.contains(task) && containers_.at(task).fenced_at == at) exited(task, run, 137);
   });
 }
 
@@ -228,6 +256,7 @@ bool ScriptedRuntime::kill(TaskId task, int64_t exit_code) {
 
 Result<std::vector<ports::AdoptedContainer>> ScriptedRuntime::adopt() {
   marks_.clear();
+  deadlines_.clear();
   network_state_.clear();  // the first update of the new daemon removes them
   std::vector<ports::AdoptedContainer> found;
   for (const auto& [task, state] : containers_) {
@@ -248,6 +277,7 @@ void ScriptedRuntime::remove(TaskId task) {
 void ScriptedRuntime::hold(ContainerState& state, bool holds) {
   if (state.holds == holds) return;
   state.holds = holds;
+  for (const std::string& volume : state.volumes) closed_at_[volume] = schedule_.now();
   ++changes_;
   if (holds)
     state::add(reserved_, state.reserved);

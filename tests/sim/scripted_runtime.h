@@ -91,6 +91,7 @@ class ScriptedRuntime final : public ports::Runtime {
   // Counts the tasks that get connections: running, and not on a lost node; and the fallbacks of
   // services without such a task.
   size_t count_backends() const;
+  void fence_volumes(const ports::VolumeDeadlines& deadlines) override;
   void set_volume_aside(const std::string& name, const std::string& new_name) override;
 
   // Volumes outlast a power loss. `on_change` is called at once, and after each change until the
@@ -102,6 +103,8 @@ class ScriptedRuntime final : public ports::Runtime {
   void put_volume(Volume volume);
   // `slot`: only its containers count; empty: all do.
   bool has_open(const std::string& volume, const std::string& slot = {}) const;
+  // When a container last had the volume open; the present if one has.
+  Instant last_open(const std::string& volume) const;
   void remove_volume(const std::string& name);
   const std::map<std::string, Volume>& volumes() const { return volumes_; }
   std::vector<VolumeOpening> take_openings() { return std::exchange(openings_, {}); }
@@ -151,6 +154,7 @@ class ScriptedRuntime final : public ports::Runtime {
     std::set<std::string> volumes;
     std::vector<DeviceMapping> devices;
     Storage storage = Storage::kStateless;
+    Instant fenced_at = kNever;
     bool is_stopping = false;
     bool holds = false;      // its reservation counts in reserved()
     bool held_back = false;  // its start or its exit event is delayed by a fault
@@ -159,6 +163,7 @@ class ScriptedRuntime final : public ports::Runtime {
   void hold(ContainerState& state, bool holds);
   void mount(ContainerState& state, const Mount& mount);
   void open_devices(TaskId task, ContainerState& state);
+  void fence(TaskId task, ContainerState& state);
   void report_volumes();
   void started(TaskId task, uint64_t run);
   void exited(TaskId task, uint64_t run, int64_t code);
@@ -175,6 +180,8 @@ class ScriptedRuntime final : public ports::Runtime {
   std::map<NodeId, std::pair<bool, bool>> marks_;  // see mark_node()
   std::map<std::string, Volume> volumes_;
   std::function<void(std::vector<VolumeSummary>)> on_volumes_;
+  ports::VolumeDeadlines deadlines_;
+  std::map<std::string, Instant> closed_at_;  // by volume
   std::vector<VolumeOpening> openings_;
   std::vector<DeviceOpening> device_openings_;
   Resources reserved_;

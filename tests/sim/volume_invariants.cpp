@@ -33,6 +33,12 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
                use.second.board == owners_[copy->before->node_id];
       });
     }
+    if (copy != nullptr && tables != nullptr && board.node()->leads() && copy->before &&
+        copy->after && copy->before->state == CopyState::kBound &&
+        copy->after->state == CopyState::kReleased) {
+      if (std::string violation = check_failover(*tables, *copy->before); !violation.empty())
+        return "volume " + copy->before->name + " has failed over, but " + violation;
+    }
     if (copy == nullptr || tables == nullptr || !board.node()->leads() || !copy->before ||
         !copy->after || !copy->before->stops_tasks() || copy->after->state != CopyState::kReleased)
       continue;
@@ -78,12 +84,42 @@ std::string VolumeInvariants::check_move(const state::Tables& tables, const Volu
   return {};
 }
 
+std::string VolumeInvariants::check_failover(const state::Tables& tables, const VolumeCopy& old) {
+  for (const auto& copy : tables.copies_named(old.name)) {
+    const Board* const from = owners_[old.node_id];
+    const Board* const to = owners_[copy->node_id];
+    if (!copy->failed_over || copy->failed_over->old_copy != set_aside_name(old) ||
+        from == nullptr || to == nullptr ||
+        !failovers_.emplace(copy->created_at, Use{from, old.created_at}).second ||
+        to->mirrors().find(copy->promoted_from) == nullptr)
+      continue;
+    const Duration lost =
+        from->runtime().last_open(old.name) - to->mirrors().taken_at(copy->promoted_from);
+    if (lost > old.mirror->max_age * 2 + kLeaseGuardTime)
+      return "its mirror lacks the writes of " + age_text(lost);
+  }
+  return {};
+}
+
 std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpening& opening) {
   const std::string& slot = opening.slot;
   const bool may_overlap = start_first_.contains(slot.substr(0, slot.rfind('.')));
   if (opening.volume.labels.contains(kHandedOverLabel) ||
       moved_.contains({opening.volume.name, opening.volume.created_at}))
     return "after it has given it up";
+  if (const auto old = failovers_.find(opening.volume.created_at); old != failovers_.end()) {
+    const ScriptedRuntime& other = old->second.board->runtime();
+    const auto volume = other.volumes().find(opening.volume.name);
+    if (other.has_open(opening.volume.name) && volume != other.volumes().end() &&
+        volume->second.created_at == old->second.copy)
+      return "after a failover, while " + old->second.board->name() + " still writes to its copy";
+    old->second.is_in_use = true;
+  }
+  if (std::ranges::any_of(failovers_, [&](const auto& one) {
+        return one.second.is_in_use && one.second.copy == opening.volume.created_at &&
+               one.second.board == &board && !opening.volume.labels.contains(kReleasedLabel);
+      }))
+    return "although another board has taken it over";
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
   if (slot.empty() || released_.contains(opening.volume.created_at)) return {};

@@ -1,6 +1,7 @@
 #pragma once
 // VolumeInvariants: a slot never leaves its data, and never has two containers that write to it.
 // A move takes all data along, and nothing writes to the old copy afterwards.
+// A failover has no two writers, and loses only a bounded time.
 // They are checked on the volumes that containers really open, not on the bindings in the tables.
 
 #include <map>
@@ -29,12 +30,17 @@ class VolumeInvariants {
   struct Use {
     const Board* board = nullptr;
     WallTime copy;
+    bool is_in_use = false;  // in `failovers_`: a container has opened the new copy
   };
 
   std::string check_opening(const Board& board, const VolumeOpening& opening);
   // `old`: a copy that a committed change has released after a move.
   std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
+  // `old`: a copy that a committed change has released in a failover.
+  std::string check_failover(const state::Tables& tables, const VolumeCopy& old);
+
+  std::map<WallTime, Use> failovers_;  // the old copy, by the time of creation of the new one
   std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
   std::set<WallTime> released_;

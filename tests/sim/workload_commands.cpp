@@ -141,7 +141,8 @@ ServiceSpec Workload::draw_spec(const std::string& name, size_t big_bytes) {
     spec.task.own().container.mounts = {
         {kind == 3 ? MountType::kBind : MountType::kVolume, sources[kind], "/data"}};
     if (kind < 2 && prng_.chance(1, 2))
-      spec.task.own().container.mounts[0].volume.labels[kMirrorLabel] = "10s";
+      spec.task.own().container.mounts[0].volume.labels = {{kMirrorLabel, "10s"},
+                                                           {kFailoverLabel, "20s"}};
   }
   // By name, so that there is no cycle: the checker does not model that refusal.
   if (name == "s1" || name == "s3") spec.task.own().container.labels[kDependsOnLabel] = "s0";

@@ -1,4 +1,4 @@
-# usage: ./dev bench create|exec|failover|grow|idle|images|move|network|per_byte|pull|status|store      run tests/bench/run.sh
+# usage: ./dev bench create|exec|failover|grow|idle|images|mirror|move|network|per_byte|pull|status|store      run tests/bench/run.sh
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/packages.bash
 [[ ${1:-} != pull ]] || fetch_registry >&2
@@ -7,7 +7,7 @@ if [[ ${1:-} == network ]]; then
   fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
 fi
 [[ ${1:-} != card && ${1:-} != images && ${1:-} != exec ]] || fetch_docker_engine || warn "cannot fetch a Docker engine to compare with"
-[[ ${1:-} != move ]] || { fetch_rsync && fetch_example_programs; } || warn "cannot fetch rsync and PostgreSQL"
+[[ ${1:-} != move && ${1:-} != mirror ]] || { fetch_rsync && fetch_example_programs; } || warn "cannot fetch rsync and PostgreSQL"
 [[ ${1:-} != store ]] || fetch_etcd || warn "cannot fetch etcd to compare with"
 if [[ ${1:-} == idle ]]; then
   for peer in etcd serf docker_engine; do "fetch_$peer" || warn "cannot fetch $peer to compare with"; done

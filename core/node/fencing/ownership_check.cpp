@@ -76,12 +76,19 @@ void OwnershipCheck::advance(Step& step) {
   next_query_ = unconfirmed_.empty() ? kNever : step.now + kOwnershipQueryInterval;
   if (unconfirmed_.empty()) return;
   std::map<NodeId, SocketAddress> asked;
-  for (const wire::KnownMirror& mirror : known_.mirrors) {
-    const SocketAddress present = address_of(mirror.node);
-    asked[mirror.node] = present.empty() ? mirror.address : present;
-  }
+  for (const wire::KnownMirror& mirror : known_.mirrors)
+    asked[mirror.node] = mirror_address(mirror.node);
   for (const auto& manager : membership_.record().managers) asked[manager.node] = manager.address;
   for (const auto& [node, address] : asked) step.send(node, address, known_);
+}
+
+SocketAddress OwnershipCheck::mirror_address(NodeId node) const {
+  for (const auto& manager : membership_.record().managers) {
+    if (manager.node == node) return manager.address;
+  }
+  const SocketAddress present = address_of(node);
+  const auto known = std::ranges::find(known_.mirrors, node, &wire::KnownMirror::node);
+  return present.empty() && known != known_.mirrors.end() ? known->address : present;
 }
 
 // All nodes of a cluster usually have the same control port.

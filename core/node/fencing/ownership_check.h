@@ -38,6 +38,9 @@ class OwnershipCheck {
   void advance(Step& step);
   Instant next_deadline() const { return next_query_; }
 
+  // Where the node of one of this node's mirrors is, also just after a boot; may be empty.
+  SocketAddress mirror_address(NodeId node) const;
+
  private:
   void follow_leader(const wire::VolumeAssignments& assignments);
   SocketAddress address_of(NodeId node) const;

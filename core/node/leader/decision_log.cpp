@@ -193,10 +193,21 @@ struct DraftDescriber {
       if (was_bound) line("volume unbound", "its node does not have it");
     } else if (altered.created() || altered.before->state != copy.state) {
       if (copy.state == CopyState::kBound)
-        line("volume bound", copy.promoted_from.empty() ? "a task mounts it" : "mirror promoted");
+        line("volume bound", copy.promoted_from.empty() ? "a task mounts it"
+                             : copy.failed_over ? "failover from " + copy.failed_over->hostname
+                                                : "mirror promoted");
       if (copy.state == CopyState::kReleased)
-        line("volume released",
-             altered.before && altered.before->stops_tasks() ? "it has moved" : kRequestedByClient);
+        line("volume released", altered.before && altered.before->stops_tasks() ? "it has moved"
+                                : altered.before && altered.before->failover.lost_span
+                                    ? "failover"
+                                    : kRequestedByClient);
+    } else if (const bool is_armed = copy.failover.state == FailoverState::kArmed;
+               is_armed != (altered.before->failover.state == FailoverState::kArmed)) {
+      if (is_armed) line("failover armed", "its node has a lease");
+      if (!is_armed)
+        line("failover disarmed", copy.failover.obstacle.empty()
+                                      ? "no lease is wanted or possible now"
+                                      : copy.failover.obstacle);
     } else if (copy.move && !altered.before->move) {
       line("moving volume", copy.move->is_drain ? "node drained" : kRequestedByClient);
     } else if (!copy.move && altered.before->move) {

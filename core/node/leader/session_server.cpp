@@ -8,6 +8,7 @@
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/volume_failover.h"
 #include "core/orchestrator/volume_inventory.h"
 #include "core/wire/codec.h"
 
@@ -142,6 +143,7 @@ void SessionServer::process(Step& step, state::Draft& draft, Completions& comple
     if (report.inventory) {
       orchestrator::record_inventory(draft, from, report.inventory->volumes, step.prng);
       orchestrator::record_mirrors(draft, from, *report.inventory);
+      orchestrator::record_leases(draft, from, report.inventory->leases);
       liveness_.record_inventory(step.now, from, *report.inventory);
       orchestrator::record_host_paths(draft, from, report.inventory->paths);
     }

@@ -188,11 +188,15 @@ struct PromoteVolume {
 // Changes the MirrorSettings of all copies of a volume.
 struct UpdateVolume {
   std::string name;
-  Labels labels;  // kMirrorLabel and kFreezeTimeoutLabel; one that is missing stays as it is
+  Labels labels;  // those of MirrorSettings; one that is missing stays as it is
+  bool requests_pass = false;
+  bool requests_comparison = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "Name", &UpdateVolume::name),
-                      field(2, "Labels", &UpdateVolume::labels));
+                      field(2, "Labels", &UpdateVolume::labels),
+                      field(3, "Pass", &UpdateVolume::requests_pass, since(10)),
+                      field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)));
   }
   bool operator==(const UpdateVolume&) const = default;
 };

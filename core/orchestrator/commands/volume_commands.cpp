@@ -74,7 +74,7 @@ void set_mirror_settings(state::Draft& draft, const VolumeCopy& known, MirrorSet
 Labels changed_mirror_labels(const Labels& before, const Labels& after) {
   Labels changed;
   for (const auto& [name, fallback] :
-       {std::pair(kMirrorLabel, std::string("off")),
+       {std::pair(kMirrorLabel, std::string("off")), std::pair(kFailoverLabel, std::string("off")),
         std::pair(kFreezeTimeoutLabel, std::to_string(kDefaultFreezeTimeout.ms()) + "ms")}) {
     if (label_value(before, name) != label_value(after, name))
       changed[name] = after.contains(name) ? after.at(name) : fallback;
@@ -169,17 +169,24 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
 
 Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& draft) {
   for (const auto& [name, value] : command.labels) {
-    if (name == kMirrorLabel || name == kFreezeTimeoutLabel) continue;
+    if (name == kMirrorLabel || name == kFailoverLabel || name == kFreezeTimeoutLabel) continue;
     return invalid("the label " + shortened(name) + " of a volume cannot change; only " +
-                   kMirrorLabel + " and " + kFreezeTimeoutLabel + " can");
+                   kMirrorLabel + ", " + kFailoverLabel + " and " + kFreezeTimeoutLabel + " can");
   }
   ES_CHECK(check_labels(LabelPlace::kVolume, command.labels));
-  if (command.labels.empty()) return invalid("nothing to update: name a label");
+  const bool is_request = command.requests_pass || command.requests_comparison;
+  if (command.labels.empty() && !is_request) return invalid("nothing to update: name a label");
   ES_TRY(const VolumeCopies copies, current_copies(draft, command.name));
   const auto settings_of = [&](const VolumeCopy& copy) {
-    return *mirror_settings_of(command.labels, copy.mirror.value_or(MirrorSettings()));
+    MirrorSettings settings = copy.mirror.value_or(MirrorSettings());
+    settings.requested_passes += command.requests_pass;
+    settings.requested_comparisons += command.requests_comparison;
+    return mirror_settings_of(command.labels, settings).value_or(settings);
   };
   for (const Ref<VolumeCopy>& copy : copies) {
+    if (is_request && (!copy->is_mirrored() || state::newest_mirror(*copy) == nullptr))
+      return Error{Errc::kPrecondition,
+                   "volume " + copy->name + " has no complete mirror; see `edgeswarm volume ls`"};
     if (copy->has_options && settings_of(*copy).max_age.ns > 0)
       return Error{Errc::kPrecondition,
                    "volume " + copy->name + " has driver options, so it cannot be mirrored"};

@@ -180,6 +180,14 @@ void Tree::update_memory_min(const std::string& name) const {
   static_cast<void>(os::write_small_file(parent + "memory.min", std::to_string(sum)).ok());
 }
 
+// In a hybrid layout, a runtime may leave the unified hierarchy alone.
+std::string Tree::path_of(const std::string& name) const {
+  const auto v1 = std::ranges::find_if(host_.hierarchies, [&](const std::string& one) {
+    return one.ends_with("/memory") || one.ends_with("/pids") || one.ends_with("/freezer");
+  });
+  return directory(v1 != host_.hierarchies.end() ? *v1 : *host_.hierarchies.begin(), name);
+}
+
 std::string Tree::freezer_file(const std::string& name) const {
   return unified() ? directory(host_.unified, name) + "/cgroup.freeze"
                    : control_file("freezer", name, "freezer.state");

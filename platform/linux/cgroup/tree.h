@@ -82,6 +82,8 @@ class Tree {
   os::FileHandle open_memory_events() const;
   std::vector<int> processes(const std::string& name) const;
 
+  // A directory of the cgroup, whose cgroup.procs lists its processes. Pre: the host has cgroups.
+  std::string path_of(const std::string& name) const;
   // The file that freezes the cgroup: cgroup.freeze or freezer.state. Empty if there is no freezer.
   std::string freezer_file(const std::string& name) const;
   // Whether all its processes have stopped. Also true if the cgroup is gone.

@@ -115,6 +115,9 @@ std::function<void()> LocalMirrors::reread(VolumeMirrorId mirror,
 const os::Cancellation& LocalMirrors::begin_job(VolumeMirrorId mirror, NodeId sender) {
   Slot& slot = slots_[mirror];
   slot.is_busy = true;
+  slot.is_recovered = false;
+  if (const std::shared_ptr<Hold> hold = std::exchange(slot.hold, {}).lock())
+    hold->is_broken = true;
   slot.sender = sender;
   slot.cancellation = std::make_shared<os::Cancellation>();
   return *slot.cancellation;
@@ -146,15 +149,20 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     if (!slot->second.sender.empty()) slot->second.cancellation->cancel();
     return Error{Errc::kConflict, "it is still busy with this mirror"};
   }
+  // As with a lost link, the sender must not take this for a fault of the mirror.
+  if (const auto slot = slots_.find(mirror); slot != slots_.end() && !slot->second.hold.expired())
+    return unavailable("the mirror is being exported");
   const auto is_receiving = [](const auto& one) { return !one.second.sender.empty(); };
   if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= ports::kMaxPasses)
     return Error{Errc::kLimit, "it receives too many copies at once"};
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
+  const bool is_recovered = slots_[mirror].is_recovered;
   const os::Cancellation& cancellation = begin_job(mirror, from);
-  const auto work = [this, mirror, socket, &cancellation](const loop::Job& job) -> Status {
+  const auto work = [this, mirror, socket, is_recovered,
+                     &cancellation](const loop::Job& job) -> Status {
     const Result<ReceivedPass> pass =
-        receive_pass(socket->get(), directory_of(mirror), cancellation);
+        receive_pass(socket->get(), directory_of(mirror), cancellation, is_recovered);
     *socket = {};
     job.post(reread(mirror, pass.ok() ? std::optional(pass->copied_at) : std::nullopt));
     if (!pass.ok()) return pass.error();
@@ -168,6 +176,7 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
       ports_.log.warn("pass to a mirror abandoned",
                       {{"mirror", mirror}, {"node", from}, {"error", status.error()}});
     }
+    slots_[mirror].is_recovered = status.ok();
     // Otherwise a move or a new mirror would destroy what may be the last copy of the data.
     const std::optional<MirrorState>& state = slots_[mirror].state;
     if (!status.ok() && status.error().code == Errc::kConflict && state) {
@@ -180,6 +189,20 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     os::release_free_memory();
   });
   return std::move(pair.far);
+}
+
+std::shared_ptr<LocalMirrors::Hold> LocalMirrors::hold(VolumeMirrorId mirror,
+                                                       const std::string& volume, Instant since) {
+  const auto found = slots_.find(mirror);
+  if (found == slots_.end()) return nullptr;
+  Slot& slot = found->second;
+  if (slot.is_busy || !slot.is_recovered || !slot.state || slot.state->origin.volume.name != volume)
+    return nullptr;
+  const std::optional<Duration> age = slot.state->copied_at.age();
+  if (!age || os::steady_now() - *age < since) return nullptr;
+  std::shared_ptr<Hold> hold = slot.hold.lock();
+  if (!hold) slot.hold = hold = std::shared_ptr<Hold>(new Hold{directory_of(mirror).data_path()});
+  return hold;
 }
 
 void LocalMirrors::change(const ports::MirrorChange& change) {

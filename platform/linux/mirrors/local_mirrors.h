@@ -28,12 +28,22 @@ class LocalMirrors final : public ports::Mirrors {
   // mirror is busy; kLimit; kIo.
   Result<os::FileHandle> accept(NodeId from, VolumeMirrorId mirror);
 
+  // No pass changes a mirror while this exists. Any thread may use and destroy it.
+  struct Hold {
+    std::string data_path;
+    std::atomic<bool> is_broken = false;  // the mirror was promoted or removed all the same
+  };
+  // Returns null unless the mirror of `volume` is idle, and has the data of `since` or later.
+  std::shared_ptr<Hold> hold(VolumeMirrorId mirror, const std::string& volume, Instant since);
+
  private:
   struct Slot {
     std::optional<MirrorState> state;  // not set: it is not on the disk
     bool is_busy = false;
     std::shared_ptr<os::Cancellation> cancellation;  // of the job
     NodeId sender;                                   // if the job is a pass
+    bool is_recovered = false;                       // see receive_pass()
+    std::weak_ptr<Hold> hold;
   };
   using Slots = std::map<VolumeMirrorId, Slot>;
 

@@ -2,8 +2,11 @@
 
 #include <fcntl.h>
 
+#include <span>
+
 #include "core/wire/codec.h"
 #include "platform/linux/crypto/random.h"
+#include "platform/linux/mirrors/change_log.h"
 #include "platform/linux/mirrors/record_stream.h"
 #include "platform/linux/mirrors/tree_writer.h"
 #include "platform/linux/os/atomic_file.h"
@@ -35,6 +38,18 @@ Status replay_file(int file, TreeWriter& writer, const os::Cancellation& cancell
   }
 }
 
+Status apply_logged(const layers::RootedDir& root, std::span<LoggedPass> passes) {
+  TreeWriter writer(root);
+  for (LoggedPass& pass : passes) {
+    for (Record& change : pass.changes) {
+      ES_CHECK(unpack_change(change));
+      ES_CHECK(writer.apply(change));
+    }
+  }
+  const Status& refused = writer.refused_attribute();
+  return refused.ok() ? refused : Error{Errc::kUnsupported, refused.error().message};
+}
+
 }  // namespace
 
 std::string MirrorState::new_generation() { return crypto::random_bytes(16); }
@@ -43,7 +58,32 @@ Result<std::optional<MirrorState>> MirrorDirectory::state() const {
   ES_TRY(auto applied, read_state(path_));
   if (!applied) return applied;
   ES_TRY(auto committed, read_state(journal_path()));
-  return committed ? committed : applied;
+  if (committed) return committed;
+  ES_TRY(const std::vector<LoggedPass> logged, read_log(log_path()));
+  return logged.empty() ? applied : logged.back().state;
+}
+
+Status MirrorDirectory::log(LoggedPass pass) const {
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(data_path()));
+  ES_TRY(const size_t size, append_to_log(log_path(), pass));
+  return size <= kMaxLogBytes && apply_logged(root, {&pass, 1}).ok() ? Status() : checkpoint();
+}
+
+Status MirrorDirectory::checkpoint() const {
+  if (!os::exists(log_path())) return {};
+  ES_TRY(std::vector<LoggedPass> passes, read_log(log_path()));
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(data_path()));
+  Status applied = apply_logged(root, passes);
+  const Errc code = applied.ok() ? Errc::kUnsupported : applied.error().code;
+  if (code == Errc::kIo || code == Errc::kLimit) return applied;
+  if (code != Errc::kUnsupported) {
+    passes.back().state.generation.clear();
+    applied = invalid("the mirror was damaged, and is copied again: " + applied.error().message);
+  }
+  if (syncfs(root.descriptor()) != 0) return os::os_error("cannot sync " + data_path());
+  if (!passes.empty()) ES_CHECK(save(passes.back().state));
+  ES_CHECK(os::remove_file(log_path()));
+  return applied;
 }
 
 Status MirrorDirectory::save(const MirrorState& state) const {
@@ -70,6 +110,7 @@ Status MirrorDirectory::commit(const MirrorState& state) const {
 Status MirrorDirectory::recover(const os::Cancellation& cancellation) const {
   if (!os::exists(path_)) return {};
   ES_CHECK(os::remove_tree(pending_path()));
+  ES_CHECK(checkpoint());
   ES_TRY(std::optional<MirrorState> committed, read_state(journal_path()));
   Status replayed;
   if (committed && committed->is_complete()) replayed = replay(cancellation);

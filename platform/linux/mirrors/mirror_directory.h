@@ -4,7 +4,8 @@
 //
 //   mirror           the encoded MirrorState; without it, the directory is rubbish
 //   _data/           the files
-//   pending/         the journal that a pass is writing
+//   log              small passes, which may not have reached the files on the disk (change_log.h)
+//   pending/           the journal that a pass is writing
 //   journal/1, 2...  a committed journal, as far as it has not been applied: one file per barrier
 //   journal/mirror   the state after it
 
@@ -48,6 +49,8 @@ struct MirrorState {
   }
 };
 
+struct LoggedPass;
+
 // Errors of all functions: kIo.
 class MirrorDirectory {
  public:
@@ -64,7 +67,12 @@ class MirrorDirectory {
   Status create(const Origin& origin) const;
   Status remove() const;
 
-  // Makes the journal in pending_path() valid. Pre: its files are synced.
+  // Commits a small pass, and applies it. Pre: recover() has succeeded, and nothing has failed since.
+  // Errors: also those of checkpoint().
+  Status log(LoggedPass pass) const;
+  // Applies the log again, syncs the files, and removes the log. Errors: as for recover().
+  Status checkpoint() const;
+  // Makes the journal in pending_path() valid. Pre: its files are synced, and there is no log.
   Status commit(const MirrorState& state) const;
   // Applies a committed journal, and deletes any other. Call it before using the files. Errors:
   // also kPrecondition if cancelled; kInvalid if the journal does not fit the files, which makes the
@@ -73,6 +81,7 @@ class MirrorDirectory {
 
  private:
   std::string journal_path() const { return path_ + "/journal"; }
+  std::string log_path() const { return path_ + "/log"; }
   Status replay(const os::Cancellation& cancellation) const;
 
   std::string path_;

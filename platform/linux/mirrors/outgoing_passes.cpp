@@ -22,6 +22,7 @@ struct OutgoingPasses::Pass {
   ports::MirrorPass request;
   TreeIndex index;
   SentPass sent;
+  PassFindings findings;
   os::Cancellation cancellation;
   std::atomic<bool> is_finishing = false;
   Instant started_at;
@@ -68,6 +69,7 @@ void OutgoingPasses::start(const ports::MirrorPass& request) {
   if (const auto previous = std::exchange(passes_[request.mirror], pass)) {
     ES_ASSERT(previous->ended_at != kNever);
     pass->index = std::move(previous->index);
+    pass->findings = std::move(previous->findings);
   }
   jobs_.start([this, pass](const loop::Job& job) { return run(job, *pass); },
               [this, pass](const Status& status) { end(*pass, status); });
@@ -112,7 +114,8 @@ Status OutgoingPasses::run(const loop::Job& job, Pass& pass) {
   Writers& writers = request.move.empty() ? static_cast<Writers&>(frozen) : stopping;
   ES_TRY(pass.sent,
          send_pass(socket.get(),
-                   {ports_.volumes.data_path(request.volume), origin, writers, pass.index},
+                   {ports_.volumes.data_path(request.volume), origin, writers, pass.index,
+                    kSettlingDelay, request.comparison_time, request.comparison},
                    pass.cancellation));
   if (request.move.empty()) return {};
   ES_CHECK(pass.cancellation.check());
@@ -130,6 +133,16 @@ void OutgoingPasses::end(Pass& pass, const Status& status) {
                                    {"node", request.to},
                                    {"sent_bytes", pass.sent.sent_bytes},
                                    {"took", pass.ended_at - pass.started_at}});
+    pass.findings.full_read_reason = pass.sent.full_read_reason;
+    if (pass.sent.difference) {
+      pass.findings.comparison = request.comparison;
+      pass.findings.difference = *pass.sent.difference;
+    }
+    if (!pass.sent.difference.value_or("").empty()) {
+      ports_.log.error("a mirror differed from its volume, and was repaired",
+                       {{"volume", request.volume}, {"difference", *pass.sent.difference}});
+    }
+    if (listener_ != nullptr) listener_->pass_found(request.mirror, pass.findings);
   }
   if (pass.index.generation.empty() || (status.ok() && !request.move.empty())) pass.index = {};
   pass.index_bytes = IndexBudget(pass.index.entries).bytes();

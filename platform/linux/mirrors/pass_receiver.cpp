@@ -6,6 +6,8 @@
 #include <bit>
 
 #include "core/wire/codec.h"
+#include "platform/linux/mirrors/change_log.h"
+#include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/hello.h"
 #include "platform/linux/mirrors/record_stream.h"
 #include "platform/linux/mirrors/tree_differ.h"
@@ -66,6 +68,10 @@ class PassReceiver {
       if (record.kind == Record::kCommit) return commit(hello.origin, record.length);
       if (record.kind == Record::kBarrier || record.kind == Record::kSync)
         ES_CHECK(sync());
+      else if (record.kind == Record::kCompare)
+        ES_CHECK(compare(hello.key, record));
+      else if (record.kind == Record::kSendIndex)
+        ES_CHECK(send_index(hello.key));
       else
         ES_CHECK(take(record));
       if (record.kind == Record::kSync) ES_CHECK(stream_.send({.kind = Record::kDone}));
@@ -73,6 +79,15 @@ class PassReceiver {
   }
 
  private:
+  Status compare(const std::string& key, const Record& expected) {
+    constexpr size_t kMaxPathBytes = 60;
+    if (expected.type == 0)
+      return stream_.send({.kind = Record::kDone, .data = std::exchange(differing_path_, {})});
+    if (differing_path_.empty() && !matches(root_, key, expected))
+      differing_path_ = expected.path.empty() ? "." : expected.path.substr(0, kMaxPathBytes);
+    return {};
+  }
+
   Status send_index(const std::string& key) {
     static_assert(std::endian::native == std::endian::little && sizeof(Block) == 20);
     ES_CHECK(stream_.flush());
@@ -86,8 +101,8 @@ class PassReceiver {
                              .type = entry.type,
                              .length = entry.size,
                              .data = {entry.attributes.begin(), entry.attributes.end()}}));
-      const std::string_view blocks(reinterpret_cast<const char*>(entry.blocks.data()),
-                                    entry.blocks.size() * sizeof(Block));
+      const std::string_view blocks(reinterpret_cast<const char*>(entry.content->blocks.data()),
+                                    entry.content->blocks.size() * sizeof(Block));
       constexpr size_t kPartBytes = 4096 * sizeof(Block);
       for (size_t at = 0; at < blocks.size(); at += kPartBytes) {
         ES_CHECK(stream_.send(
@@ -99,18 +114,33 @@ class PassReceiver {
 
   Status take(Record& change) {
     const std::string framed = state_.is_complete() ? frame(change) : std::string();
+    const bool is_logged = state_.is_complete() && journal_files_ == 0 && may_be_logged(change) &&
+                           (logged_bytes_ += framed.size()) <= kMaxLoggedPassBytes;
+    if (is_logged) logged_.push_back(change);
     ES_CHECK(unpack_change(change));
     const DiskSpace::Need need = DiskSpace::need_of(change);
     result_.written_bytes += framed.size() + change.data.size();
-    has_changes_ = is_dirty_ = true;
+    has_changes_ = true;
     if (!state_.is_complete()) {
+      is_dirty_ = true;
       ES_CHECK(space_.take(need));
       ES_CHECK(writer_.apply(change));
       return writer_.refused_attribute();
     }
-    ES_CHECK(space_.take({framed.size(), journal_ ? 0u : 2u}));
     replay_need_.bytes += need.bytes;
     replay_need_.files += need.files;
+    if (is_logged) return {};
+    if (!logged_.empty()) {
+      for (const Record& earlier : std::exchange(logged_, {}))
+        ES_CHECK(add_to_journal(frame(earlier)));
+      ES_CHECK(sync());  // they may be of an earlier round
+    }
+    return add_to_journal(framed);
+  }
+
+  Status add_to_journal(const std::string& framed) {
+    is_dirty_ = true;
+    ES_CHECK(space_.take({framed.size(), journal_ ? 0u : 2u}));
     if (!journal_) {
       if (++journal_files_ > kMaxJournalFiles) return invalid("the pass has too many rounds");
       ES_CHECK(os::make_directories(mirror_.pending_path(), 0700));
@@ -135,14 +165,19 @@ class PassReceiver {
     const bool is_new = has_changes_ || !state_.is_complete();
     const MirrorState next{origin, is_new ? MirrorState::new_generation() : state_.generation,
                            result_.copied_at};
-    if (journal_files_ > 0) {
+    if (!logged_.empty()) {
+      ES_CHECK(space_.take({replay_need_.bytes + logged_bytes_, 1}));
+      ES_CHECK(mirror_.log({std::move(logged_), next}));
+    } else if (journal_files_ > 0) {
       ES_CHECK(space_.take(replay_need_));
+      ES_CHECK(mirror_.checkpoint());
       ES_CHECK(mirror_.commit(next));
       ES_CHECK(mirror_.recover(cancellation_));
     } else if (is_new || origin != state_.origin) {
       // What an earlier pass has written may not be on the disk yet.
       if (is_new && !has_changes_ && syncfs(root_.descriptor()) != 0)
         return os::os_error("cannot sync " + mirror_.path());
+      ES_CHECK(mirror_.checkpoint());
       ES_CHECK(mirror_.save(next));
     }
     ES_CHECK(stream_.send({.kind = Record::kDone, .data = next.generation}));
@@ -160,6 +195,9 @@ class PassReceiver {
   os::WritePacer pacer_;  // of the journal
   os::FileHandle journal_;
   size_t journal_files_ = 0;
+  std::vector<Record> logged_;  // all changes, as long as they fit into the log
+  size_t logged_bytes_ = 0;
+  std::string differing_path_;
   DiskSpace::Need replay_need_;
   bool has_changes_ = false;
   bool is_dirty_ = false;
@@ -167,11 +205,11 @@ class PassReceiver {
 };
 
 Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation) {
+                                  const os::Cancellation& cancellation, bool is_recovered) {
   ES_TRY(const Hello hello, receive_hello(stream));
   ES_TRY(std::optional<MirrorState> state, mirror.state());
   if (state && os::exists(mirror.data_path())) {
-    ES_CHECK(mirror.recover(cancellation));
+    if (!is_recovered) ES_CHECK(mirror.recover(cancellation));
   } else {
     ES_CHECK(mirror.create(hello.origin));
     state = MirrorState{hello.origin};
@@ -185,9 +223,9 @@ Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& m
 }  // namespace
 
 Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation) {
+                                  const os::Cancellation& cancellation, bool is_recovered) {
   RecordStream stream(socket, cancellation);
-  Result<ReceivedPass> result = receive_from(stream, mirror, cancellation);
+  Result<ReceivedPass> result = receive_from(stream, mirror, cancellation, is_recovered);
   if (result.ok()) return result;
   static_cast<void>(os::remove_tree(mirror.pending_path()).ok());
   static_cast<void>(stream.send({.kind = Record::kError, .data = result.error().message}).ok() &&

@@ -13,7 +13,8 @@ struct ReceivedPass {
 // Blocks until the pass has ended, and tells the sender of an error. A complete mirror is afterwards
 // what it was, or the new copy. Errors: those of RecordStream and MirrorDirectory; kInvalid; kLimit
 // if the disk is too full; kConflict if the volume must not overwrite the mirror.
+// `is_recovered`: the last use of the mirror was a pass of this process that has succeeded.
 Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation);
+                                  const os::Cancellation& cancellation, bool is_recovered = false);
 
 }  // namespace es::mirrors

@@ -57,6 +57,10 @@ struct Record {
     kCommit = 13,
     kDone = 14,
     kError = 15,
+    // The file should have `type`, the size `length`, and the blocks in `data`. Without a type, it is
+    // answered with kDone and the first path that has differed.
+    kCompare = 16,
+    kSendIndex = 17,  // answered like a kHello with another generation
   };
 
   uint32_t kind = 0;

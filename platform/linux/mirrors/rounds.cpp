@@ -9,6 +9,7 @@ namespace {
 constexpr int kMaxCatchUpRounds = 10;
 // While a move waits for its tasks to stop. Must stay below half of kMaxJournalFiles.
 constexpr int kMaxRounds = 400;
+constexpr int kMaxRestarts = 2;
 constexpr Duration kShortRoundOfMove = seconds(1);
 
 Result<Instant> run_last_round(TreeDiffer& differ, Instant deadline, Writers& writers) {
@@ -39,21 +40,28 @@ Result<Instant> run_rounds(TreeDiffer& differ, const std::function<Status()>& sy
   const Duration short_round = limit == kNoPauseLimit ? kShortRoundOfMove : limit / 4;
   Duration previous;
   bool has_caught_up = false;
-  for (int number = 1;; ++number) {
+  for (int number = 1, restarts = 0;; ++number) {
     const Instant begun = os::steady_now();
+    Duration paused;
     if (number <= kMaxRounds) {
       ES_TRY(const TreeDiffer::Round round, differ.run(false));
+      paused = round.paused;
       // Each file was still as in the copy after the round had begun.
       is_consistent = is_consistent && !round.has_changes && round.is_whole;
       if (is_consistent && limit != kNoPauseLimit) return begun;
     }
-    const Duration reading = os::steady_now() - begun;
+    const Duration reading = os::steady_now() - begun - paused;
     ES_CHECK(sync());
     const Duration taken = os::steady_now() - begun;
     const bool has_stalled =
         number >= kMaxCatchUpRounds || (number > 2 && taken > previous * 3 / 4);
     previous = taken;
     has_caught_up = has_caught_up || taken <= short_round || has_stalled;
+    // The last round would read whole files, with the tasks frozen.
+    if (differ.has_lost_track() && restarts++ < kMaxRestarts) {
+      number = 0;
+      has_caught_up = false;
+    }
     if (!has_caught_up) continue;
     if (limit != kNoPauseLimit && reading > limit) return freeze_too_short(limit);
     ES_TRY(const std::optional<Instant> deadline, writers.pause());

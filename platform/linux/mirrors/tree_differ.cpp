@@ -14,6 +14,10 @@ namespace es::mirrors {
 
 namespace {
 
+// A round that has read this much pauses for half the time of each read that had to wait for the disk.
+constexpr uint64_t kUnpacedReadBytes = 16 << 20;
+constexpr Duration kMinDiskReadTime = milliseconds(2);
+
 std::string parent_path(const std::string& path) {
   const size_t slash = path.rfind('/');
   return path.substr(0, slash == path.npos ? 0 : slash);
@@ -39,7 +43,11 @@ bool arm_change_time(int file) {
 
 struct TreeDiffer::FileDiff {
   const std::string& path;
+  int file;
   const std::vector<Block>& old_blocks;
+  const std::vector<Mapping>* mappings;  // null: lseek(2) finds the data
+  size_t next_mapping = 0;
+  std::vector<Extent> unsettled = {};
   size_t next_old = 0;  // the first one that ends after `position`
   uint64_t position = 0;
   std::vector<Block> blocks = {};
@@ -48,6 +56,20 @@ struct TreeDiffer::FileDiff {
   const Block* old_block() {
     while (next_old < old_blocks.size() && old_blocks[next_old].end() <= position) ++next_old;
     return next_old < old_blocks.size() ? &old_blocks[next_old] : nullptr;
+  }
+
+  // Like next_extent(), from `position` on.
+  Result<Extent> next_data(uint64_t end) {
+    if (mappings == nullptr) return next_extent(file, position, end);
+    const std::vector<Mapping>& all = *mappings;
+    while (next_mapping < all.size() && all[next_mapping].range.end <= position) ++next_mapping;
+    if (next_mapping == all.size()) return Extent{end, end};
+    Extent data = all[next_mapping].range;
+    // Blocks must not be cut where only the place changes.
+    for (size_t i = next_mapping + 1;
+         i < all.size() && data.end < end && all[i].range.begin == data.end; ++i)
+      data.end = all[i].range.end;
+    return Extent{std::clamp(data.begin, position, end), std::min(data.end, end)};
   }
 };
 
@@ -58,10 +80,12 @@ TreeDiffer::TreeDiffer(const layers::RootedDir& root, TreeIndex& index, RecordSi
       sink_(std::move(sink)),
       cancellation_(cancellation),
       settling_delay_(settling_delay),
-      buffer_(kMaxWriteBytes, '\0') {}
+      buffer_(2 * kMaxWriteBytes, '\0') {}
 
 Result<TreeDiffer::Round> TreeDiffer::run(bool is_last, Instant deadline) {
   round_ = {};
+  read_bytes_ = 0;
+  index_.tracker->begin_round(settling_delay_);
   is_last_ = is_last;
   deadline_ = deadline;
   ES_TRY(const Entries found, scan_tree(root_, index_.entries, cancellation_));
@@ -76,6 +100,7 @@ Result<TreeDiffer::Round> TreeDiffer::run(bool is_last, Instant deadline) {
   for (const auto& [path, entry] : found) {
     if (entry.type == S_IFDIR && index_.entries.contains(path)) ES_CHECK(update(path, entry));
   }
+  index_.tracker->end_round();
   return round_;
 }
 
@@ -182,9 +207,10 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
     ES_CHECK(create(path, found));
     return {};
   }
-  if (entry != nullptr && (found.type == kHardLink ||
-                           (entry->is_trusted && entry->inode == found.inode &&
-                            entry->changed_at == found.changed_at && entry->size == found.size)))
+  if (entry != nullptr &&
+      (found.type == kHardLink ||
+       (entry->is_trusted && entry->inode == found.inode && entry->changed_at == found.changed_at &&
+        entry->size == found.size && !index_.tracker->was_written(*entry))))
     return {};
   ES_CHECK(check_time());
   const Result<Node> node = Node::open(root_, path);
@@ -192,6 +218,7 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
   if (!node.ok() || node->type() != found.type) {
     round_.is_whole = false;
     if (entry != nullptr) entry->is_trusted = false;
+    if (entry != nullptr) entry->epoch = 0;  // the writes of this round are forgotten at its end
     return {};
   }
   if (entry == nullptr) {
@@ -224,33 +251,86 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
 
 Status TreeDiffer::update_content(const std::string& path, int file, uint64_t size, Entry& entry) {
   if (size > kMaxFileBytes) return about_file(path, {Errc::kLimit, "it is larger than 128 TiB"});
-  FileDiff diff{path, entry.blocks};
-  diff.blocks.reserve(entry.blocks.size());
-  budget_.give_back(entry.blocks.size() * sizeof(Block));
+  auto changes = sink_ ? index_.tracker->examine(file, size, entry) : std::nullopt;
+  const bool is_tracked = changes && changes->is_tracked;
+  if (is_tracked && changes->ranges.empty() && entry.size == size) return {};
+  if (is_tracked) posix_fadvise(file, 0, 0, POSIX_FADV_RANDOM);
+  const std::shared_ptr<const Content> old = entry.content;
+  FileDiff diff{path, file, old->blocks, changes ? &changes->mappings : nullptr};
+  diff.blocks.reserve(old->blocks.size());
+  budget_.give_back(old->bytes());
   if (std::exchange(entry.size, size) != size) {
     diff.has_changes = true;
     ES_CHECK(emit({.kind = Record::kResize, .path = path, .length = size}));
   }
-  while (diff.position < size) {
-    const Result<Extent> extent = next_extent(file, diff.position, size);
-    if (!extent.ok()) return about_file(path, extent.error());
-    ES_CHECK(skip_hole(diff, extent->begin));
-    while (diff.position < extent->end) {
-      ES_CHECK(check_time());
-      const auto wanted = static_cast<size_t>(std::min<uint64_t>(
-          extent->end - diff.position, buffer_.size() - diff.position % kBlockBytes));
-      const ssize_t got = pread(file, buffer_.data(), wanted, static_cast<off_t>(diff.position));
-      if (got < 0) return about_file(path, os::os_error("cannot read it"));
-      if (got == 0) round_.is_whole = false;
-      ES_CHECK(got == 0 ? skip_hole(diff, size)
-                        : compare(diff, diff.position, {buffer_.data(), static_cast<size_t>(got)}));
-    }
+  for (const Extent range : changes ? changes->ranges : std::vector<Extent>{{0, size}}) {
+    ES_CHECK(keep_blocks(diff, range.begin));
+    ES_CHECK(read_range(diff, range));
   }
+  ES_CHECK(keep_blocks(diff, size));
   // A write sets the time of the copy, and drops its capabilities.
   if (diff.has_changes) entry.attributes = {};
-  entry.blocks = std::move(diff.blocks);
-  entry.blocks.shrink_to_fit();
+  entry.epoch = changes ? changes->epoch : 0;
+  Content content{std::move(diff.blocks)};
+  content.blocks.shrink_to_fit();
+  content.unsettled = std::move(diff.unsettled);
+  if (entry.epoch != 0) content.mappings = std::move(changes->mappings);
+  ES_CHECK(budget_.take(content.mappings.size() * sizeof(Mapping)));
+  entry.content = std::make_shared<const Content>(std::move(content));
   return {};
+}
+
+// Pre: nothing has changed between the position and `end`.
+Status TreeDiffer::keep_blocks(FileDiff& diff, uint64_t end) {
+  const size_t count = diff.blocks.size();
+  for (const Block* old; (old = diff.old_block()) != nullptr && old->end() <= end;) {
+    diff.blocks.push_back(*old);
+    diff.position = old->end();
+  }
+  diff.position = end;
+  return budget_.take((diff.blocks.size() - count) * sizeof(Block));
+}
+
+Status TreeDiffer::read_range(FileDiff& diff, Extent range) {
+  while (diff.position < range.end) {
+    const Result<Extent> data = diff.next_data(range.end);
+    if (!data.ok()) return about_file(diff.path, data.error());
+    ES_CHECK(skip_hole(diff, data->begin));
+    while (diff.position < data->end) ES_CHECK(read_data(diff, data->end));
+  }
+  return {};
+}
+
+Status TreeDiffer::read_data(FileDiff& diff, uint64_t end) {
+  ES_CHECK(check_time());
+  const auto wanted = static_cast<size_t>(
+      std::min<uint64_t>(end - diff.position, kMaxWriteBytes - diff.position % kBlockBytes));
+  const auto read_to = [&](char* to) {
+    return pread(diff.file, to, wanted, static_cast<off_t>(diff.position));
+  };
+  const Extent range{diff.position, diff.position + wanted};
+  const bool may_move = !is_last_ && diff.mappings != nullptr;
+  const bool was_in_place = may_move && is_in_place(diff.file, range, *diff.mappings);
+  const Instant begun = os::steady_now();
+  const ssize_t got = read_to(buffer_.data());
+  if (got < 0) return about_file(diff.path, os::os_error("cannot read it"));
+  if (got == 0) {
+    diff.unsettled.push_back({diff.position, end});
+    round_.is_whole = false;
+    return skip_hole(diff, end);
+  }
+  const Duration taken = os::steady_now() - begun;
+  const std::string_view bytes(buffer_.data(), static_cast<size_t>(got));
+  // The blocks may have been away for just the time of the read; the second one is from the cache.
+  char* const again = buffer_.data() + kMaxWriteBytes;
+  if (may_move && !(was_in_place && is_in_place(diff.file, range, *diff.mappings) &&
+                    read_to(again) == got && bytes == std::string_view(again, bytes.size())))
+    diff.unsettled.push_back(range);
+  if ((read_bytes_ += wanted) > kUnpacedReadBytes && !is_last_ && taken >= kMinDiskReadTime) {
+    round_.paused = round_.paused + taken / 2;
+    ES_CHECK(cancellation_.sleep(taken / 2));
+  }
+  return compare(diff, diff.position, bytes);
 }
 
 Status TreeDiffer::skip_hole(FileDiff& diff, uint64_t end) {

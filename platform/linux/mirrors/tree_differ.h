@@ -2,6 +2,7 @@
 // TreeDiffer: finds the changes that turn a copy into a tree as it is now, and keeps the index of
 // the copy up to date. Tasks may write meanwhile; the next round finds what this one has missed.
 
+#include "platform/linux/mirrors/change_tracker.h"
 #include "platform/linux/mirrors/tree_reader.h"
 
 namespace es::mirrors {
@@ -20,11 +21,15 @@ class TreeDiffer {
   struct Round {
     bool has_changes = false;
     bool is_whole = true;  // no file vanished or shrank while it was read
+    Duration paused = {};  // to leave the disk to the tasks
   };
   // `is_last`: nothing writes, so it does not prepare files for being skipped next time. Errors:
   // kTimeout after `deadline`; kIo; kLimit; kPrecondition if cancelled; those of the sink. The index
   // is useless after an error, unless it still has a generation.
   Result<Round> run(bool is_last, Instant deadline = kNever);
+  bool is_last() const { return is_last_; }
+  // Returns true if the next round must read large files whole, although the last one has not.
+  bool has_lost_track() const { return index_.tracker->has_lost_track(); }
 
  private:
   Status emit(Record record);
@@ -38,6 +43,9 @@ class TreeDiffer {
   Result<Entry*> create(const std::string& path, const Entry& found);
   Status update_content(const std::string& path, int file, uint64_t size, Entry& entry);
   struct FileDiff;
+  Status read_range(FileDiff& diff, Extent range);
+  Status read_data(FileDiff& diff, uint64_t end);
+  Status keep_blocks(FileDiff& diff, uint64_t end);
   Status compare(FileDiff& diff, uint64_t offset, std::string_view bytes);
   Status skip_hole(FileDiff& diff, uint64_t end);
 
@@ -50,6 +58,7 @@ class TreeDiffer {
   // Of the current round.
   IndexBudget budget_;
   Round round_;
+  uint64_t read_bytes_ = 0;
   bool is_last_ = false;
   Instant deadline_ = kNever;
 };

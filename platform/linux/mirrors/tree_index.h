@@ -4,6 +4,8 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +33,35 @@ struct Block {
   bool operator==(const Block&) const = default;
 };
 
+struct Extent {
+  uint64_t begin = 0;
+  uint64_t end = 0;
+};
+
+// Where a part of a file lies on its partition, in bytes.
+struct Mapping {
+  Extent range;
+  uint64_t place = 0;  // 0: it has none yet
+
+  uint64_t place_of(uint64_t offset) const {
+    return place == 0 ? 0 : place + (offset - range.begin);
+  }
+};
+
+// The data of a regular file. It is replaced as a whole, so that copies of an index can share it.
+struct Content {
+  std::vector<Block> blocks;           // ascending
+  std::vector<Mapping> mappings = {};  // ascending; only with Entry::epoch
+  std::vector<Extent> unsettled =
+      {};  // these had moved when they were read, so they are read again
+
+  size_t bytes() const { return blocks.size() * sizeof(Block) + mappings.size() * sizeof(Mapping); }
+  static std::shared_ptr<const Content> none() {
+    static const Content empty;
+    return {std::shared_ptr<void>(), &empty};
+  }
+};
+
 struct Inode {
   uint64_t device = 0;
   uint64_t number = 0;  // 0: unknown
@@ -42,12 +73,13 @@ struct Entry {
   std::string target;                 // as in Record
   uint64_t size = 0;                  // of a regular file
   crypto::KeyedHash attributes = {};  // zeros: unknown
-  std::vector<Block> blocks;          // ascending
+  std::shared_ptr<const Content> content = Content::none();
 
   // The original, when it was read.
   Inode inode;
   WallTime changed_at;
   bool is_trusted = false;  // any later change gives it another `changed_at`
+  uint64_t epoch = 0;       // of the WriteMonitor that has seen all writes since; 0: none has
 };
 
 // By path, so a directory comes before what is in it.
@@ -59,7 +91,7 @@ class IndexBudget {
   IndexBudget() = default;
   explicit IndexBudget(const Entries& entries) {
     for (const auto& [path, entry] : entries)
-      bytes_ += bytes_of(path, entry) + entry.blocks.size() * sizeof(Block);
+      bytes_ += bytes_of(path, entry) + entry.content->bytes();
   }
 
   // Without its blocks.
@@ -78,11 +110,28 @@ class IndexBudget {
   size_t bytes_ = 0;
 };
 
+struct ComparisonCursor {
+  std::string path;
+  uint64_t offset = 0;
+};
+
+// See comparison.h.
+struct Comparison {
+  Instant due = kNever;
+  uint64_t number = 0;                     // the last one that a client has asked for
+  std::optional<ComparisonCursor> cursor;  // while one is under way
+};
+
+class ChangeTracker;
+std::shared_ptr<ChangeTracker> make_change_tracker();
+
 struct TreeIndex {
   // Of all hashes. Tasks never learn it, so they cannot write data that collides.
   std::string key = crypto::random_bytes(crypto::kHashKeyBytes);
   std::string generation;  // of the mirror that has these entries; empty: none has
   Entries entries;
+  std::shared_ptr<ChangeTracker> tracker = make_change_tracker();
+  Comparison comparison;
 };
 
 }  // namespace es::mirrors

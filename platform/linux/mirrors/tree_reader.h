@@ -39,10 +39,6 @@ struct Node {
   Result<Attributes> attributes() const;
 };
 
-struct Extent {
-  uint64_t begin = 0;
-  uint64_t end = 0;
-};
 // Returns the first data between `from` and `size`; {size, size} if there is none. Errors: kIo.
 Result<Extent> next_extent(int file, uint64_t from, uint64_t size);
 

@@ -138,6 +138,7 @@ Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {
     return Error{Errc::kConflict, "the task has been started before, and still runs"};
   Result<bool> launched = launch_in_network(config);
   if (launched.ok()) return launched;
+  fence_.release(config.task);
   network_.remove(config.task);
   TaskDirectory(options_, config.task).unmount();
   return launched;
@@ -160,6 +161,7 @@ Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& c
   ES_TRY(const Bundle bundle, write_bundle(context_, directory, config, stop, std::move(network)));
   if (const auto used = volumes_.uses().find(config.task); used != volumes_.uses().end())
     ES_CHECK(directory.write("volumes", write_volumes(used->second), 0600));
+  ES_CHECK(fence_.update(config.task));
   ES_TRY(ShimFiles opened, open_shim_files(directory, config.tty));
   std::vector<int> passed;
   for (const os::FileHandle& file : opened.passed) passed.push_back(file.get());
@@ -226,6 +228,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
 // memory.
 void ContainerRuntime::clean_up_exited(TaskId task) {
   const TaskDirectory directory(options_, task);
+  fence_.release(task);
   directory.shrink();
   network_.remove(task);
   cgroup_remover_.remove(directory.name());
@@ -264,10 +267,22 @@ void ContainerRuntime::remove(TaskId task) {
     cgroups_.kill(directory.name());
     return;
   }
+  fence_.release(task);
   directory.remove();
   volumes_.release(task);
   network_.remove(task);
   cgroup_remover_.remove(directory.name());
+}
+
+void ContainerRuntime::fence_volumes(const ports::VolumeDeadlines& deadlines) {
+  fence_.set_deadlines(deadlines);
+  for (const auto& [task, container] : containers_) {
+    const Status fenced = fence_.update(task);
+    if (fenced.ok()) continue;
+    options_.log.error("killing a task that has no fence",
+                       {{"task", task}, {"error", fenced.error()}});
+    cgroups_.kill(task.to_string());
+  }
 }
 
 void ContainerRuntime::update_network(const std::vector<wire::NetworkState>& states,
@@ -290,6 +305,7 @@ std::string ContainerRuntime::log_directory(TaskId task) const {
 
 // Docker calls the adoption of an earlier daemon's containers live restore.
 Result<std::vector<ports::AdoptedContainer>> ContainerRuntime::adopt() {
+  fence_.set_deadlines({});  // they were those of an earlier membership
   std::vector<ports::AdoptedContainer> adopted;
   for (const TaskId task : tasks_in(tasks_directory(options_))) {
     if (containers_.contains(task)) continue;

@@ -21,6 +21,7 @@
 #include "platform/linux/runtime/exec_process.h"
 #include "platform/linux/runtime/freezer.h"
 #include "platform/linux/runtime/health_prober.h"
+#include "platform/linux/runtime/lease_fence.h"
 #include "platform/linux/runtime/oci_runtime.h"
 #include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/runtime_options.h"
@@ -52,6 +53,7 @@ class ContainerRuntime final : public ports::Runtime {
   void set_volume_aside(const std::string& name, const std::string& new_name) override {
     volumes_.set_aside(name, new_name);
   }
+  void fence_volumes(const ports::VolumeDeadlines& deadlines) override;
   void update_network(const std::vector<wire::NetworkState>& states,
                       const std::vector<wire::NetworkStateId>& removed,
                       wire::NetworkStateScope scope) override;
@@ -123,6 +125,7 @@ class ContainerRuntime final : public ports::Runtime {
   ResolvConfUpdater resolv_confs_;
   volumes::LocalVolumes volumes_;
   Freezer freezer_{freezer_ports()};
+  LeaseFence fence_{options_, cgroups_, shim_.path(), volumes_};
   Listener listener_;
   StartQueue starts_;
   // Of the containers that are starting; their seccomp filters are cached under them.

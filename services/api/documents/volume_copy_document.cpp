@@ -4,6 +4,34 @@
 
 namespace es::api {
 
+namespace {
+
+std::optional<std::string> unless_empty(const std::string& text) {
+  return text.empty() ? std::nullopt : std::optional(text);
+}
+
+void add_failover(const state::Tables& tables, const VolumeCopy& copy,
+                  schema::VolumeOverview& out) {
+  if (copy.wants_failover()) {
+    out.is_failover_armed = copy.failover.state == FailoverState::kArmed;
+    out.failover_obstacle = unless_empty(copy.failover.obstacle);
+    if (copy.failover.state == FailoverState::kArming)
+      out.failover_obstacle = "its mirror is too old, or its two nodes do not reach each other";
+  }
+  const std::string name =
+      copy.is_set_aside() ? copy.name.substr(0, copy.name.rfind(".re")) : copy.name;
+  for (const auto& other : tables.copies_named(name)) {
+    const std::optional<PastFailover>& past =
+        copy.is_set_aside() ? other->failed_over : copy.failed_over;
+    if (!past || past->old_copy != (copy.is_set_aside() ? copy.name : set_aside_name(*other)))
+      continue;
+    out.failed_over_from = past->hostname;
+    out.lost_span_s = past->lost_span.ns / seconds(1).ns + 1;
+  }
+}
+
+}  // namespace
+
 schema::VolumeOverview volume_overview(const state::Tables& tables, const VolumeCopy& copy) {
   const state::Draft draft(tables);
   schema::VolumeOverview out;
@@ -16,14 +44,17 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   out.is_set_aside = copy.is_set_aside();
   out.is_absent = copy.is_absent;
   if (copy.is_mirrored()) {
+    out.requested_comparisons = copy.mirror->requested_comparisons;
     out.max_age_s = copy.mirror->max_age.ns / seconds(1).ns;
     out.freeze_timeout_s = static_cast<double>(copy.mirror->freeze_timeout.ns) / 1e9;
     for (const VolumeMirror& one : copy.mirrors) {
       if (one.is_discarded) continue;
-      out.mirrors.push_back(
-          {one.id, one.node_id, state::hostname_of(draft, one.node_id), one.is_complete});
+      out.mirrors.push_back({one.id, one.node_id, state::hostname_of(draft, one.node_id),
+                             one.is_complete, unless_empty(one.findings.full_read_reason),
+                             one.findings.comparison, unless_empty(one.findings.difference)});
     }
   }
+  add_failover(tables, copy, out);
   if (copy.move) {
     out.moving_to = state::hostname_of(draft, copy.move->to);
     out.move_phase = copy.move->phase;

@@ -86,6 +86,20 @@ void update_volume(const CallPtr& call) {
   submit_for_warnings(call, std::move(command));
 }
 
+// The copies of the volume show when the comparison has ended.
+void verify_volume(const CallPtr& call) {
+  submit_for_warnings(call, orchestrator::UpdateVolume{call->argument(0), {}, false, true});
+}
+
+// It needs no leader, and acts only on this node.
+void waive_lease(const CallPtr& call) {
+  const std::string name = call->argument(0);
+  if (!name.empty() && call->tasks.waive_lease(name)) return call->reply_empty(204);
+  call->fail({Errc::kPrecondition,
+              "the failover of volume " + shortened(name) +
+                  " is not armed on this board; run this on the board that has the volume"});
+}
+
 void run_job(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
   submit_for_warnings(call, orchestrator::RunJob{service->id});
@@ -147,6 +161,8 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/volumes/{}/move", Access::kManager, move_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/promote", Access::kManager, promote_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/update", Access::kManager, update_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/verify", Access::kManager, verify_volume},
+    Route{"DELETE", "/edgeswarm/v1/volumes/{}/lease", Access::kAnyNode, waive_lease},
     Route{"GET", "/edgeswarm/v1/volumes/{}/copies", Access::kLinearizable, list_volume_copies},
     Route{"POST", "/edgeswarm/v1/services/{}/rebalance", Access::kLinearizable, rebalance_service},
     Route{"POST", "/edgeswarm/v1/services/{}/run", Access::kLinearizable, run_job},

@@ -97,7 +97,7 @@ void show_overview(const CallPtr& call) {
     out.services.push_back(service_overview(*call, *service));
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kReleased &&
-        (copy->is_mirrored() || copy->move || !copy->move_error.empty() ||
+        (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
          copy->is_former_mirror() || copy->is_set_aside() ||
          (copy->is_absent && copy->state == CopyState::kBound)))
       out.volumes.push_back(volume_overview(tables, *copy));

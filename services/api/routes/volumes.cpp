@@ -121,7 +121,8 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
     out["Status"]["BoundTo"] = nodes;
   if (const state::Tables* tables = backends.cluster.tables()) {
     for (const auto& copy : tables->copies_named(volume.name)) {
-      if (copy->state != CopyState::kReleased && (copy->is_mirrored() || copy->move))
+      if (copy->state != CopyState::kReleased &&
+          (copy->is_mirrored() || copy->wants_failover() || copy->move))
         out["Status"]["Copies"].push_back(json::write(volume_overview(*tables, *copy)));
     }
   }

@@ -53,6 +53,8 @@ Result<int> volume_release(Call& call);
 Result<int> volume_move(Call& call);
 Result<int> volume_promote(Call& call);
 Result<int> volume_update(Call& call);
+Result<int> volume_verify(Call& call);
+Result<int> volume_failover(Call& call);
 
 // For secrets and configs.
 Result<int> file_create(Call& call);

@@ -1,6 +1,7 @@
 // The commands for volumes.
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "core/base/printable.h"
@@ -89,13 +90,13 @@ Result<int> volume_ls(Call& call) {
     using Copies = std::vector<schema::VolumeOverview>;
     for (auto& copy : read_as<Copies>(value_at(volume, "/Status/Copies")).value_or({})) {
       if (copy.moving_to) nodes.push_back("moving to " + *copy.moving_to);
-      if (!copy.max_age_s) continue;
+      if (!copy.max_age_s && !copy.is_failover_armed) continue;
       if (!readings)
         readings =
             read_as<status::Readings>(EngineClient(call.endpoint).get("/edgeswarm/v1/readings"))
                 .value_or({});
       status::add_mirror_state(copy, *readings);
-      mirrors.push_back(*copy.mirror);
+      mirrors.push_back(status::mirror_text(copy));
     }
     return {text_at(volume, "/Name"), text_at(volume, "/Driver"), joined_with(nodes, ", "),
             text_at(volume, "/Mountpoint"), joined_with(mirrors, "; ")};
@@ -114,6 +115,7 @@ Result<int> volume_update(Call& call) {
   std::vector<std::string> removed;
   std::vector<std::string> names;
   Syntax syntax(call, {"volume update --label-add edgeswarm.volume.mirror=5m shop_db",
+                       "volume update --label-add edgeswarm.volume.failover=30s shop_db",
                        "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
                        "volume update --label-rm edgeswarm.volume.mirror shop_db"});
   syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
@@ -123,8 +125,9 @@ Result<int> volume_update(Call& call) {
   if (added.empty() && removed.empty()) return syntax.usage_error("give --label-add or --label-rm");
 
   for (const std::string& name : removed) {
-    added.insert(added.begin(),
-                 name + "=" + (name == kMirrorLabel ? "off" : age_text(kDefaultFreezeTimeout)));
+    added.insert(
+        added.begin(),
+        name + "=" + (name != kFreezeTimeoutLabel ? "off" : age_text(kDefaultFreezeTimeout)));
   }
   const std::string target = "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/update";
   ES_TRY(const Json response, EngineClient(call.endpoint).post(target, key_values(added)));
@@ -212,6 +215,67 @@ Result<int> volume_export(Call& call) {
       call.endpoint,
       "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/export" + query({{"node", node}}),
       path));
+  return kExitSuccess;
+}
+
+Result<int> volume_verify(Call& call) {
+  constexpr int kPollIntervalMs = 500;
+  bool detaches = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume verify shop_db"});
+  syntax.flag(detaches, "d,detach", "Do not wait; `edgeswarm status` reports a difference");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  const std::string path = "/edgeswarm/v1/volumes/" + path_escape(names.front());
+  EngineClient engine(call.endpoint);
+  ES_CHECK(engine.post(path + "/verify"));
+  if (detaches) return kExitSuccess;
+  call.console.err(
+      "Comparing all data, at a pace that spares the tasks. It goes on after Ctrl-C.\n");
+  for (;; poll(nullptr, 0, kPollIntervalMs)) {
+    ES_TRY(auto copies, read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies")));
+    const auto readings =
+        read_as<status::Readings>(engine.get("/edgeswarm/v1/readings")).value_or({});
+    std::vector<std::string> equal;
+    bool is_done = true;
+    for (schema::VolumeOverview& copy : copies) {
+      status::add_mirror_state(copy, readings);
+      if (!copy.mirrors.empty() && !readings.contains(copy.node_id.to_string()))
+        return unavailable(copy.node + " does not answer; the comparison goes on when it is back");
+      if (!copy.mirror_error->empty())
+        return unavailable("the comparison waits for a pass that succeeds: " + *copy.mirror_error);
+      for (const schema::MirrorOverview& mirror : copy.mirrors) {
+        const bool has_ended = mirror.comparison >= copy.requested_comparisons;
+        if (has_ended && mirror.difference)
+          return corrupt("the mirror on " + mirror.node + " was repaired: " + *mirror.difference);
+        is_done = is_done && has_ended;
+        equal.push_back(mirror.node);
+      }
+    }
+    if (equal.empty()) return not_found("volume " + names.front() + " no longer has a mirror");
+    if (!is_done) continue;
+    call.console.out(one_line("The mirror on " + joined_with(equal, ", ") + " is equal.") + "\n");
+    return kExitSuccess;
+  }
+}
+
+Result<int> volume_failover(Call& call) {
+  bool is_off = false;
+  std::vector<std::string> names;
+  Syntax syntax(call, {"volume failover --off shop_db"});
+  syntax.flag(is_off, "off",
+              "Run its tasks on this board without a lease, until a leader arms it again. "
+              "Make sure first that the other boards are off");
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (!is_off)
+    return syntax.usage_error(
+        "give --off; to turn it on, use `edgeswarm volume update --label-add " +
+        std::string(kFailoverLabel) + "=30s VOLUME`");
+  ES_CHECK(EngineClient(call.endpoint)
+               .remove("/edgeswarm/v1/volumes/" + path_escape(names[0]) + "/lease"));
+  call.console.out(names.front() + "\n");
   return kExitSuccess;
 }
 

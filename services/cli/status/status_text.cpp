@@ -5,6 +5,7 @@
 #include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
 #include "services/cli/status/overview.h"
+#include "services/status/readings.h"
 #include "services/status/resource_use.h"
 
 namespace es::cli {
@@ -142,7 +143,7 @@ std::vector<std::string> status_row(const schema::ServiceOverview& service) {
 }
 
 std::vector<std::string> status_row(const schema::VolumeOverview& volume) {
-  return {volume.name, volume.node, volume.mirror.value_or(""), volume.moving_to.value_or("")};
+  return {volume.name, volume.node, status::mirror_text(volume), volume.moving_to.value_or("")};
 }
 
 // Returns at most `rows` lines, or none if no row fits.

@@ -138,6 +138,13 @@ void LocalTasks::request_restart(TaskId task) {
     member->driver().handle(node::RestartRequested{task});
 }
 
+bool LocalTasks::waive_lease(const std::string& volume) {
+  Member* const member = node_.member.get();
+  if (member == nullptr || !member->node().fencing().needs_lease(volume)) return false;
+  member->driver().handle(node::LeaseWaived{volume});
+  return true;
+}
+
 const Health* LocalTasks::health_of(TaskId task) const {
   const Member* member = node_.member.get();
   return member == nullptr ? nullptr : member->node().agent().health_checks().find(task);

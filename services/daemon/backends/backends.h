@@ -61,6 +61,7 @@ class LocalTasks final : public api::TaskBackend {
   const Health* health_of(TaskId task) const override;
   std::vector<Network> local_networks() const override;
   void request_restart(TaskId task) override;
+  bool waive_lease(const std::string& volume) override;
 
  private:
   const Resources& node_;

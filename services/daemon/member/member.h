@@ -98,6 +98,7 @@ class Member final : private driver::Host {
     return node().leader() ? Duration()
                            : ports_.loop.now() - leader_lost_at_.value_or(ports_.loop.now());
   }
+  mirrors::LocalMirrors& local_mirrors() { return mirrors_.local(); }
   ReadingsCollector& readings() { return readings_; }
   PressureMonitors& pressure() { return pressure_; }
   // Those that are not known to be down; on a worker, none.

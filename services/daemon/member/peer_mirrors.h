@@ -34,6 +34,7 @@ class PeerMirrors final : public ports::Mirrors {
   }
   void change(const ports::MirrorChange& change) override { local_.change(change); }
 
+  mirrors::LocalMirrors& local() { return local_; }
   void receive(NodeId from, const wire::PassStream& stream);
   void peer_lost(NodeId node) { streams_.peer_lost(node); }
 

@@ -34,11 +34,11 @@ def once(path):
 
 
 def serving(directory, **keys):
-    return {"image": "busybox", "init": True, "restart": "always", "command": f"httpd -f -h {directory}", **keys}
+    return {"image": "busybox", "stop_grace_period": "1s", "restart": "always", "command": f"httpd -f -h {directory}", **keys}
 
 
 def fetch(url):
-    return f"timeout 20 sh -c 'until wget -T 2 -qO- {url}; do sleep 0.2; done'"
+    return f"timeout 20 sh -c 'until wget -qO- {url}; do sleep 0.2; done'"
 
 
 PROJECTS = {
@@ -91,7 +91,7 @@ class Side:
         self.directory = pathlib.Path(directory, type(self).__name__, name)
 
     def write(self, files, version):
-        app = {"image": "busybox", "init": True, "restart": "unless-stopped", "environment": {"VERSION": version},
+        app = {"image": "busybox", "stop_grace_period": "1s", "restart": "unless-stopped", "environment": {"VERSION": version},
                "command": ["sh", "-c", PROGRAM.format(self.project.start).replace("$", "$$")], **self.project.app}
         document = {"services": {"app": app, **self.project.others}, **self.project.top}
         for path, text in {**files, "compose.yaml": json.dumps(document)}.items():

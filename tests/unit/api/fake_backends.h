@@ -71,6 +71,7 @@ struct FakeTasks final : TaskBackend {
   const Health* health_of(TaskId) const override { return nullptr; }
   std::vector<Network> local_networks() const override { return {}; }
   void request_restart(TaskId) override {}
+  bool waive_lease(const std::string&) override { return false; }
 };
 
 struct FakeMembership final : MembershipBackend {

@@ -153,6 +153,7 @@ class Bench final : private ports::Transport,
   void remove(TaskId) override {}
   void update_network(const std::vector<wire::NetworkState>&,
                       const std::vector<wire::NetworkStateId>&, wire::NetworkStateScope) override {}
+  void fence_volumes(const ports::VolumeDeadlines&) override {}
   void set_volume_aside(const std::string&, const std::string&) override {}
   void mark_node(NodeId, bool, bool) override {}
   void probe_paths(const std::vector<NodeId>&, bool, std::function<void(ProbedPaths)>) override {}

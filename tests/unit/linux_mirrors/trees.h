@@ -152,17 +152,20 @@ struct MirroredTree {
   std::string pass() {
     SocketPair sockets;
     std::thread receiver([&] {
-      received = receive_pass(sockets.far.get(), mirror, cancellation).value_or({});
+      received = receive_pass(sockets.far.get(), mirror, cancellation, is_recovered).value_or({});
       sockets.far = {};
     });
     const Result<SentPass> result = send(sockets.near.get());
     sockets.near = {};
     receiver.join();
+    if (result.ok()) sent = *result;
     sent_bytes = result.ok() ? result->sent_bytes : 0;
     return result.ok() ? "ok" : result.error().message;
   }
   Result<SentPass> send(int socket) {
-    return send_pass(socket, {source, [&] { return origin; }, writers, index, settling_delay},
+    return send_pass(socket,
+                     {source, [&] { return origin; }, writers, index, settling_delay,
+                      comparison_time, comparison},
                      cancellation);
   }
   bool is_complete() const { return mirror.state().value().value_or(MirrorState()).is_complete(); }
@@ -177,6 +180,10 @@ struct MirroredTree {
   TreeIndex index;
   Duration settling_delay = kSettlingDelay;
   os::Cancellation cancellation;
+  Duration comparison_time;
+  uint64_t comparison = 0;
+  bool is_recovered = false;
+  SentPass sent;  // of the last pass that has succeeded
   uint64_t sent_bytes = 0;
   ReceivedPass received;
 };

@@ -1,0 +1,162 @@
+#include "core/node/fencing/lease_holder.h"
+
+#include <algorithm>
+
+#include "core/wire/codec.h"
+
+namespace es::node {
+
+namespace {
+
+constexpr const char* kPromisesRecord = "leases";
+
+struct Promises {
+  std::vector<wire::LeaseAssignment> leases;
+
+  static constexpr auto fields() { return field_list(field(1, "Leases", &Promises::leases)); }
+};
+
+}  // namespace
+
+void LeaseHolder::start(Instant now, const ports::Loaded& loaded) {
+  // An earlier daemon may have left deadlines only if it has left containers.
+  if (agent_.tasks().empty()) fenced_.emplace();
+  const auto record = loaded.records.find(kPromisesRecord);
+  if (record == loaded.records.end()) return;
+  saved_ = wire::decode<Promises>(record->second).value_or({}).leases;
+  for (const wire::LeaseAssignment& one : saved_) leases_[one.name] = {one, now, true};
+}
+
+bool LeaseHolder::has_promised(const std::string& volume) const {
+  return std::ranges::any_of(leases_, [&](const auto& one) {
+    return one.second.is_promised && (volume.empty() || one.first == volume);
+  });
+}
+
+void LeaseHolder::receive(Step& step, NodeId from, const wire::OwnershipReply& reply) {
+  for (const wire::LeaseGrant& grant : reply.grants) {
+    const Instant requested_at{grant.requested_at_ns};
+    if (grant.incarnation != step.incarnation || requested_at > step.now) continue;
+    for (auto& [name, lease] : leases_) {
+      if (lease.assigned.mirror != grant.mirror || lease.assigned.node != from ||
+          requested_at < lease.renewed_at)
+        continue;
+      lease.renewed_at = requested_at;
+      lease.expires_at = requested_at + kLeaseDuration;
+      // A late grant must not arm a lease that is about to end.
+      if (grant.is_fresh && !lease.is_withdrawn && step.now < requested_at + kLeaseRequestInterval)
+        lease.is_promised = true;
+    }
+  }
+}
+
+void LeaseHolder::waive(const std::string& volume) {
+  const auto lease = leases_.find(volume);
+  if (lease == leases_.end()) return;
+  lease->second.is_promised = false;
+  lease->second.is_withdrawn = true;
+}
+
+void LeaseHolder::follow_leader(Instant now,
+                                const std::vector<wire::LeaseAssignment>& assignments) {
+  std::erase_if(leases_, [&](const auto& one) {
+    return !one.second.is_promised &&
+           std::ranges::count(assignments, one.first, &wire::LeaseAssignment::name) == 0;
+  });
+  for (const wire::LeaseAssignment& one : assignments) {
+    const auto known = leases_.find(one.name);
+    if (known != leases_.end()) {
+      Lease& lease = known->second;
+      if (one.epoch == lease.assigned.epoch) lease.assigned.max_age = one.max_age;
+      if (one.epoch == lease.assigned.epoch) continue;
+      if (lease.is_promised && one.epoch < lease.assigned.epoch) continue;
+      leases_.erase(known);
+    }
+    // If it is armed already, this node has lost its promise together with its store.
+    if (!one.mirror.empty()) leases_[one.name] = {one, now, one.is_armed, one.is_armed};
+  }
+}
+
+void LeaseHolder::forget_removed_volumes() {
+  if (!agent_.volumes().is_listed()) return;
+  std::erase_if(leases_, [&](const auto& one) {
+    const VolumeSummary* const volume = agent_.volumes().find_volume(one.first);
+    return volume == nullptr ||
+           (!volume->is_absent && volume->created_at != one.second.assigned.created_at);
+  });
+}
+
+void LeaseHolder::request(Step& step, const Lease& lease) const {
+  const wire::LeaseAssignment& assigned = lease.assigned;
+  wire::OwnershipQuery query;
+  query.leases.push_back({assigned.mirror, step.incarnation, step.now.ns, assigned.max_age,
+                          agent_.is_shutting_down()});
+  step.send(assigned.node, addresses_.mirror_address(assigned.node), std::move(query));
+}
+
+// The runtime's fence would kill the tasks, too, but only this gives them a reason.
+void LeaseHolder::expire(Step& step, Lease& lease) {
+  const bool has_expired = lease.expires_at && step.now >= *lease.expires_at;
+  if (std::exchange(lease.has_expired, has_expired) || !has_expired) return;
+  const std::string& name = lease.assigned.name;
+  step.log("volumes").error("the lease has expired, so another node may take the volume over",
+                            {{"volume", name}, {"node", lease.assigned.node}});
+  for (const auto& [id, local] : agent_.tasks()) {
+    if (std::ranges::count(local.volumes, name) > 0)
+      agent_.evict(id, "its node has lost the lease of volume " + name);
+  }
+}
+
+void LeaseHolder::save() {
+  Promises promises;
+  for (const auto& [name, lease] : leases_) {
+    if (lease.is_promised) promises.leases.push_back(lease.assigned);
+  }
+  if (promises.leases == saved_) return;
+  saved_ = promises.leases;
+  ports::Batch batch;
+  batch.records[kPromisesRecord] =
+      saved_.empty() ? std::nullopt : std::optional(wire::encode(promises));
+  writes_.add(std::move(batch));
+}
+
+void LeaseHolder::advance(Step& step, bool is_daemon_stopping, std::vector<LeaseReport>& reports) {
+  const auto& assignments = agent_.volumes().assignments();
+  if (assignments) follow_leader(step.now, assignments->leases);
+  deadline_ = kNever;
+  if (leases_.empty() && saved_.empty() && fenced_ && fenced_->empty()) return;
+  forget_removed_volumes();
+  save();
+  const bool is_leaving = agent_.is_shutting_down();
+  const bool is_due =
+      std::exchange(was_leaving_, is_leaving) != is_leaving || step.now >= next_request_;
+  if (is_due) next_request_ = step.now + kLeaseRequestInterval;
+  ports::VolumeDeadlines deadlines;
+  std::set<std::string> closed;
+  for (auto& [name, lease] : leases_) {
+    // Without its disk, the owner lets the lease run out, so that the mirror takes over.
+    const VolumeSummary* const volume = agent_.volumes().find_volume(name);
+    const bool is_absent = volume != nullptr && volume->is_absent;
+    const bool must_withdraw = is_daemon_stopping && !is_leaving;
+    if (is_due && !is_absent && (lease.is_promised || !must_withdraw)) request(step, lease);
+    deadline_ = earlier(deadline_, next_request_);
+    const Instant withdraw_at = lease.renewed_at + kLeaseWithdrawTimeout;
+    if (lease.is_withdrawn ||
+        (lease.is_promised && !is_absent && (must_withdraw || step.now >= withdraw_at)))
+      reports.push_back({name, lease.assigned.epoch, LeaseState::kWithdrawn});
+    else if (lease.is_promised && !writes_.holds_record(kPromisesRecord))
+      reports.push_back({name, lease.assigned.epoch, LeaseState::kPromised});
+    if (!lease.is_promised) continue;
+    expire(step, lease);
+    deadlines[name] = lease.expires_at;
+    if (!lease.expires_at || lease.has_expired) closed.insert(name);
+    for (const Instant at : {withdraw_at, lease.expires_at.value_or(kNever)}) {
+      if (at > step.now) deadline_ = earlier(deadline_, at);
+    }
+  }
+  agent_.volumes().set_without_lease(std::move(closed));
+  if (std::exchange(fenced_, deadlines) != deadlines)
+    step.out.add(FenceVolumes{std::move(deadlines)});
+}
+
+}  // namespace es::node

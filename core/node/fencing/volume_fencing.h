@@ -1,0 +1,61 @@
+#pragma once
+// VolumeFencing: connects the parts of a node that keep a volume from having two writers.
+
+#include "core/node/fencing/lease_granter.h"
+#include "core/node/fencing/lease_holder.h"
+#include "core/node/fencing/ownership_check.h"
+
+namespace es::node {
+
+class VolumeFencing {
+ public:
+  // The referenced objects must outlive this one.
+  VolumeFencing(const LocalMembership& membership, WriteQueue& writes, const gossip::Gossip& gossip,
+                agent::Agent& agent, const Manager& manager)
+      : agent_(agent),
+        ownership_(membership, writes, gossip, agent, manager),
+        holder_(writes, agent, ownership_),
+        granter_(writes, agent) {}
+
+  // Call this once, after the agent was restored.
+  void start(Instant now, const ports::Loaded& loaded) {
+    ownership_.start(now, loaded);
+    holder_.start(now, loaded);
+    granter_.start(now, loaded);
+  }
+  void receive(Step& step, NodeId from, const wire::OwnershipQuery& query) {
+    ownership_.receive(step, from, query);
+    granter_.receive(step, from, query, is_daemon_stopping_);
+  }
+  void receive(Step& step, NodeId from, const wire::OwnershipReply& reply, bool is_from_manager) {
+    ownership_.receive(step, from, reply, is_from_manager);
+    holder_.receive(step, from, reply);
+  }
+  void daemon_stops() { is_daemon_stopping_ = true; }
+  void waive_lease(const std::string& volume) { holder_.waive(volume); }
+  // Call this before the agent acts.
+  void advance(Step& step) {
+    std::vector<LeaseReport> reports;
+    ownership_.advance(step);
+    holder_.advance(step, is_daemon_stopping_, reports);
+    granter_.advance(step, is_daemon_stopping_, reports);
+    agent_.volumes().set_lease_reports(std::move(reports));
+  }
+  Instant next_deadline() const {
+    return std::min(
+        {ownership_.next_deadline(), holder_.next_deadline(), granter_.next_deadline()});
+  }
+
+  bool needs_lease(const std::string& volume) const { return holder_.has_promised(volume); }
+  // Returns true if tasks, here or elsewhere, depend on this daemon for their lease.
+  bool is_armed() const { return holder_.has_promised() || granter_.is_armed(); }
+
+ private:
+  agent::Agent& agent_;
+  OwnershipCheck ownership_;
+  LeaseHolder holder_;
+  LeaseGranter granter_;
+  bool is_daemon_stopping_ = false;
+};
+
+}  // namespace es::node

@@ -1,0 +1,137 @@
+#include "core/orchestrator/volume_failover.h"
+
+#include <algorithm>
+
+#include "core/orchestrator/volume_moves.h"
+#include "core/state/image_catalog.h"
+
+namespace es::orchestrator {
+namespace {
+
+using state::Ref;
+
+// When a switch returns, the owner may reach the leader a moment later than the others do.
+constexpr Duration kMinOwnerDownTime = seconds(10);
+constexpr int64_t kMinFailoverManagers = 3;
+
+void start_epoch(VolumeFailover& failover, VolumeMirrorId mirror) {
+  failover = {mirror.empty() ? FailoverState::kOff : FailoverState::kArming, failover.epoch + 1,
+              mirror};
+}
+
+// Prefers the one that is in use. Null if no mirror could be promoted.
+const VolumeMirror* mirror_for_failover(const Round& round, const VolumeCopy& copy) {
+  const auto rank = [&](const VolumeMirror& one) {
+    return std::pair(!is_node_lost(round, one.node_id), one.id == copy.failover.mirror);
+  };
+  const VolumeMirror* best = nullptr;
+  for (const VolumeMirror& one : copy.mirrors) {
+    if (one.is_complete && !one.is_discarded && !one.is_adopted && round.draft.node(one.node_id) &&
+        (best == nullptr || rank(one) > rank(*best)))
+      best = &one;
+  }
+  return best;
+}
+
+bool has_images(const state::Draft& draft, const VolumeCopy& copy, NodeId node) {
+  const std::vector<StoredImage>& stored = draft.node(node)->images;
+  return std::ranges::all_of(state::images_of_users(draft.base(), copy), [&](const auto& image) {
+    return std::ranges::any_of(stored, [&](const StoredImage& one) {
+      return image.ends_with(one.digest) && one.state != ImageState::kFailed;
+    });
+  });
+}
+
+// Returns why the failover cannot be armed; empty: it can.
+std::string obstacle_of(const Round& round, const Ref<VolumeCopy>& copy,
+                        const VolumeMirror* mirror) {
+  const state::Draft& draft = round.draft;
+  if (!copy->is_mirrored()) return std::string("it has no label ") + kMirrorLabel;
+  if (std::ranges::count_if(draft.nodes(), [](const auto& node) { return !!node->manager; }) <
+      kMinFailoverManagers)
+    return "the cluster has fewer than three managers";
+  if (draft.cluster()->spec.auto_lock) return "the cluster has autolock";
+  if (copy->state != CopyState::kBound) return "no task has mounted it yet";
+  if (copy->move) return "it is being moved";
+  const VolumeCopies group = mounted_together(draft, copy);
+  if (group.size() > 1) return "a task has data in " + group[1]->title() + ", too";
+  if (mirror == nullptr) return "it has no complete mirror";
+  const Ref<Node> node = draft.node(mirror->node_id);
+  std::string fault =
+      why_not_owner(draft, round.liveness, group, OwnerCheck(draft, round.liveness, group), *node);
+  if (fault.empty() && !has_images(draft, *copy, node->id)) fault = "lacks the image of a task";
+  return fault.empty() ? "" : "its mirror is on " + node->description.hostname + ", which " + fault;
+}
+
+bool is_owner_gone(Round& round, const VolumeCopy& copy) {
+  if (copy.is_absent || !round.draft.node(copy.node_id)) return true;
+  if (round.liveness.of(copy.node_id) != NodeState::kDown) return false;
+  const Instant due = round.down_since(copy.node_id) + kMinOwnerDownTime;
+  if (round.now < due) round.wake_at(due);
+  return round.now >= due;
+}
+
+void apply_report(VolumeFailover& failover, const LeaseReport& report, bool is_from_owner) {
+  // After a restore, the owner may know of an epoch that the tables have lost.
+  if (is_from_owner && report.epoch > failover.epoch) {
+    failover.epoch = report.epoch;
+    return start_epoch(failover, failover.mirror);
+  }
+  if (report.epoch != failover.epoch) return;
+  const bool is_armed = failover.state == FailoverState::kArmed;
+  if (report.state == LeaseState::kWithdrawn)
+    start_epoch(failover, failover.mirror);
+  else if (report.state == LeaseState::kOverdue && !is_from_owner && is_armed)
+    failover.lost_span = report.lost_span;
+  else if (report.state == LeaseState::kPromised && is_from_owner && !failover.mirror.empty())
+    failover.state = FailoverState::kArmed;
+}
+
+}  // namespace
+
+void record_leases(state::Draft& draft, NodeId node, const std::vector<LeaseReport>& reports) {
+  const auto record = [&](const Ref<VolumeCopy>& known, bool is_owner) {
+    VolumeCopy copy = *known;
+    if (!is_owner) copy.failover.lost_span.reset();
+    const auto report = std::ranges::find(reports, copy.name, &LeaseReport::name);
+    if (report != reports.end()) apply_report(copy.failover, *report, is_owner);
+    if (copy != *known) draft.put(std::move(copy));
+  };
+  for (const Ref<VolumeCopy>& listed : draft.base().copies_mirrored_on(node)) {
+    const Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
+    const VolumeMirror* const mirror = copy ? copy->mirror_on(node) : nullptr;
+    if (mirror != nullptr && mirror->id == copy->failover.mirror) record(copy, false);
+  }
+  if (reports.empty() || draft.cluster()->feature_level < kHostPathsFeatureLevel) return;
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
+    if (copy->state != CopyState::kReleased) record(copy, true);
+  }
+}
+
+bool reconcile_failover(Round& round, const Ref<VolumeCopy>& known) {
+  const bool is_wanted = known->wants_failover();
+  if (!is_wanted && known->failover.mirror.empty() && known->failover.obstacle.empty())
+    return false;
+  const VolumeMirror* const mirror = mirror_for_failover(round, *known);
+  // A new leader must hear from the mirror's node first.
+  if (mirror != nullptr && !is_node_lost(round, mirror->node_id) &&
+      !(round.liveness.of(mirror->node_id) == NodeState::kReady &&
+        round.liveness.has_inventory(mirror->node_id)))
+    return false;
+  const std::string obstacle = is_wanted ? obstacle_of(round, known, mirror) : "";
+  const VolumeMirrorId usable = is_wanted && obstacle.empty() ? mirror->id : VolumeMirrorId();
+  VolumeCopy copy = *known;
+  if (copy.failover.lost_span && is_owner_gone(round, copy) && usable == copy.failover.mirror) {
+    promote_mirror(round.draft, copy, *mirror, round.wall, round.prng,
+                   PastFailover{set_aside_name(copy), copy.hostname, *copy.failover.lost_span});
+    return true;
+  }
+  // To disarm only frees the owner. While that is away, the mirror's node may yet return.
+  if (round.liveness.of(copy.node_id) != NodeState::kReady || copy.is_absent) return false;
+  if (usable != copy.failover.mirror) start_epoch(copy.failover, usable);
+  copy.failover.obstacle = obstacle;
+  if (copy != *known) round.draft.put(std::move(copy));
+  return false;
+}
+
+}  // namespace es::orchestrator

@@ -1,0 +1,113 @@
+#include "platform/linux/mirrors/comparison.h"
+
+#include <fcntl.h>
+
+#include <algorithm>
+#include <cstring>
+#include <span>
+
+#include "core/base/utf8.h"
+#include "platform/linux/mirrors/change_tracker.h"
+#include "platform/linux/mirrors/tree_differ.h"
+
+namespace es::mirrors {
+
+namespace {
+
+// Of one record, and between two answers, so that the receiver does not fall behind: 4 MiB.
+constexpr size_t kComparedBlocks = 512;
+
+std::vector<Block> differing_blocks(int file, const std::string& key,
+                                    std::span<const Block> blocks) {
+  std::vector<Block> differing;
+  std::string bytes;
+  for (const Block& block : blocks) {
+    bytes.resize(block.length);
+    if (pread(file, bytes.data(), bytes.size(), static_cast<off_t>(block.offset())) !=
+            block.length ||
+        crypto::keyed_hash(key, bytes) != block.hash)
+      differing.push_back(block);
+  }
+  return differing;
+}
+
+// Returns true if one of the blocks has changed, and the next round would not read it.
+bool has_missed_change(const Node& node, TreeIndex& index, const Entry& entry,
+                       std::span<const Block> blocks) {
+  const Result<os::FileHandle> file = node.reopen(O_RDONLY);
+  if (!file.ok()) return false;
+  const std::vector<Block> differing = differing_blocks(file->get(), index.key, blocks);
+  struct stat info{};
+  if (differing.empty() || fstat(file->get(), &info) != 0 ||
+      Inode{info.st_dev, info.st_ino} != entry.inode)
+    return false;
+  if (entry.epoch == 0) return entry.is_trusted && to_wall_time(info.st_ctim) == entry.changed_at;
+  const auto size = static_cast<uint64_t>(info.st_size);
+  const auto changes = index.tracker->examine(file->get(), size, entry);
+  return changes && std::ranges::any_of(differing, [&](const Block& block) {
+           return block.end() <= size &&
+                  std::ranges::none_of(changes->ranges, [&](const Extent& one) {
+                    return one.begin < block.end() && block.offset() < one.end;
+                  });
+         });
+}
+
+}  // namespace
+
+Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index,
+                                 const ComparedMirror& mirror, Instant deadline,
+                                 const os::Cancellation& cancellation) {
+  ComparisonCursor& cursor = *index.comparison.cursor;
+  size_t unanswered = 0;
+  for (auto next = index.entries.lower_bound(cursor.path);;) {
+    const bool is_at_end = next == index.entries.end();
+    if (is_at_end || unanswered >= kComparedBlocks) {
+      unanswered = 0;
+      ES_TRY(const std::string path, mirror.ask());
+      if (!path.empty()) return "\"" + path + "\" had changed on the mirror's disk";
+      if (is_at_end) index.comparison.cursor.reset();
+      if (is_at_end || os::steady_now() >= deadline) return std::string();
+    }
+    const auto& [path, entry] = *next;
+    if (path != cursor.path) cursor = {path};
+    const std::vector<Block>& all = entry.content->blocks;
+    const auto first = std::ranges::lower_bound(all, cursor.offset, {}, &Block::offset);
+    const std::span blocks(first, std::min<size_t>(kComparedBlocks, all.end() - first));
+    ES_CHECK(mirror.send(
+        {.kind = Record::kCompare,
+         .path = path,
+         .type = entry.type,
+         .length = entry.size,
+         .data = std::string(reinterpret_cast<const char*>(blocks.data()), blocks.size_bytes())}));
+    if (const Result<Node> node = Node::open(root, path);
+        node.ok() && has_missed_change(*node, index, entry, blocks)) {
+      ES_CHECK(cancellation.sleep(kSettlingDelay));  // a write may still be on its way
+      if (has_missed_change(*node, index, entry, blocks))
+        return "\"" + shortened(path) + "\" had changed on the owner's disk without a trace";
+    }
+    unanswered += blocks.size() + 1;
+    cursor.offset = blocks.empty() ? 0 : blocks.back().end();
+    if (first + std::ssize(blocks) == all.end() && ++next != index.entries.end())
+      cursor = {next->first};
+  }
+}
+
+bool matches(const layers::RootedDir& mirror, const std::string& key, const Record& expected) {
+  if (layers::RootedDir::clean(expected.path).value_or("/") != expected.path) return false;
+  const Result<Node> node = Node::open(mirror, expected.path);
+  if (!node.ok() || (expected.type != kHardLink && node->type() != expected.type)) return false;
+  if (expected.type != S_IFREG) return true;
+  const Result<os::FileHandle> file = node->reopen(O_RDONLY);
+  if (!file.ok() || static_cast<uint64_t>(node->info.st_size) != expected.length) return false;
+  std::vector<Block> blocks(std::min(expected.data.size() / sizeof(Block), kComparedBlocks));
+  if (blocks.empty()) return true;
+  std::memcpy(static_cast<void*>(blocks.data()), expected.data.data(),
+              blocks.size() * sizeof(Block));
+  // It is the card that must have them.
+  posix_fadvise(file->get(), static_cast<off_t>(blocks.front().offset()),
+                static_cast<off_t>(blocks.back().end() - blocks.front().offset()),
+                POSIX_FADV_DONTNEED);
+  return differing_blocks(file->get(), key, blocks).empty();
+}
+
+}  // namespace es::mirrors

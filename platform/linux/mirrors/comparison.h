@@ -1,0 +1,31 @@
+#pragma once
+// The full comparison: it checks that both the volume and its mirror still have what the index says,
+// a part in each pass (docs/decisions/0066). It only finds a difference; a new index repairs it.
+
+#include <functional>
+#include <string>
+
+#include "platform/linux/mirrors/tree_reader.h"
+
+namespace es::mirrors {
+
+constexpr Duration kComparisonInterval = hours(7 * 24);
+
+// The receiver of a pass, as the sender sees it.
+struct ComparedMirror {
+  RecordSink send;
+  // Returns the first file that has differed since the last call; empty: none.
+  std::function<Result<std::string>()> ask;
+};
+
+// Goes on at the cursor of index.comparison until `deadline`, and clears the cursor at the end. Returns
+// a description of the first difference; empty: none. Pre: the mirror has the index's generation.
+// Errors: those of `mirror`; kPrecondition if cancelled.
+Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index,
+                                 const ComparedMirror& mirror, Instant deadline,
+                                 const os::Cancellation& cancellation);
+
+// Returns true if the mirror has what an untrusted Record::kCompare says.
+bool matches(const layers::RootedDir& mirror, const std::string& key, const Record& expected);
+
+}  // namespace es::mirrors
