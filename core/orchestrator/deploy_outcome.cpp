@@ -43,6 +43,10 @@ DeployOutcome outcome_of(const state::Draft& draft, const Service& service, Wall
       (is_in_state(service, UpdateState::kCompleted) &&
        update.failure_action != FailureAction::kContinue))
     return DeployOutcome::kSucceeded;
+  // A rollback to this specification would judge it by its own period.
+  const Duration monitor = std::min(
+      update.monitor.value_or(kDefaultMonitorPeriod),
+      service.spec.rollback.value_or(UpdateConfig()).monitor.value_or(Duration{INT64_MAX}));
   const bool is_paused = is_in_state(service, UpdateState::kPaused);
   const bool is_doubted = is_paused || is_in_state(service, UpdateState::kUpdating);
   DeployOutcome outcome = is_paused    ? DeployOutcome::kFailed
@@ -50,8 +54,7 @@ DeployOutcome outcome_of(const state::Draft& draft, const Service& service, Wall
                                        : DeployOutcome::kSucceeded;
   for (const state::Ref<Task>& task : draft.tasks_of_service(service.id)) {
     if (task->spec != service.spec.task) continue;
-    if (has_outlasted(*task, update.monitor.value_or(kDefaultMonitorPeriod), is_doubted, wall))
-      return DeployOutcome::kSucceeded;
+    if (has_outlasted(*task, monitor, is_doubted, wall)) return DeployOutcome::kSucceeded;
     const TaskState state = task->status.state;
     if (state == TaskState::kFailed || state == TaskState::kRejected ||
         task->status.restarts.failure_streak > 0)

@@ -13,6 +13,7 @@ using state::Ref;
 // When a switch returns, the owner may reach the leader a moment later than the others do.
 constexpr Duration kMinOwnerDownTime = seconds(10);
 constexpr int64_t kMinFailoverManagers = 3;
+constexpr const char* kTooFewManagers = "the cluster has fewer than three managers";
 
 void start_epoch(VolumeFailover& failover, VolumeMirrorId mirror) {
   failover = {mirror.empty() ? FailoverState::kOff : FailoverState::kArming, failover.epoch + 1,
@@ -42,14 +43,17 @@ bool has_images(const state::Draft& draft, const VolumeCopy& copy, NodeId node) 
   });
 }
 
+bool has_enough_managers(const state::Draft& draft) {
+  return std::ranges::count_if(draft.nodes(), [](const auto& node) { return !!node->manager; }) >=
+         kMinFailoverManagers;
+}
+
 // Returns why the failover cannot be armed; empty: it can.
 std::string obstacle_of(const Round& round, const Ref<VolumeCopy>& copy,
                         const VolumeMirror* mirror) {
   const state::Draft& draft = round.draft;
   if (!copy->is_mirrored()) return std::string("it has no label ") + kMirrorLabel;
-  if (std::ranges::count_if(draft.nodes(), [](const auto& node) { return !!node->manager; }) <
-      kMinFailoverManagers)
-    return "the cluster has fewer than three managers";
+  if (!has_enough_managers(draft)) return kTooFewManagers;
   if (draft.cluster()->spec.auto_lock) return "the cluster has autolock";
   if (copy->state != CopyState::kBound) return "no task has mounted it yet";
   if (copy->move) return "it is being moved";
@@ -112,6 +116,15 @@ bool reconcile_failover(Round& round, const Ref<VolumeCopy>& known) {
   const bool is_wanted = known->wants_failover();
   if (!is_wanted && known->failover.mirror.empty() && known->failover.obstacle.empty())
     return false;
+  // A restore or a forced new cluster has one manager, and may have lost the entry that has freed the
+  // owner. So this must not wait until the owner is back.
+  if (!known->failover.mirror.empty() && !has_enough_managers(round.draft)) {
+    VolumeCopy copy = *known;
+    start_epoch(copy.failover, {});
+    copy.failover.obstacle = kTooFewManagers;
+    round.draft.put(std::move(copy));
+    return false;
+  }
   const VolumeMirror* const mirror = mirror_for_failover(round, *known);
   // A new leader must hear from the mirror's node first.
   if (mirror != nullptr && !is_node_lost(round, mirror->node_id) &&

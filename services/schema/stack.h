@@ -16,9 +16,9 @@ struct Release {
   uint64_t number = 0;
   WallTime created_at;
   DeployOutcome outcome = DeployOutcome::kIncomplete;
-  uint64_t restored_number =
-      0;          // of the release that this rollback has returned to; 0 for a deploy
-  Labels images;  // by the name of the service
+  // Of the release that this rollback has returned to; 0 for a deploy.
+  uint64_t restored_number = 0;
+  Labels images;                     // by the name of the service
   std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
 
   static constexpr auto fields() {
@@ -37,8 +37,8 @@ struct MergePreview {
   int64_t changed_bytes = 0;
   int64_t replaced_files = 0;
   int64_t obsolete_files = 0;  // that only an earlier deploy had, and that no container has changed
-  int64_t conflict_count =
-      0;  // files that stay as a container has left them, although they were edited
+  // Files that stay as a container has left them, although they were edited.
+  int64_t conflict_count = 0;
   std::vector<std::string> conflicts;  // the paths of the first 100
   bool is_written = false;  // a container has written to the volume; only looked at with ?written=1
   std::string replaced_directory;  // where the node keeps the files that it has replaced

@@ -56,8 +56,8 @@ struct VolumeOverview {
   // The node that had the volume until a failover, while the old copy there is not set aside yet; and
   // on that copy, afterwards.
   std::optional<std::string> failed_over_from;
-  std::optional<int64_t>
-      lost_span_s;  // with that: the old copy has at most this much of newer writes
+  // With that: the old copy has at most this much of newer writes.
+  std::optional<int64_t> lost_span_s;
 
   static constexpr auto fields() {
     using V = VolumeOverview;

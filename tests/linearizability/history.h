@@ -36,7 +36,7 @@ struct Operation {
   Kind kind = Kind::kRead;
   Token created_by = 0;  // the write that created the object; made= in the text
   uint64_t version = 0;  // the version that an update is based on, or that a read saw
-  Token value = 0;       // the value written or seen
+  Token value = 0;  // written or seen; of a rollback, the target at that version, if it is known
   Outcome outcome = Outcome::kUnknown;
 
   bool operator==(const Operation&) const = default;

@@ -37,7 +37,8 @@ StepError roll_back(const Operation& operation, ObjectState& state) {
   const StepError error = check_version(operation, state);
   if (error != StepError::kNone) return error;
   if (state.previous == 0) return StepError::kNoPrevious;
-  std::swap(state.previous, state.value);
+  state.previous =
+      std::exchange(state.value, operation.value != 0 ? operation.value : state.previous);
   state.least_version = operation.version + 1;
   return StepError::kNone;
 }

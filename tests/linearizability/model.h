@@ -16,7 +16,7 @@ struct ObjectState {
   bool present = false;
   Token created_by = 0;
   Token value = 0;
-  Token previous = 0;  // the value that a rollback restores
+  Token previous = 0;  // what a rollback restores, unless it names its target
   uint64_t least_version = 0;
 
   bool operator==(const ObjectState&) const = default;

@@ -28,11 +28,14 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   for (const state::Event& event : events) {
     const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event);
     if (copy != nullptr && !copy->after && copy->before->is_host_path()) {  // released
+      released_paths_.emplace(owners_[copy->before->node_id], copy->before->name);
       std::erase_if(uses_, [&](const auto& use) {
         return use.first.second == copy->before->name &&
                use.second.board == owners_[copy->before->node_id];
       });
     }
+    if (copy != nullptr && copy->after)
+      released_paths_.erase({owners_[copy->after->node_id], copy->after->name});
     if (copy != nullptr && tables != nullptr && board.node()->leads() && copy->before &&
         copy->after && copy->before->state == CopyState::kBound &&
         copy->after->state == CopyState::kReleased) {
@@ -74,6 +77,8 @@ std::string VolumeInvariants::check_move(const state::Tables& tables, const Volu
     const auto source = from->runtime().volumes().find(old.name);
     const Volume* const mirror = to->mirrors().find(copy->promoted_from);
     if (source == from->runtime().volumes().end()) continue;  // its card was replaced
+    // After a power cut, the leader applies old changes again; the volume may have moved back since.
+    if (source->second.created_at != old.created_at) continue;
     if (from->runtime().has_open(old.name))
       return "a container on " + from->name() + " has it open";
     if (!source->second.labels.contains(kHandedOverLabel)) return "its old disk does not say so";
@@ -123,6 +128,9 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
   if (slot.empty() || released_.contains(opening.volume.created_at)) return {};
+  if (board.is_up() && !board.node()->agent().volumes().assignments() &&
+      released_paths_.contains({&board, opening.volume.name}))
+    return {};
 
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});

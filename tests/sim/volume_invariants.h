@@ -44,6 +44,8 @@ class VolumeInvariants {
   std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
   std::set<WallTime> released_;
+  // Until a leader tells it, a board may restart its task on a host directory that was released.
+  std::set<std::pair<const Board*, std::string>> released_paths_;
   std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
   std::set<std::string> start_first_;                 // names of services
 };

@@ -41,6 +41,7 @@ struct Seen {
 struct SeenService : Seen {
   ServiceId id;
   ServiceSpec spec;
+  linearizability::Token previous = 0;  // the value of its previous specification
 };
 
 uint64_t digest_of(const ServiceSpec& spec);

@@ -247,6 +247,7 @@ void Workload::change_service(size_t client, Board& manager, Done done) {
   orchestrator::UpdateService update{seen.id, seen.version, seen.spec, what < 35};
   if (update.rollback) {
     operation.kind = linearizability::Kind::kRollback;
+    operation.value = seen.previous;  // not always the last value: that may never have worked
   } else {
     ServiceSpec& spec = update.spec;
     if (spec.mode.replicated && what < 75)

@@ -83,6 +83,8 @@ void Workload::record_services(size_t client, const state::Tables& tables, bool 
     record(operation, since, linearizability::Outcome::kOk);
     clients_[client].services[name] = {
         {service->meta.version, operation.created_by}, service->id, service->spec};
+    if (const auto& previous = service->previous_spec)
+      clients_[client].services[name].previous = value_of(previous->labels, digest_of(*previous));
   }
 }
 
