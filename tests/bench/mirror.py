@@ -113,11 +113,12 @@ def main():
         owner.es("node", "update", "--availability", "pause", "w1")
         start_database(lab)
         owner.es("node", "update", "--availability", "active", "w1")
-        query(owner, "CREATE TABLE bulk (body text)")
-        for _ in range(SIZE_MB // 100):
-            query(owner, "INSERT INTO bulk SELECT repeat(md5(random()::text), 30) FROM generate_series(1, 97000)", timeout=600)
-        query(owner, "CHECKPOINT", timeout=600)
-        query(owner, "VACUUM FREEZE ANALYZE bulk", timeout=1800)
+        # Without a log and a vacuum, the card takes the data once, and not four times.
+        for setting in ("wal_level = minimal", "max_wal_senders = 0", "autovacuum = off"):
+            query(owner, f"ALTER SYSTEM SET {setting}")
+        owner.es("service", "update", "--force", "db", timeout=120)
+        query(owner, "CREATE TABLE bulk AS SELECT repeat(md5(random()::text), 30) AS body "
+              f"FROM generate_series(1, {SIZE_MB * 976})", timeout=3600)
         query(owner, "CHECKPOINT", timeout=600)
         for path in glob.glob(f"{owner.data_path()}/volumes/db/_data/base/*/*"):
             with open(path) as file:

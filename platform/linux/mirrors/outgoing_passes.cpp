@@ -144,6 +144,8 @@ void OutgoingPasses::end(Pass& pass, const Status& status) {
     }
     if (listener_ != nullptr) listener_->pass_found(request.mirror, pass.findings);
   }
+  // If its disk is gone, the node must know before the mirror becomes too old for a failover.
+  if (!status.ok()) ports_.volumes.poll_disk();
   if (pass.index.generation.empty() || (status.ok() && !request.move.empty())) pass.index = {};
   pass.index_bytes = IndexBudget(pass.index.entries).bytes();
   drop_unused_indexes();

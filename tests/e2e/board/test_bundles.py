@@ -40,10 +40,11 @@ def run_bundle(lab, *args, version="1"):
                           env={**os.environ, "VERSION": version})
 
 
-def create(lab, name, *args, version="1", key=None):
+def create(lab, name, *args, version="1", key=None, lacks=None):
+    """`lacks`: the image about which it must warn."""
     path = os.path.join(lab.directory, name)
     result = run_bundle(lab, "create", "--key", key or lab.key, *args, path, version=version)
-    assert (result.returncode, result.stderr) == (0, "")
+    assert result.returncode == 0 and (f"does not contain {lacks}," in result.stderr if lacks else not result.stderr), result.stderr
     return path
 
 
@@ -186,9 +187,16 @@ def test_repair(lab, year, fault, error):
         lab.wait_ready(list(lab.boards), 2)
     newer = re.sub(mark + rb"\d{4}", mark + b"%d" % year, pathlib.Path(lab["w1"].binary).read_bytes())
     stack = lab.write("repair.yaml", "services: {a: {image: 'app:1', secrets: [s]}}\nsecrets: {s: {external: true}}\n")
-    path = create(lab, "r.bundle", "--name", "repair", "-p", lab.write("program", newer), "--stack", f"repair={stack}")
+    path = create(lab, "r.bundle", "--name", "repair", "-p", lab.write("program", newer), "--stack", f"repair={stack}", lacks="app:1")
     if fault != "a refused stack":
         lab["m1" if fault == "no quorum" else "m2"].kill_daemon()
     result = apply(board, path)
     assert result.returncode == 1 and "Installed " in result.stdout and error in result.stderr, result
     assert pathlib.Path(board.binary).read_bytes() == newer
+
+
+def test_digest_that_the_image_lacks(lab):
+    stack = lab.write("pinned.yaml", f"services: {{a: {{image: 'busybox:latest@sha256:{'1' * 64}'}}}}")
+    result = run_bundle(lab, "create", "--key", lab.key, "-i", lab.image(), "--stack", f"pinned={stack}", f"{lab.directory}/pinned.bundle")
+    assert result.returncode == 1 and "lacks the digest" in result.stderr, result.stderr
+    assert not os.path.exists(f"{lab.directory}/pinned.bundle")

@@ -41,7 +41,7 @@ def test_versions(lab):
         lab.write("content", content)
         client(*args, "-d")
         wait_for_content(content)
-    assert [len(board.get(path)) for path in ("/secrets", "/configs")] == [2, 2]
+    assert [len(board.get(path)) for path in ("/secrets", "/configs")] == [3, 3]  # the releases keep theirs
     assert board.es(*args, "--dry-run") == "Nothing would change."
     board.es("service", "rollback", "v_app")
     wait_for_content("2")

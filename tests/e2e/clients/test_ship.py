@@ -110,3 +110,13 @@ def test_after_compose_up(lab):
     assert result.returncode != 0 and "stack deploy" in result.stderr, result.stderr
     lab["m1"].es("stack", "deploy", "-c", path, "left")
     assert lab["m1"].es("exec", "left_app", "echo", "ok") == "ok"
+
+
+def test_logs_and_restart_take_a_service(lab):
+    manager = lab["m1"]
+    manager.es("service", "create", "--name", "far", "--constraint", "node.hostname==w1", "--stop-grace-period", "0s", "busybox",
+               "sh", "-c", "echo started; sleep 1d")
+    assert "started" in manager.es("logs", "far")
+    (before,) = manager.running("far")
+    manager.es("restart", "far")
+    wait_for("another task", lambda: [task for task in manager.running("far") if task["ID"] != before["ID"]])

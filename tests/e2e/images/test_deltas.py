@@ -1,9 +1,11 @@
 """`edgeswarm image load` through a forwarded socket, and delta bundles, carry only what has changed."""
 import glob
+import json
 import os
 import random
 import socket
 import subprocess
+import tarfile
 import threading
 
 import pytest
@@ -94,6 +96,8 @@ def test_docker_save_format(lab):
     lab["m2"].es("image", "rm", "saved:2")
     load_whole(lab["m1"], release(lab, "saved", 1))
     assert load_forwarded(lab["m1"], path) < 0.05
+    with tarfile.open(path) as archive:  # it has a manifest of its own, for layers that are not compressed
+        expected[1] = ["saved@" + json.load(archive.extractfile("index.json"))["manifests"][0]["digest"]]
     assert identity(lab["m1"], "saved:2") == expected
 
 

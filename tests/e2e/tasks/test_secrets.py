@@ -148,7 +148,8 @@ def test_rotation(lab):
 
     def wait_for_response(text):
         wait_for(text, lambda: lab.outside.fetch(lab["w1"].ip, 8080) == text)
-    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "-p", "8080:80", "--secret", "password", *SECRET_SERVER)
+    manager.es("service", "create", "-d", "--name", "db", *on("w1"), "-p", "8080:80", "--secret", "password",
+               "--update-monitor", "1ms", *SECRET_SERVER)  # so that each version is a target for a rollback
     wait_for_response(PASSWORD)
     output = manager.docker("secret", "rm", "password", check=False).stderr
     assert "secret 'password' is in use by the following service: db" in output
