@@ -20,7 +20,9 @@ void NodeImages::set_retention(const ImageRetention& retention, std::vector<Effe
 
 bool NodeImages::has(const KeptImage& image) const {
   return std::ranges::any_of(*stored_, [&](const StoredImage& one) {
-    return one.digest == image.digest && one.platform == image.platform;
+    // Before any node has reported an image, the leader can only name the platform of this node.
+    return one.digest == image.digest &&
+           (one.platform == image.platform || runs(image.platform, one.platform));
   });
 }
 

@@ -64,7 +64,8 @@ class FreezeWatch(threading.Thread):
 
 def measure(lab, owner, other):
     def age_s():
-        return max(one.get("AgeNanoseconds", 0) for node in owner.get("/edgeswarm/v1/readings").values() for one in node.get("Mirrors", [])) / 1e9
+        nodes = owner.get("/edgeswarm/v1/readings").values()
+        return max((one.get("AgeNanoseconds") or 0 for node in nodes for one in node.get("Mirrors") or []), default=0) / 1e9
 
     def insert():
         query(owner, "INSERT INTO bulk VALUES ('row')", timeout=60)

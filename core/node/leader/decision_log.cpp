@@ -179,6 +179,12 @@ struct DraftDescriber {
     line("node activated", kRequestedByClient);
   }
 
+  bool has_failed_over(const VolumeCopy& old) const {
+    return std::ranges::any_of(draft.copies_named(old.name), [&](const auto& one) {
+      return one->failed_over && one->failed_over->old_copy == set_aside_name(old);
+    });
+  }
+
   void describe(const state::Altered<VolumeCopy>& altered) {
     const VolumeCopy& copy = altered.object();
     const auto line = [&](Literal message, std::string_view reason) {
@@ -198,9 +204,8 @@ struct DraftDescriber {
                                                 : "mirror promoted");
       if (copy.state == CopyState::kReleased)
         line("volume released", altered.before && altered.before->stops_tasks() ? "it has moved"
-                                : altered.before && altered.before->failover.lost_span
-                                    ? "failover"
-                                    : kRequestedByClient);
+                                : has_failed_over(copy)                         ? "failover"
+                                                        : kRequestedByClient);
     } else if (const bool is_armed = copy.failover.state == FailoverState::kArmed;
                is_armed != (altered.before->failover.state == FailoverState::kArmed)) {
       if (is_armed) line("failover armed", "its node has a lease");

@@ -272,8 +272,8 @@ def test_doctor_visits_all_boards(laptop):
 
 
 def test_backup(laptop):
-    laptop.sh("echo a long passphrase >phrase; edgeswarm backup --images --volumes --passphrase-file phrase site.backup")
-    assert "busybox" in laptop.sh("edgeswarm backup inspect --passphrase-file phrase site.backup")
+    laptop.sh("echo a long passphrase >phrase; edgeswarm backup --images --volumes -k phrase site.backup")
+    assert "busybox" in laptop.sh("edgeswarm backup inspect -k phrase site.backup")
 
 
 def test_commands_outlive_their_manager(lab, laptop):

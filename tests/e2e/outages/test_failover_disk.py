@@ -24,4 +24,5 @@ def test_disk_is_gone(lab):
     owner.machine.run("mount", "-t", "tmpfs", "none", f"{owner.data_dir}/volumes")
     log = pathlib.Path(mirror.data_dir, "volumes/db/_data/log")
     wait_for("the task on the mirror's board", lambda: log.exists() and log.read_text().split() == ["opened", "opened"], 60, 0.5)
-    assert owner.machine.run("pgrep", "-x", "sleep", check=False).returncode == 1
+    assert owner.machine.run("pgrep", "-xf", "sleep 1d", check=False).returncode == 1
+    assert "cannot copy a loaded image" not in mirror.log_tail(1000)
