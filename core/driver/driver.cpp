@@ -142,7 +142,8 @@ Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const Socke
   // Readings are small, and must not wait behind an image. Besides, the leader then needs no new
   // connection to ask every node.
   const bool is_small = std::holds_alternative<wire::ReadingsRequest>(envelope.content) ||
-                        std::holds_alternative<wire::ReadingsReply>(envelope.content);
+                        std::holds_alternative<wire::ReadingsReply>(envelope.content) ||
+                        std::holds_alternative<wire::HistorySync>(envelope.content);
   const auto channel = is_small ? ports::Channel::kControl : ports::Channel::kBulk;
   if (const NodeId via = node_->router().relay_to(to); !via.empty())
     return send_through(via, {to, encode(envelope)}, channel);

@@ -1,6 +1,6 @@
 #pragma once
 // Envelope: the content of a link between two nodes: messages of the core, and images,
-// streams, readings and relayed envelopes, which the core does not process.
+// streams, readings, the history of problems and relayed envelopes, which the core does not process.
 
 #include <optional>
 #include <string>
@@ -12,6 +12,7 @@
 #include "core/identity/authorization.h"
 #include "core/node/message.h"
 #include "core/wire/image_exchange.h"
+#include "core/wire/problem_history.h"
 #include "core/wire/readings.h"
 #include "core/wire/relay.h"
 #include "core/wire/task_stream.h"
@@ -23,7 +24,7 @@ struct Envelope {
   std::variant<node::Message, wire::ImageSearch, wire::ImagePoll, wire::ImageOffers,
                wire::BlobRequest, wire::BlobChunk, wire::RelayRequest, wire::Relayed,
                wire::StreamInput, wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply,
-               wire::PassStream>
+               wire::PassStream, wire::HistorySync>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

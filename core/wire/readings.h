@@ -117,6 +117,30 @@ struct Incident {
   bool operator==(const Incident&) const = default;
 };
 
+constexpr Duration kSampleInterval = minutes(1);
+constexpr size_t kMaxSamples = 24 * 60;
+
+// A node's readings of the last day. Each list has a value for each kSampleInterval, the oldest first.
+struct ReadingsHistory {
+  static constexpr int32_t kUnknown = -10'000;
+
+  int64_t age_ns = 0;  // of the last values
+  std::vector<int32_t> cpu_permille = {};
+  std::vector<int32_t> memory_permille = {};
+  std::vector<int32_t> disk_permille = {};
+  std::vector<int32_t> temperature_decicelsius = {};
+
+  static constexpr auto fields() {
+    using H = ReadingsHistory;
+    return field_list(field(1, "AgeNanoseconds", &H::age_ns),
+                      field(2, "CPUPermille", &H::cpu_permille),
+                      field(3, "MemoryPermille", &H::memory_permille),
+                      field(4, "DiskPermille", &H::disk_permille),
+                      field(5, "TemperatureDecicelsius", &H::temperature_decicelsius));
+  }
+  bool operator==(const ReadingsHistory&) const = default;
+};
+
 // Times are counters: the use of the processors is the ratio of their changes between two readings.
 struct NodeReadings {
   BoardReadings board;
@@ -138,6 +162,7 @@ struct NodeReadings {
   std::optional<DiskReadings> data_disk = {};     // only in a cluster
   std::optional<DiskReadings> volumes_disk = {};  // only if the volumes have a disk of their own
   std::vector<Incident> incidents = {};           // the newest first
+  std::optional<ReadingsHistory> history = {};    // if the request asked for it
 
   static constexpr auto fields() {
     using R = NodeReadings;
@@ -154,7 +179,7 @@ struct NodeReadings {
         field(13, "MemoryPressure", &R::memory_pressure),
         field(14, "CPUPressure", &R::cpu_pressure), field(15, "IOPressure", &R::io_pressure),
         field(16, "DataDisk", &R::data_disk), field(17, "VolumesDisk", &R::volumes_disk),
-        field(18, "Incidents", &R::incidents));
+        field(18, "Incidents", &R::incidents), field(25, "History", &R::history));
   }
   bool operator==(const NodeReadings&) const = default;
 };
@@ -165,11 +190,13 @@ struct ReadingsRequest {
   uint64_t request = 0;  // the manager's number for it
   bool with_tasks = false;
   bool is_recursive = false;  // the receiver also asks all other nodes, and forwards their replies
+  bool with_history = false;
 
   static constexpr auto fields() {
     return field_list(field(1, "Request", &ReadingsRequest::request),
                       field(2, "WithTasks", &ReadingsRequest::with_tasks),
-                      field(3, "Recursive", &ReadingsRequest::is_recursive));
+                      field(3, "Recursive", &ReadingsRequest::is_recursive),
+                      field(4, "WithHistory", &ReadingsRequest::with_history));
   }
 };
 

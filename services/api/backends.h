@@ -27,6 +27,7 @@
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
 #include "core/wire/log_stream.h"
+#include "core/wire/problem_history.h"
 #include "core/wire/readings.h"
 #include "core/wire/task_stream.h"
 #include "platform/linux/os/file_handle.h"
@@ -248,6 +249,19 @@ class StorageBackend {
   virtual ports::Volumes* volumes() = 0;
 };
 
+// What has happened in the cluster, and the alerts about it.
+class MonitorBackend {
+ public:
+  virtual ~MonitorBackend() = default;
+  virtual const wire::ProblemHistory& problem_history() const = 0;  // empty on a worker
+  // Checks the URL, the headers and the template. Errors: kInvalid, without any of them.
+  virtual Status check_receiver(const AlertReceiver& receiver) const = 0;
+  // Sends a message from this node. Errors: kUnavailable with the reason.
+  virtual void test_receiver(const AlertReceiver& receiver, Done<void> done) = 0;
+  // Only a manager asks other nodes. Errors: kUnavailable, kLimit.
+  virtual void read_history(NodeId node, Done<wire::ReadingsHistory> done) = 0;
+};
+
 struct Backends {
   SystemBackend& system;
   HostBackend& host;
@@ -255,6 +269,7 @@ struct Backends {
   ClusterBackend& cluster;
   MembershipBackend& membership;
   StorageBackend& storage;
+  MonitorBackend& monitor;
 };
 
 }  // namespace es::api

@@ -10,9 +10,9 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
     : node_(resources),
       context_(node_.loop, node_.post, node_.images.store(),
                [this] { return node_.containers.runtime(); }),
-      api_({system_, host_, tasks_, node_.member, membership, storage_}, &context_,
-           node_.log.with_component("api")),
-      metrics_server_(node_, {system_, host_, tasks_, node_.member, membership, storage_}) {
+      backends_{system_, host_, tasks_, node_.member, membership, storage_, monitor_},
+      api_(backends_, &context_, node_.log.with_component("api")),
+      metrics_server_(node_, backends_) {
   context_.mirrors = [this] {
     Member* const member = node_.member.get();
     return member != nullptr ? &member->local_mirrors() : nullptr;

@@ -8,6 +8,7 @@
 
 #include "services/api/docker_api.h"
 #include "services/container_api/container_api.h"
+#include "services/daemon/alerting/site_monitor.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/host/docker_link.h"
 #include "services/daemon/metrics_server.h"
@@ -38,6 +39,8 @@ class ApiServer {
   LocalHost host_{node_, context_.jobs};
   LocalTasks tasks_{node_};
   LocalStorage storage_{node_};
+  SiteMonitor monitor_{node_, backends_};
+  const api::Backends backends_;
   api::DockerApi api_;
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
   MetricsServer metrics_server_;

@@ -208,6 +208,7 @@ Status DataDirectory::erase() {
     log_.warn("cannot write the leave marker", {{"error", marked.error()}});
   ES_CHECK(vault_.erase());
   ES_CHECK(os::remove_file(settings_.membership_backup_path()));
+  ES_CHECK(os::remove_file(settings_.data_dir + kHistoryFile));
   ES_CHECK(remove_damaged_store());
   ES_CHECK(os::remove_tree(settings_.data_dir + kSupersededDirectory));
   for (const std::string& logs : {settings_.disk_logs_dir(), settings_.saved_logs_dir()})

@@ -18,6 +18,8 @@
 
 namespace es::daemon {
 
+constexpr const char* kHistoryFile = "/problem-history";  // see HistoryReplica
+
 class DataDirectory {
  public:
   // `settings` outlives this object.

@@ -1,1 +1,1 @@
-es_module(json DEPS base model LIBS tp_json)
+es_module(json DEPS base text_template model LIBS tp_json)

@@ -31,8 +31,10 @@ class WebClient {
   // kTimeout, which are worth another attempt; kUnauthorized, kCorrupt, kInvalid, kLimit.
   Result<std::unique_ptr<Download>> send(WebRequest request);
 
- private:
+  // The same, but a redirect is returned like any other response.
   Result<std::unique_ptr<Download>> send_once(const WebRequest& request);
+
+ private:
   http_client::Endpoint endpoint_of(const Url& url) const;
 
   const Settings& settings_;

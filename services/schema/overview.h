@@ -11,6 +11,7 @@
 #include "core/model/task.h"
 #include "core/wire/readings.h"
 #include "services/json/shape.h"
+#include "services/schema/alerts.h"
 #include "services/schema/schema.h"
 #include "services/schema/upgrade.h"
 #include "services/schema/volume_copy.h"
@@ -29,15 +30,16 @@ struct SelfOverview {
   WallTime time;                  // by the node's clock
   std::string floating_address_error;
   std::vector<std::string> managers;  // their IP addresses
+  std::string floating_address = {};  // with its prefix length; empty if the cluster has none
 
   static constexpr auto fields() {
     using S = SelfOverview;
-    return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
-                      field(3, "State", &S::state), field(4, "Manager", &S::is_manager),
-                      field(5, "HasLeader", &S::has_leader), field(6, "Error", &S::error),
-                      field(7, "Reason", &S::reason), field(8, "Time", &S::time),
-                      field(9, "FloatingAddrError", &S::floating_address_error),
-                      field(10, "Managers", &S::managers));
+    return field_list(
+        field(1, "ID", &S::id), field(2, "Name", &S::name), field(3, "State", &S::state),
+        field(4, "Manager", &S::is_manager), field(5, "HasLeader", &S::has_leader),
+        field(6, "Error", &S::error), field(7, "Reason", &S::reason), field(8, "Time", &S::time),
+        field(9, "FloatingAddrError", &S::floating_address_error),
+        field(10, "Managers", &S::managers), field(11, "FloatingAddr", &S::floating_address));
   }
 };
 
@@ -183,6 +185,19 @@ constexpr auto enum_names(Mode) {
                     EnumName{kGlobalJob, "global job"}};
 }
 
+// A published port.
+struct PortOverview {
+  uint32_t port = 0;
+  PortProtocol protocol = PortProtocol::kTcp;
+  PublishMode mode = PublishMode::kIngress;
+
+  static constexpr auto fields() {
+    using P = PortOverview;
+    return field_list(field(1, "Port", &P::port), field(2, "Protocol", &P::protocol),
+                      field(3, "Mode", &P::mode));
+  }
+};
+
 struct ServiceOverview {
   ServiceId id;
   std::string name;
@@ -204,6 +219,8 @@ struct ServiceOverview {
   std::optional<std::string> duplicate_device;
   // "DEVICE on NODE" for a task that runs although its device has gone.
   std::optional<std::string> missing_device;
+  std::vector<PortOverview> ports = {};
+  int64_t reserved_memory_bytes = 0;  // by each task
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -218,7 +235,8 @@ struct ServiceOverview {
                       field(13, "Exited", &S::exited), field(14, "Update", &S::update),
                       field(15, "Unhealthy", &S::unhealthy), field(16, "Job", &S::job),
                       field(17, "DuplicateDevice", &S::duplicate_device),
-                      field(18, "MissingDevice", &S::missing_device));
+                      field(18, "MissingDevice", &S::missing_device), field(19, "Ports", &S::ports),
+                      field(20, "ReservedMemoryBytes", &S::reserved_memory_bytes));
   }
 };
 
@@ -232,7 +250,7 @@ struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
   std::string kind;     // a fixed word for scripts: "node-down"
-  std::string object;   // "cluster", "node", "service" or "volume"
+  std::string object;   // "cluster", "node", "service", "volume" or "alert"
   std::string name;     // of the object
   std::string cause;    // a sentence without a full stop
   std::string command;  // the advice: a command that shows more, or repairs the problem
@@ -266,22 +284,23 @@ struct Overview {
   std::optional<Reason> cluster_reason;      // of that error
   std::vector<NodeOverview> nodes;
   std::vector<ServiceOverview> services;
-  std::vector<VolumeOverview> volumes;           // those that move or are mirrored
-  std::optional<bool> is_healthy;                // in `status`: there is no problem
+  std::vector<VolumeOverview> volumes;  // those that move or are mirrored; all with ?tasks=1
+  std::vector<AlertOverview> alerts;    // only managers know them
+  std::optional<bool> is_healthy;       // in `status`: there is no problem
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
 
   static constexpr auto fields() {
     using O = Overview;
-    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
-                      field(3, "FaultTolerance", &O::fault_tolerance),
-                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
-                      field(5, "ManagersKept", &O::managers_kept),
-                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
-                      field(8, "StaleSeconds", &O::stale_s),
-                      field(9, "ClusterError", &O::cluster_error),
-                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
-                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
-                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems));
+    return field_list(
+        field(1, "Scope", &O::scope), field(2, "Self", &O::self),
+        field(3, "FaultTolerance", &O::fault_tolerance),
+        field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
+        field(5, "ManagersKept", &O::managers_kept), field(6, "Restoring", &O::is_restoring),
+        field(7, "Upgrade", &O::upgrade), field(8, "StaleSeconds", &O::stale_s),
+        field(9, "ClusterError", &O::cluster_error), field(10, "ClusterReason", &O::cluster_reason),
+        field(11, "Nodes", &O::nodes), field(12, "Services", &O::services),
+        field(13, "Volumes", &O::volumes), field(16, "Alerts", &O::alerts),
+        field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems));
   }
 };
 

@@ -409,6 +409,13 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   }
 }
 
+void check_alert(const AlertOverview& alert, std::vector<Problem>& all) {
+  if (alert.error.empty()) return;
+  Findings(all, "alert", alert.name)
+      .error("alert-failed", "its receiver at " + alert.origin + " gets nothing: " + alert.error,
+             "edgeswarm alert test {}");
+}
+
 }  // namespace
 
 void find_problems(Overview& overview) {
@@ -418,6 +425,7 @@ void find_problems(Overview& overview) {
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);
+  for (const AlertOverview& alert : overview.alerts) check_alert(alert, all);
   overview.is_healthy = all.empty();
   overview.problems.emplace();
   for (const Severity severity : {Severity::kError, Severity::kWarning}) {

@@ -22,7 +22,7 @@ from documents import document_violations, documents
 CORE = {"base": set(), "text_template": {"base"}, "model": {"base", "text_template"}, "wire": {"base", "model"}}
 for _module in ("raft", "gossip", "identity", "dns", "agent", "ports", "state"):
     CORE[_module] = {"base", "model", "wire"}
-for _module in ("placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
+for _module in ("alerting", "placement", "scheduler", "allocator", "orchestrator", "dispatcher", "distribution"):
     CORE[_module] = {"base", "model", "wire", "state"}
 CORE["membership"] = {"base"}
 CORE["agent"].add("ports")  # the agent uses the types of the ports
@@ -42,7 +42,7 @@ SERVICES = {
     "distribution": {"images", "registry"},
     "config": {"registry"},
     "schema": {"json"},
-    "status": {"schema"},
+    "status": {"json", "http", "schema"},
     "api": {"json", "schema", "http", "logs", "images"},
     "container_api": {"json", "schema", "http", "logs", "images", "api"},
     "cdi": {"json"},

@@ -63,7 +63,7 @@ es_fuzz(settings
                 services/config/file_keys.cpp services/config/board_files.cpp services/registry/url.cpp
                 services/http/message.cpp
         LIBS es_identity es_json es_linux_os)
-es_fuzz(text_template SOURCES services/cli/format/format_template.cpp LIBS es_json es_text_template)
+es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/bundle/manifest.cpp LIBS es_json es_linux_layers)
 es_fuzz(backup SOURCES services/cli/backup/backup_file.cpp services/cli/backup/sealed_stream.cpp
         LIBS es_wire es_linux_layers)

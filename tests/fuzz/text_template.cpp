@@ -2,7 +2,7 @@
 // the document cannot add control characters to the output.
 
 #include "core/model/placeholders.h"
-#include "services/cli/format/format_template.h"
+#include "services/json/format_template.h"
 #include "services/json/json.h"
 #include "tests/fuzz/input.h"
 
@@ -15,9 +15,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   size_t loops = 0;
   for (size_t at = 0; (at = text.find("range", at)) != text.npos; ++at) ++loops;
   if (loops > 2) return 0;
-  const auto output = es::cli::render_format(text, document, es::cli::FormatInput::kDocument);
+  const auto output = es::json::render_format(text, document, es::json::FormatInput::kDocument);
   if (!output.ok()) return 0;
-  ES_ASSERT(es::cli::check_format(text).ok());
+  ES_ASSERT(es::json::check_format(text).ok());
   if (text.find_first_of("\\\x1b") == text.npos) ES_ASSERT(output->find('\x1b') == text.npos);
   return 0;
 }

@@ -271,17 +271,33 @@ struct RecordRelease {
   bool operator==(const RecordRelease&) const = default;
 };
 
+// Changes the cluster's AlertSettings. The API checks the URL, the headers and the template.
+struct UpdateAlerts {
+  static constexpr uint32_t kSince = 10;
+
+  std::optional<AlertReceiver> added = {};
+  std::string removed = {};              // the name of a receiver
+  std::optional<Duration> silence = {};  // from now; 0 ends it
+
+  static constexpr auto fields() {
+    using U = UpdateAlerts;
+    return field_list(field(1, "Added", &U::added), field(2, "Removed", &U::removed),
+                      field(3, "Silence", &U::silence));
+  }
+  bool operator==(const UpdateAlerts&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterCommands =
-    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
-                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, CreateSample>;
+using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
+                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
+                                   PromoteVolume, UpdateVolume, RestoreVolume, FinishRestore,
+                                   StartUpgrade, RecordRelease, UpdateAlerts, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts>;
 #endif
 
 using Command =

@@ -10,6 +10,7 @@
 #include "core/model/limits.h"
 #include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
+#include "core/orchestrator/commands/alert_commands.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
@@ -338,6 +339,10 @@ Outcome run(const UpdateVolume& command, Draft& draft, const CommandContext&) {
 
 Outcome run(const RestoreVolume& command, Draft& draft, const CommandContext&) {
   return restore_volume(command, draft);
+}
+
+Outcome run(const UpdateAlerts& command, Draft& draft, const CommandContext& context) {
+  return update_alerts(command, draft, context);
 }
 
 Outcome run(const FinishRestore&, Draft& draft, const CommandContext&) {

@@ -195,6 +195,9 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   out.running = json::number_at(counts, "/RunningTasks");
   out.desired = json::number_at(counts, "/DesiredTasks");
   out.completed = json::number_at(counts, "/CompletedTasks");
+  for (const PublishedPort& port : service.endpoint.ports)
+    out.ports.push_back({port.published, port.protocol, port.mode});
+  out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
   count_slots(out, tasks, backends.cluster);
   if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
     out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());

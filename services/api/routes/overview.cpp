@@ -1,6 +1,8 @@
 // /edgeswarm/v1/overview and /readings: the facts behind `status`, `node stats` and the dashboard.
 // services/status decides what is a problem (docs/decisions/0052).
 
+#include "services/api/routes/overview.h"
+
 #include <map>
 
 #include "core/base/text.h"
@@ -37,7 +39,8 @@ schema::Reservations reservations_of(const Resources& resources) {
   return {resources.cpu_nano, resources.memory_bytes, resources.generic};
 }
 
-schema::NodeOverview member_overview(const Call& call, const Node& node, NodeId self) {
+schema::NodeOverview member_overview(const Backends& call, const Node& node, NodeId self,
+                                     bool with_tasks) {
   const state::Tables& tables = *call.cluster.tables();
   const NodeView view = node_view(call, node);
   schema::NodeOverview out = node_overview(node.id, node.description);
@@ -56,13 +59,13 @@ schema::NodeOverview member_overview(const Call& call, const Node& node, NodeId 
   for (const auto& task : tables.tasks_of_node(node.id)) {
     const TaskState state = current_status(call, self, *task).state;
     if (state == TaskState::kRunning && view.state != NodeState::kDown) ++out.running;
-    if (call.flag("tasks") && !is_terminal(state) && task->desired_state <= TaskState::kComplete)
+    if (with_tasks && !is_terminal(state) && task->desired_state <= TaskState::kComplete)
       out.tasks.push_back({task->id, task->service_name, task->slot, state});
   }
   return out;
 }
 
-schema::SelfOverview self_overview(const Call& call, const LocalStatus& status) {
+schema::SelfOverview self_overview(const Backends& call, const LocalStatus& status) {
   schema::SelfOverview out;
   out.id = status.node;
   out.name = call.host.description().hostname;
@@ -72,6 +75,7 @@ schema::SelfOverview self_overview(const Call& call, const LocalStatus& status) 
   out.error = status.error;
   out.reason = status.reason;
   out.time = call.system.now();
+  out.floating_address = status.floating.address;
   out.floating_address_error = status.floating.error;
   for (const ManagerAddress& manager : status.managers) out.managers.push_back(manager.address.ip);
   return out;
@@ -79,30 +83,7 @@ schema::SelfOverview self_overview(const Call& call, const LocalStatus& status) 
 
 // ?tasks=1 lists the tasks of each node.
 void show_overview(const CallPtr& call) {
-  const state::Tables& tables = *call->cluster.tables();
-  schema::Overview out;
-  out.scope = schema::Scope::kCluster;
-  out.self = self_overview(*call, call->membership.status());
-  const FaultToleranceWarning warning = fault_tolerance_warning(*call);
-  out.fault_tolerance = warning.text;
-  out.fault_tolerance_advice = warning.advice;
-  if (const auto cluster = tables.cluster()) {
-    out.managers_kept = static_cast<int64_t>(manager_policy_of(cluster->spec.labels).count);
-    out.is_restoring = cluster->is_restoring;
-  }
-  out.upgrade = upgrade_overview(*call);
-  for (const auto& [id, node] : tables.rows<Node>())
-    out.nodes.push_back(member_overview(*call, *node, out.self.id));
-  for (const auto& [id, service] : tables.rows<Service>())
-    out.services.push_back(service_overview(*call, *service));
-  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
-    if (copy->state != CopyState::kReleased &&
-        (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
-         copy->is_former_mirror() || copy->is_set_aside() ||
-         (copy->is_absent && copy->state == CopyState::kBound)))
-      out.volumes.push_back(volume_overview(tables, *copy));
-  }
-  call->reply(json::write(out));
+  call->reply(json::write(cluster_overview(*call, call->flag("tasks"))));
 }
 
 // Adds this node's tasks to its overview, and their services, as far as they run here.
@@ -173,6 +154,34 @@ constexpr std::array kOverviewRoutes{
 };
 
 }  // namespace
+
+schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
+  const state::Tables& tables = *backends.cluster.tables();
+  schema::Overview out;
+  out.scope = schema::Scope::kCluster;
+  out.self = self_overview(backends, backends.membership.status());
+  const FaultToleranceWarning warning = fault_tolerance_warning(backends);
+  out.fault_tolerance = warning.text;
+  out.fault_tolerance_advice = warning.advice;
+  if (const auto cluster = tables.cluster()) {
+    out.managers_kept = static_cast<int64_t>(manager_policy_of(cluster->spec.labels).count);
+    out.is_restoring = cluster->is_restoring;
+  }
+  out.upgrade = upgrade_overview(backends);
+  out.alerts = alert_overviews(backends);
+  for (const auto& [id, node] : tables.rows<Node>())
+    out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
+  for (const auto& [id, service] : tables.rows<Service>())
+    out.services.push_back(service_overview(backends, *service));
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    if (copy->state != CopyState::kReleased &&
+        (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
+         copy->is_former_mirror() || copy->is_set_aside() ||
+         ((with_tasks || copy->is_absent) && copy->state == CopyState::kBound)))
+      out.volumes.push_back(volume_overview(tables, *copy));
+  }
+  return out;
+}
 
 std::span<const Route> overview_routes() { return kOverviewRoutes; }
 

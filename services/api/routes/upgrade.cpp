@@ -14,7 +14,7 @@ namespace {
 
 using schema::UpgradeStep;
 
-UpgradeStep upgrade_step(const Call& call, const Upgrade& upgrade, const Node& node) {
+UpgradeStep upgrade_step(const Backends& call, const Upgrade& upgrade, const Node& node) {
   const UpgradeReport& report = node.description.upgrade;
   const bool is_down = call.cluster.liveness(node.id) == NodeState::kDown;
   using enum UpgradeStep;
@@ -26,7 +26,7 @@ UpgradeStep upgrade_step(const Call& call, const Upgrade& upgrade, const Node& n
   return upgrade.source.empty() ? kWaiting : kTransfer;
 }
 
-std::string upgrade_activity(const Call& call, const Upgrade& upgrade) {
+std::string upgrade_activity(const Backends& call, const Upgrade& upgrade) {
   const auto node = call.cluster.tables()->node(upgrade.node);
   if (upgrade.state != UpgradeState::kRunning || !node) return {};
   const std::string& name = node->description.hostname;
@@ -78,7 +78,7 @@ constexpr std::array kUpgradeRoutes{
 
 }  // namespace
 
-schema::UpgradeOverview upgrade_overview(const Call& call) {
+schema::UpgradeOverview upgrade_overview(const Backends& call) {
   const auto cluster = call.cluster.tables()->cluster();
   const Upgrade upgrade = cluster ? cluster->upgrade : Upgrade();
   return {std::to_string(upgrade.order.id),

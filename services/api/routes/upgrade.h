@@ -7,6 +7,6 @@
 namespace es::api {
 
 // Returns the upgrade without its nodes. Pre: this node is a manager.
-schema::UpgradeOverview upgrade_overview(const Call& call);
+schema::UpgradeOverview upgrade_overview(const Backends& call);
 
 }  // namespace es::api

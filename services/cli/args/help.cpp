@@ -23,7 +23,7 @@ struct Topic {
 
 // The overview must fit one screen. It lists a command that is missing here under "Other".
 constexpr Topic kTopics[] = {
-    {"Cluster", "status dashboard events", "See whether all is well, and what happens"},
+    {"Cluster", "status dashboard events alert", "See whether all is well, and what happens"},
     {"", "init join join-token leave", "Create a cluster, and add boards to it"},
     {"", "node device", "List and manage nodes; list their devices"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
@@ -42,6 +42,7 @@ constexpr size_t kTopicColumns = 38;
 
 // What the nouns mean, for the help of each.
 constexpr std::pair<std::string_view, std::string_view> kNouns[] = {
+    {"alert", "An alert is a URL to which the cluster posts its problems."},
     {"bundle", "A bundle is a signed file with images, stacks and edgeswarm itself."},
     {"config", "A config is a file that the cluster stores, and gives to tasks."},
     {"container", "A container runs one task. Tasks belong to services."},

@@ -14,6 +14,11 @@ Result<int> shutdown_node(Call& call);
 Result<int> info(Call& call);
 Result<int> cluster_status(Call& call);
 Result<int> dashboard(Call& call);
+Result<int> alert_add(Call& call);
+Result<int> alert_ls(Call& call);
+Result<int> alert_rm(Call& call);
+Result<int> alert_test(Call& call);
+Result<int> alert_silence(Call& call);
 Result<int> version(Call& call);
 
 Result<int> node_add(Call& call);

@@ -5,6 +5,7 @@
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/this_board.h"
+#include "services/cli/remote/board_selection.h"
 #include "services/cli/remote/contexts.h"
 #include "services/cli/remote/run_on_board.h"
 
@@ -12,14 +13,19 @@ namespace es::cli {
 
 Result<int> doctor(Call& call) {
   bool fixes = false;
+  bool checks_site = false;
   std::string path;
-  Syntax syntax(call, {"doctor", "doctor --fix"});
+  Syntax syntax(call, {"doctor", "doctor --fix", "doctor --site"});
+  syntax.flag(checks_site, "site", "List what the cluster lacks before it can be left alone");
   syntax.flag(fixes, "fix",
               "Enable the memory controller on the kernel command line, "
               "let the packets of edgeswarm pass the firewalls of Docker, ufw and firewalld, "
               "and restrict access to a configuration file with secrets");
   declare_config(syntax, path);
   if (const auto code = syntax.parse()) return *code;
+  if (checks_site && fixes) return syntax.usage_error("--site excludes --fix");
+  if (checks_site && call.context) ES_CHECK(select_manager(call));
+  if (checks_site) return check_this_site(call);
   const auto check = [&] {
     return is_ssh_endpoint(call.endpoint) ? run_on_board(call, fixes ? "--fix" : "", path)
                                           : check_this_board(call, path, fixes);

@@ -4,6 +4,7 @@
 #include "services/cli/format/inspect.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/remote/failover.h"
+#include "services/cli/status/history_text.h"
 #include "services/cli/status/overview.h"
 #include "services/cli/status/status_text.h"
 #include "services/json/write.h"
@@ -18,6 +19,7 @@ struct StatusOptions {
   std::string format;
   bool shows_all = false;
   bool watches = false;
+  std::optional<Duration> since;
 };
 
 // Returns the exit code. Errors: those of print_document().
@@ -35,19 +37,41 @@ Result<int> print_status(const Console& console, const StatusOptions& options,
   return overview.problems->empty() ? kExitSuccess : kExitFailure;
 }
 
+// The exit code says only whether the history could be read.
+Result<int> print_history(const Console& console, const StatusOptions& options,
+                          EngineClient& engine) {
+  const int64_t age_s = std::min<int64_t>(options.since->ms() / 1'000, UINT32_MAX);
+  ES_TRY(const Json list, engine.get("/edgeswarm/v1/history?seconds=" + std::to_string(age_s)));
+  if (!options.format.empty()) {
+    for (const Json& entry : list) ES_CHECK(print_document(console, entry, options.format));
+    return kExitSuccess;
+  }
+  ES_TRY(const auto entries, read_as<std::vector<schema::HistoryEntry>>(list));
+  console.out(
+      history_text(entries, console.is_terminal ? static_cast<size_t>(console.columns) : SIZE_MAX));
+  return kExitSuccess;
+}
+
 }  // namespace
 
 Result<int> cluster_status(Call& call) {
   StatusOptions options;
-  Syntax syntax(call, {"status", "status --watch", "status --format json"});
+  Syntax syntax(call, {"status", "status --watch", "status --since 24h", "status --format json"});
   syntax.flag(options.shows_all, "a,all", "Show everything, even if it fills more than one screen");
   syntax.text(options.format, "format", "FORMAT", "Print \"json\", or use a Go template");
   syntax.flag(options.watches, "w,watch", "Refresh every 2 seconds, until interrupted");
+  syntax.value("since", "DURATION", "List the problems and events of this time instead",
+               [&](const std::string& text) -> Status {
+                 ES_TRY(options.since, parse_duration(text));
+                 return {};
+               });
   if (const auto code = syntax.parse()) return *code;
+  if (options.since && options.watches) return syntax.usage_error("--since excludes --watch");
 
   const Console& console = call.console;
   if (options.watches) use_any_manager(call);
   EngineClient engine(call.endpoint);
+  if (options.since) return print_history(console, options, engine);
   ES_TRY(auto first, fetch_overview(engine, false));
   if (!options.watches) return print_status(console, options, first);
   for (Result<schema::Overview> overview = std::move(first);;

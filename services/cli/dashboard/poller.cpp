@@ -19,7 +19,7 @@ constexpr Duration kStatusTtl = milliseconds(1'500);
 // Above the 2 s by which a silent board may delay a poll, and below the timeout of the page.
 constexpr Duration kPollTimeout = seconds(6);
 constexpr Duration kHistoryInterval = seconds(5);
-constexpr size_t kMaxHistorySamples = hours(1).ns / kHistoryInterval.ns;
+constexpr size_t kMaxFineSamples = hours(1).ns / kHistoryInterval.ns;
 constexpr size_t kMaxShownEvents = 50;
 
 // Rounds to one decimal.
@@ -27,10 +27,48 @@ Json rounded_number(double value) { return static_cast<double>(static_cast<int>(
 
 }  // namespace
 
+// Puts the samples of all nodes on one grid of minutes. A node that does not answer has none.
+std::deque<StatusPoller::Sample> StatusPoller::fetch_day(EngineClient& engine,
+                                                         const schema::Overview& status) {
+  std::vector<std::string> minutes_ago(wire::kMaxSamples);  // the members of Nodes
+  for (const schema::NodeOverview& node : status.nodes) {
+    if (!node.readings) continue;
+    const auto history = read_as<wire::ReadingsHistory>(
+        engine.get("/edgeswarm/v1/readings/" + node.id.to_string() + "/history"));
+    if (!history.ok()) continue;
+    const auto skipped = static_cast<size_t>(history->age_ns / wire::kSampleInterval.ns);
+    for (size_t i = 0; i < history->memory_permille.size() && i + skipped < wire::kMaxSamples;
+         ++i) {
+      const auto value = [i](const std::vector<int32_t>& list) -> std::string {
+        if (i >= list.size() || list[list.size() - 1 - i] == wire::ReadingsHistory::kUnknown)
+          return "null";
+        return std::to_string(list[list.size() - 1 - i]) + "e-1";
+      };
+      std::string& text = minutes_ago[i + skipped];
+      text += (text.empty() ? "\"" : ",\"") + node.id.to_string() + "\":[" +
+              value(history->cpu_permille) + "," + value(history->memory_permille) + "," +
+              value(history->temperature_decicelsius) + "]";
+    }
+  }
+  std::deque<Sample> day;
+  int64_t time_ms = (os::wall_now().ns - wire::kSampleInterval.ns / 2) / milliseconds(1).ns;
+  for (const std::string& nodes : minutes_ago) {
+    if (!nodes.empty())
+      day.push_front(
+          {time_ms, "{\"Time\":" + std::to_string(time_ms) + ",\"Nodes\":{" + nodes + "}}"});
+    time_ms -= wire::kSampleInterval.ms();
+  }
+  return day;
+}
+
 // Returns the status, and the events from `since` to its time.
-Result<StatusPoller::Poll> StatusPoller::fetch(EngineClient& engine, WallTime since) {
+Result<StatusPoller::Poll> StatusPoller::fetch(EngineClient& engine, WallTime since,
+                                               bool with_day) {
   Poll polled;
   ES_TRY(polled.status, fetch_overview(engine, true));
+  if (with_day) polled.day = fetch_day(engine, polled.status);
+  if (const auto past = engine.get("/edgeswarm/v1/history?seconds=86400"); past.ok())
+    polled.past = json::print(*past);
   const std::string target = "/events" + query({{"since", json::rfc3339(since)},
                                                 {"until", json::rfc3339(polled.status.self.time)}});
   http::ClientRequest request;
@@ -68,13 +106,16 @@ void StatusPoller::respond(http::Responder responder, int64_t after_ms) {
 void StatusPoller::poll() {
   if (jobs_.count() > 0) return;
   const WallTime since = status_.self.time + Duration{1};
-  jobs_.start<Poll>([&engine = engine_, since](const loop::Job&) { return fetch(engine, since); },
+  jobs_.start<Poll>([&engine = engine_, since, with_day = !has_day_](
+                        const loop::Job&) { return fetch(engine, since, with_day); },
                     [this](Result<Poll> polled) { on_polled(std::move(polled)); });
 }
 
 void StatusPoller::on_polled(Result<Poll> polled) {
   error_ = polled.ok() ? "" : polled.error().message;
   if (polled.ok()) {
+    if (!std::exchange(has_day_, true)) history_ = std::move(polled->day);
+    past_ = std::move(polled->past);
     events_.insert(events_.end(), polled->events.begin(), polled->events.end());
     while (events_.size() > kMaxShownEvents) events_.pop_front();
     // Both lists are sorted, so a node changes its place only when the cluster's members change.
@@ -110,8 +151,11 @@ void StatusPoller::add_sample(std::span<const schema::NodeOverview> nodes) {
   // The clock may have been set back.
   while (!history_.empty() && history_.back().time_ms >= now_ms) history_.pop_back();
   history_.push_back({now_ms, json::print(sample)});
-  while (history_.size() > kMaxHistorySamples || history_.front().time_ms < now_ms - hours(1).ms())
-    history_.pop_front();
+  while (history_.front().time_ms < now_ms - hours(24).ms()) history_.pop_front();
+  // Of the samples before the last hour, one a minute is kept.
+  if (history_.size() < kMaxFineSamples + 2) return;
+  const auto aged = history_.end() - kMaxFineSamples - 1;
+  if (aged->time_ms - (aged - 1)->time_ms < wire::kSampleInterval.ms()) history_.erase(aged);
 }
 
 void StatusPoller::answer_waiters() {
@@ -133,7 +177,7 @@ void StatusPoller::answer_waiters() {
     waiter.responder.send({200,
                            {{"Content-Type", "application/json"}},
                            "{\"Status\":" + json::print(json::write(status_)) + ",\"Events\":[" +
-                               events + "],\"History\":[" + history + "]}"});
+                               events + "],\"Past\":" + past_ + ",\"History\":[" + history + "]}"});
   }
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// StatusPoller: asks the daemon for the status, for all open pages together, and keeps the history of
-// the last hour and the recent events. The boards keep no history.
+// StatusPoller: asks the daemon for the status, for all open pages together, and keeps the samples of
+// the last hour and the recent events. The samples of the day before its start come from the boards.
 
 #include <cstdint>
 #include <deque>
@@ -21,8 +21,8 @@ class StatusPoller {
   // Begins at once. `engine` outlives this object, and nothing else uses it meanwhile.
   StatusPoller(loop::Loop& loop, loop::Post post, EngineClient& engine);
 
-  // Responds with {Status, Events, History} from a recent poll, or with an error within a few
-  // seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. History has the
+  // Responds with {Status, Events, Past, History} from a recent poll, or with an error within a few
+  // seconds. Status is the document of `status`, with CPUUsed (0 to 1) for each node. Past is the history of problems. History has the
   // samples after `after_ms`, each {Time, Nodes: {ID: [CPU %, memory %, °C]}}; null is unknown. Times
   // are in milliseconds since 1970, by this machine's clock.
   void respond(http::Responder responder, int64_t after_ms);
@@ -40,9 +40,12 @@ class StatusPoller {
   struct Poll {
     schema::Overview status;
     std::vector<std::string> events;  // JSON
+    std::string past = "[]";          // JSON
+    std::deque<Sample> day;           // only if it was asked for
   };
 
-  static Result<Poll> fetch(EngineClient& engine, WallTime since);
+  static Result<Poll> fetch(EngineClient& engine, WallTime since, bool with_day);
+  static std::deque<Sample> fetch_day(EngineClient& engine, const schema::Overview& status);
   void poll();
   void on_polled(Result<Poll> polled);
   void add_sample(std::span<const schema::NodeOverview> nodes);
@@ -56,6 +59,8 @@ class StatusPoller {
   Instant next_sample_at_;
   std::deque<std::string> events_;  // JSON; the oldest first, as in `history_`
   std::deque<Sample> history_;
+  std::string past_;
+  bool has_day_ = false;
   std::vector<Waiter> waiters_;
   loop::Timer poll_timer_{loop_, [this] { poll(); }};
   loop::Timer timeout_timer_;

@@ -10,6 +10,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/config/settings.h"
 #include "services/json/json.h"
+#include "services/schema/overview.h"
 
 namespace es::cli {
 
@@ -55,6 +56,9 @@ struct Report {
 void check_system(Report& report);   // cmdline, cgroups, kernel, runtime, clock, power, heat
 void check_storage(Report& report);  // disk, card, sync latency
 void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
+
+// Whether the cluster can be left alone. Pre: the overview is that of the cluster, with its tasks.
+void check_site(Report& report, const schema::Overview& overview);
 
 // On a manager: whether each loaded image of a service is on two nodes.
 void check_image_copies(Report& report);

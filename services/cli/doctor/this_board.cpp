@@ -12,6 +12,7 @@
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
+#include "services/cli/status/overview.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {
@@ -141,6 +142,19 @@ Result<int> check_this_board(Call& call, const std::string& path, bool fixes) {
   for (Finding& finding : report.findings)
     is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
   return is_healthy ? kExitSuccess : kExitFailure;
+}
+
+Result<int> check_this_site(Call& call) {
+  Report report{EngineClient(call.endpoint)};
+  ES_TRY(const schema::Overview overview, fetch_overview(report.engine, true));
+  if (overview.scope != schema::Scope::kCluster)
+    return unavailable(overview.cluster_error.value_or(
+        "only a manager of a cluster knows the site; run this command on one"));
+  check_site(report, overview);
+  bool is_ready = true;
+  for (Finding& finding : report.findings)
+    is_ready &= fix_and_print(call.console, std::move(finding), false);
+  return is_ready ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli

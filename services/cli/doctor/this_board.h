@@ -1,5 +1,5 @@
 #pragma once
-// Runs all checks of `edgeswarm doctor` on this machine.
+// Runs the checks of `edgeswarm doctor`: those of this machine, or those of the site.
 
 #include <string>
 
@@ -9,5 +9,8 @@ namespace es::cli {
 
 // Prints the findings, and returns the exit code. `path` is the value from declare_config().
 Result<int> check_this_board(Call& call, const std::string& path, bool fixes);
+
+// The same for `doctor --site`. Errors: those of the manager; kUnavailable on a worker.
+Result<int> check_this_site(Call& call);
 
 }  // namespace es::cli

@@ -2,7 +2,7 @@
 
 #include "core/base/printable.h"
 #include "services/cli/client/document.h"
-#include "services/cli/format/format_template.h"
+#include "services/json/format_template.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -23,7 +23,8 @@ Status print_document(const Console& console, const Json& document, const std::s
     console.out(printable_json(json::print(document)) + "\n");
     return {};
   }
-  ES_TRY(const std::string line, render_format(format, document, FormatInput::kDocument));
+  ES_TRY(const std::string line,
+         json::render_format(format, document, json::FormatInput::kDocument));
   console.out(line + "\n");
   return {};
 }

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/base/printable.h"
-#include "services/cli/format/format_template.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/table.h"
+#include "services/json/format_template.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -64,14 +64,14 @@ Status print_template_table(const Listing& listing, const Console& console,
                             std::string_view format) {
   Json headers = Json::object();
   for (const ListingColumn& column : listing.columns) headers[column.field] = column.header;
-  auto header = render_format(format, headers, FormatInput::kHeader);
+  auto header = json::render_format(format, headers, json::FormatInput::kHeader);
   if (!header.ok() && header.error().code == Errc::kNotFound) return header.error();
   // A template can fit the rows and not the headers, for example if it loops over `split`.
   std::vector<std::string> titles = split_tabs(std::move(header).value_or(""));
   Table table;
   for (const auto& row : listing.rows) {
     ES_TRY(const std::string line,
-           render_format(format, sorted_document(listing, row), FormatInput::kRow));
+           json::render_format(format, sorted_document(listing, row), json::FormatInput::kRow));
     table.rows.push_back(split_tabs(line));
     titles.resize(std::max(titles.size(), table.rows.back().size()));
   }
@@ -108,12 +108,12 @@ Status Listing::print(const Console& console, const std::string& format) const {
   std::string_view text = std::string_view(format).substr(is_table ? 5 : 0);
   text = text.substr(0, text.find_last_not_of(' ') + 1);
   text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  ES_CHECK(check_format(text));
+  ES_CHECK(json::check_format(text));
   if (is_table) return print_template_table(*this, console, text);
   std::string out;
   for (const auto& row : rows) {
     ES_TRY(const std::string line,
-           render_format(text, sorted_document(*this, row), FormatInput::kRow));
+           json::render_format(text, sorted_document(*this, row), json::FormatInput::kRow));
     out += line + "\n";
   }
   console.out(out);

@@ -45,6 +45,8 @@ class CurrentMember final : public api::ClusterBackend {
 
   // Serves the streams of every member to this node's tasks. Set it before the loop runs.
   StreamRelay::Connect connect_stream;
+  // Receives the history of problems from other managers. Set it before the loop runs.
+  std::function<void(NodeId from, const wire::HistorySync&)> on_history;
 
  private:
   loop::Loop& loop_;

@@ -211,6 +211,8 @@ void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
           mirrors_.receive(from, content);
         else if constexpr (requires { readings_.receive(from, content); })
           readings_.receive(from, content);
+        else if constexpr (requires { ports_.on_history(from, content); })
+          ports_.on_history(from, content);
         else
           ports_.image_distribution.exchange().receive(from, envelope);
       },

@@ -22,6 +22,7 @@
 #include "services/daemon/member/peer_mirrors.h"
 #include "services/daemon/member/peer_transport.h"
 #include "services/daemon/member/readings_collector.h"
+#include "services/daemon/member/readings_recorder.h"
 #include "services/daemon/member/rootfs_cache.h"
 #include "services/daemon/pressure/pressure_monitors.h"
 #include "services/daemon/streams/stream_relay.h"
@@ -53,6 +54,7 @@ struct MemberPorts {
   volumes::Freezer& freezer;
   const cgroup::Tree& cgroups;
   std::string data_dir;
+  std::function<void(NodeId from, const wire::HistorySync&)> on_history;
 };
 
 struct MemberOptions {
@@ -100,6 +102,7 @@ class Member final : private driver::Host {
   }
   mirrors::LocalMirrors& local_mirrors() { return mirrors_.local(); }
   ReadingsCollector& readings() { return readings_; }
+  const ReadingsRecorder& recorder() const { return recorder_; }
   PressureMonitors& pressure() { return pressure_; }
   // Those that are not known to be down; on a worker, none.
   std::vector<NodeId> other_live_nodes() const;
@@ -154,13 +157,15 @@ class Member final : private driver::Host {
          return driver_->send_out_of_band(to, envelope, at);
        },
        ports_.log.with_component("volumes")}};
+  ReadingsRecorder recorder_{ports_.loop, [this] { return ports_.read_node(false); }};
   ReadingsCollector readings_{
       {ports_.loop, ports_.read_node,
        [this](NodeId to, const driver::Envelope& envelope) {
          return driver_->send_out_of_band(to, envelope);
        },
        [this] { return other_live_nodes(); },
-       [this] { return node().leads() ? NodeId() : node().leader().value_or(NodeId()); }}};
+       [this] { return node().leads() ? NodeId() : node().leader().value_or(NodeId()); },
+       [this] { return recorder_.history(); }}};
   dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {

@@ -72,7 +72,8 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       runtime->volumes(),
       runtime->freezer(),
       runtime->cgroups(),
-      node_.settings.data_dir};
+      node_.settings.data_dir,
+      std::cref(node_.member.on_history)};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};

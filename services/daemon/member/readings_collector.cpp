@@ -37,7 +37,13 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   }
   readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
   for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
+  if (readings.history)
+    readings.history->age_ns = std::clamp<int64_t>(readings.history->age_ns, 0, hours(24).ns);
   return readings;
+}
+
+Error too_many_collections() {
+  return {Errc::kLimit, "too many clients wait for readings; try again"};
 }
 
 }  // namespace
@@ -65,8 +71,7 @@ ReadingsCollector::Collection* ReadingsCollector::add(const std::vector<NodeId>&
 void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
                                 Done<wire::ReadingsByNode> done) {
   Collection* const collection = add(nodes, with_tasks, timeout, done);
-  if (collection == nullptr)
-    return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
+  if (collection == nullptr) return done(too_many_collections());
   const NodeId leader = ports_.other_leader ? ports_.other_leader() : NodeId();
   const wire::ReadingsRequest recursive{collection->request.request, with_tasks, true};
   if (nodes.size() > kMaxUnansweredRequests && !leader.empty() &&
@@ -78,8 +83,17 @@ void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_task
   finish_due();
 }
 
+void ReadingsCollector::collect_history(NodeId node, Duration timeout,
+                                        Done<wire::ReadingsByNode> done) {
+  Collection* const collection = add({node}, false, timeout, done);
+  if (collection == nullptr) return done(too_many_collections());
+  collection->request.with_history = true;
+  finish_due();
+}
+
 void ReadingsCollector::receive(NodeId from, const wire::ReadingsRequest& request) {
-  const wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
+  wire::ReadingsReply reply{request.request, ports_.read(request.with_tasks)};
+  if (request.with_history && ports_.history) reply.readings.history = ports_.history();
   // After an error, the manager reports that this node did not answer.
   static_cast<void>(ports_.send(from, driver::Envelope{reply}).ok());
   if (!request.is_recursive || !ports_.other_nodes) return;
@@ -103,7 +117,8 @@ void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
       !(is_from_resolver && std::erase(collection.unasked, node) > 0))
     return;
   if (collection.client.empty()) {
-    collection.replies.emplace(node, without_impossible_values(reply.readings));
+    auto& readings = collection.replies[node] = without_impossible_values(reply.readings);
+    if (!collection.request.with_history) readings.history.reset();
   } else if (wire::encoded_size(reply) <= kMaxForwardedReplyBytes) {
     const wire::ReadingsReply forwarded{collection.client_request, reply.readings, node};
     static_cast<void>(ports_.send(collection.client, driver::Envelope{forwarded}).ok());

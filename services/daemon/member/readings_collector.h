@@ -35,6 +35,7 @@ class ReadingsCollector {
     // Both may be empty. The nodes that a recursive request asks, and the leader if it is another node
     std::function<std::vector<NodeId>()> other_nodes = {};
     std::function<NodeId()> other_leader = {};
+    std::function<wire::ReadingsHistory()> history = {};  // of this node; may be empty
   };
 
   explicit ReadingsCollector(Ports ports);
@@ -45,6 +46,9 @@ class ReadingsCollector {
   // Errors: kLimit; kUnavailable if this object is destroyed earlier.
   void collect(const std::vector<NodeId>& nodes, bool with_tasks, Duration timeout,
                Done<wire::ReadingsByNode> done);
+
+  // The same for one node, whose readings then have their history.
+  void collect_history(NodeId node, Duration timeout, Done<wire::ReadingsByNode> done);
 
   void receive(NodeId from, const wire::ReadingsRequest& request);
   void receive(NodeId from, const wire::ReadingsReply& reply);

@@ -15,13 +15,26 @@
 
 namespace es::api {
 
+// Nothing has happened, and every receiver takes its messages.
+class FakeMonitor : public MonitorBackend {
+ public:
+  const wire::ProblemHistory& problem_history() const override { return history; }
+  Status check_receiver(const AlertReceiver&) const override { return {}; }
+  void test_receiver(const AlertReceiver&, Done<void> done) override { done({}); }
+  void read_history(NodeId, Done<wire::ReadingsHistory> done) override {
+    done(wire::ReadingsHistory());
+  }
+
+  wire::ProblemHistory history;
+};
+
 class FakeCluster : public ClusterBackend {
   state::Tables tables_;  // first: `tasks` refers to it
 
  public:
   FakeCluster();
 
-  Backends backends() { return {system, host, tasks, *this, membership, storage}; }
+  Backends backends() { return {system, host, tasks, *this, membership, storage, monitor}; }
 
   // One second passes: agents and the control loop work, and pending callbacks run.
   void tick();
@@ -46,6 +59,7 @@ class FakeCluster : public ClusterBackend {
   FakeMembership membership{system};
   FakeTasks tasks{tables_, membership.local.node};
   FakeStorage storage{system};
+  FakeMonitor monitor;
   bool has_quorum = true;
   std::set<NodeId> unreachable;
   state::Liveness alive;

@@ -1,7 +1,7 @@
 // The templates of --format. Where a test names Docker, the expected output is that of its client,
 // version 29.5.2, for a daemon that responds with the same JSON.
 
-#include "services/cli/format/format_template.h"
+#include "services/json/format_template.h"
 
 #include "doctest/doctest.h"
 #include "services/cli/format/listing.h"
@@ -25,7 +25,8 @@ struct Case {
 };
 
 std::string rendered(std::string_view format, const char* document = kContainer) {
-  const auto output = render_format(format, *json::parse(document), FormatInput::kDocument);
+  const auto output =
+      json::render_format(format, *json::parse(document), json::FormatInput::kDocument);
   return output.ok() ? *output : output.error().message;
 }
 

@@ -4,9 +4,10 @@
 
 const POLL_INTERVAL_MS = 2000;
 const POLL_TIMEOUT_MS = 9000;  // above that of the server, whose error says more
-const HISTORY_MS = 3600e3;
+const HISTORY_MS = 24 * 3600e3;
 const MIN_PLOT_MS = 120e3;
-const MAX_SAMPLE_GAP_MS = 30e3;  // samples that are further apart are not joined by a line
+const MAX_SAMPLE_GAP_MS = 150e3;  // samples that are further apart are not joined by a line; the boards keep one a minute
+const MAX_LISTED_PORTS = 6;
 const MAX_PLOTTED_NODES = 8;  // more lines cannot be told apart
 const MAX_TASKS_OF_CARD = 24;
 const MAX_LOG_LINES = 500;
@@ -60,6 +61,11 @@ function fractionText(part, whole) {
   return `${partText.slice(-3) === wholeText.slice(-3) ? partText.slice(0, -4) : partText} of ${wholeText}`;
 }
 
+function ageText(seconds) {
+  const [unit, size] = [['d', 86400], ['h', 3600], ['min', 60]].find(([, one]) => seconds >= 2 * one) ?? ['s', 1];
+  return `${Math.floor(seconds / size)}\u00a0${unit}`;
+}
+
 async function errorOf(response) {
   return new Error((await response.json().catch(() => ({}))).message ?? `HTTP status ${response.status}`);
 }
@@ -69,6 +75,8 @@ async function errorOf(response) {
 function toneOf(status, object, name) {
   return status.Problems.find(one => one.Object === object && one.Name === name)?.Severity ?? 'good';
 }
+
+const floatingAddress = status => status.Self.FloatingAddr?.split('/')[0];
 
 function showVerdict(text, tone) {
   setText('verdict', text);
@@ -85,7 +93,7 @@ function showProblems(status) {
               status.Problems[0]?.Severity ?? 'good');
   setText('summary', !isCluster ? 'Only this node is shown; a manager shows the cluster.' :
     `${ready} of ${plural(status.Nodes.length, 'node')} ready · ${plural(status.Services.length, 'service')} · ` +
-    `${plural(running, 'task')} running`);
+    `${plural(running, 'task')} running` + (floatingAddress(status) ? ` · floating address ${floatingAddress(status)}` : ''));
   setText('source', `from ${status.Self.Name} at ${clock(Date.now())}`);
   byId('problems-section').hidden = !count;
   setChildren(byId('problems'), status.Problems.map(problem => element(
@@ -156,6 +164,56 @@ function updateCell({Update: update, Desired: desired}) {
   return element('td', `${state}, ${update.Updated} of ${desired}`, bar(update.Updated / (desired || 1), 0, state.endsWith('aused')));
 }
 
+const runningTasks = (node, service) => (node.Tasks ?? []).filter(task => task.Service === service.Name && task.State === 'running');
+
+// A port in host mode answers only where a task runs. Nodes report their own addresses, so only an IP address becomes a link.
+function portLink(status, service, {Port: port, Protocol: protocol, Mode: mode}) {
+  const ready = status.Nodes.filter(node => node.State === 'ready');
+  const host = mode === 'host' ? ready.find(node => runningTasks(node, service).length)?.Addr :
+    floatingAddress(status) || (ready.find(node => node.ID === status.Self.ID) ?? ready[0])?.Addr;
+  if (protocol === 'udp' || !/^[0-9a-f.:]+$/.test(host ?? '')) return element('span', protocol === 'udp' ? `${port}/udp` : `${port}`);
+  const link = element('a', `${port}`);
+  link.href = `${port % 1000 === 443 ? 'https' : 'http'}://${host.includes(':') ? `[${host}]` : host}:${port}/`;
+  link.target = '_blank';
+  link.rel = 'noreferrer';  // the address of this page has its token
+  return link;
+}
+
+function portsCell(status, service) {
+  const ports = service.Ports ?? [];
+  const links = ports.slice(0, MAX_LISTED_PORTS).flatMap(port => [portLink(status, service, port), ' ']);
+  return element(links.length ? 'td ports' : 'td muted', ...links, ports.length > MAX_LISTED_PORTS && '…', !links.length && '–');
+}
+
+// A reservation is that of one task, so the largest task is compared with it.
+function memoryCell(status, service) {
+  const used = Math.max(0, ...status.Nodes.flatMap(node => runningTasks(node, service).map(
+    task => node.Readings?.Tasks?.find(one => one.Task === task.ID)?.MemoryBytes ?? 0)));
+  const reserved = service.ReservedMemoryBytes;
+  if (!reserved) return element('td wide muted', used ? `${sizeText(used)}, none reserved` : '–');
+  return element('td wide', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved));
+}
+
+function showVolumes(status) {
+  const volumes = (status.Volumes ?? []).filter(volume => volume.State === 'bound');
+  const age = status.Backup?.Volumes ? status.Backup.AgeSeconds : undefined;
+  byId('volumes-section').hidden = !volumes.length;
+  setChildren(byId('volumes'), volumes.map(volume => element('tr', element('th', volume.Name), element('td', volume.Node),
+    volume.MaxAgeSeconds ? element('td', element(`span badge ${toneOf(status, 'volume', volume.Name)}`, volume.Mirror)) : element('td muted', 'none'),
+    age === undefined ? element('td muted', 'none') : element('td', `${ageText(age)} old`))));
+}
+
+function showPast(entries) {
+  const items = entries.filter(entry => entry.EndedAt).reverse().map(entry => {
+    const length = Math.max(0, new Date(entry.EndedAt) - new Date(entry.BeganAt)) / 1000;
+    return element(`li ${entry.Severity}`, element('time', clock(entry.BeganAt)),
+      element('span badge', entry.Severity === 'event' ? 'Event' : `${capitalized(entry.Severity)}, ${ageText(length)}`),
+      entry.Name ? element('span', element('b', entry.Name), `: ${entry.Cause}`) : element('span', capitalized(entry.Cause)));
+  });
+  byId('past-section').hidden = !items.length;
+  setChildren(byId('past'), items);
+}
+
 function serviceRow(status, service) {
   const button = element('button', 'Logs');
   button.value = service.ID;
@@ -163,12 +221,12 @@ function serviceRow(status, service) {
   const running = service.Mode?.endsWith('job') ? `${service.Running}, ${service.Completed} done` : `${service.Running} of ${service.Desired}`;
   return element('tr', element('th', service.Name),
     element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, running)),
-    element('td wide muted', service.Image), updateCell(service), element('td', button));
+    portsCell(status, service), memoryCell(status, service), element('td wide muted', service.Image), updateCell(service), element('td', button));
 }
 
 function showServices(status) {
   const none = element('td muted', 'No services');
-  none.colSpan = 5;
+  none.colSpan = 7;
   setChildren(byId('services'), status.Services.length ? status.Services.map(one => serviceRow(status, one)) : [element('tr', none)]);
   const select = byId('log-service');
   const chosen = select.value;
@@ -339,13 +397,15 @@ async function refresh() {
   const response = await fetch(`status?after=${samples.at(-1)?.Time ?? 0}`, {signal: AbortSignal.timeout(POLL_TIMEOUT_MS)})
     .catch(() => { throw new Error('`edgeswarm dashboard` does not answer'); });
   if (!response.ok) throw await errorOf(response);
-  const {Status: status, Events: events, History: history} = await response.json();
+  const {Status: status, Events: events, Past: past, History: history} = await response.json();
   samples.push(...history);
   samples = samples.filter(sample => sample.Time > samples.at(-1).Time - HISTORY_MS);
   knownNodes = status.Nodes;
   showProblems(status);
   setChildren(byId('nodes'), status.Nodes.map(node => nodeCard(status, node)));
   showServices(status);
+  showVolumes(status);
+  showPast(past);
   showEvents(events);
   rememberTaskNames();
   showPlots();

@@ -1,5 +1,5 @@
 #pragma once
-// The templates of --format: Go's language with Docker's functions, over JSON documents
+// The templates of --format and of alerts: Go's language with Docker's functions, over JSON documents
 // (docs/formatting.md). Strings from a document pass through one_line() before they are printed.
 
 #include <string>
@@ -8,12 +8,13 @@
 #include "core/base/result.h"
 #include "services/json/json_fwd.h"
 
-namespace es::cli {
+namespace es::json {
 
 enum class FormatInput {
   kDocument,  // a missing field is nil, because the daemon omits empty ones
   kRow,       // of a list; a missing field is an error
   kHeader,    // a row with the headers of a table, which functions leave unchanged
+  kMessage,   // as kRow, but strings keep their newlines, and the template has no escapes
 };
 
 // Returns the output, without a newline of its own at the end. Errors: kInvalid; kNotFound for a
@@ -24,4 +25,4 @@ Result<std::string> render_format(std::string_view format, const json::Json& doc
 // Finds the errors that do not depend on the document. Errors: kInvalid.
 Status check_format(std::string_view format);
 
-}  // namespace es::cli
+}  // namespace es::json

@@ -1,4 +1,4 @@
-#include "services/cli/format/format_template.h"
+#include "services/json/format_template.h"
 
 #include <algorithm>
 
@@ -12,11 +12,9 @@
 #include "services/json/json.h"
 #include "services/json/response.h"
 
-// The CLI has a Call of its own, so the code that uses the engine's types has its own namespace.
-namespace es::cli::format_template {
+namespace es::json::format_template {
 namespace {
 
-using json::Json;
 using text_template::Call;
 using text_template::Kind;
 using text_template::Member;
@@ -29,12 +27,15 @@ constexpr text_template::Options kOptions{.expands_escapes = true,
                                           .max_depth = 32,
                                           .max_bytes = 2 * json::kMaxResponseBytes,
                                           .max_loop_bytes = 4 << 20};
+// A daemon renders messages, so their limits are small.
+constexpr text_template::Options kMessageOptions{
+    .max_depth = 8, .max_bytes = 128 << 10, .max_loop_bytes = 256 << 10};
 constexpr size_t kMaxSplitParts = 1 << 16;  // each needs about 100 bytes
 constexpr int64_t kMaxPadding = 1000;       // wider than any terminal
 
 // The parser's limit, json::kMaxDepth, bounds the recursion.
-Value from_json(const Json& in) {
-  if (in.is_string()) return string_value(in.get<std::string>(), true);
+Value from_json(const Json& in, bool is_untrusted) {
+  if (in.is_string()) return string_value(in.get<std::string>(), is_untrusted);
   if (in.is_boolean()) return text_template::bool_value(in.get<bool>());
   if (in.is_number_integer() && (!in.is_number_unsigned() || in.get<uint64_t>() <= INT64_MAX))
     return text_template::integer_value(in.get<int64_t>());
@@ -46,7 +47,7 @@ Value from_json(const Json& in) {
   if (in.is_null()) return {};
   std::vector<Member> members;
   for (const auto& [key, element] : in.items())
-    members.push_back({in.is_object() ? key : "", from_json(element)});
+    members.push_back({in.is_object() ? key : "", from_json(element, is_untrusted)});
   return collection(in.is_object() ? Kind::kMap : Kind::kList, std::move(members));
 }
 
@@ -145,7 +146,8 @@ Result<Value> first_argument(Call& call) {
 
 class DockerDialect final : public text_template::Dialect {
  public:
-  explicit DockerDialect(FormatInput input) : Dialect(kOptions), input_(input) {}
+  explicit DockerDialect(FormatInput input)
+      : Dialect(input == FormatInput::kMessage ? kMessageOptions : kOptions), input_(input) {}
 
   Result<Value> field(const Value& object, std::string_view path,
                       const text_template::Scanner&) const override {
@@ -184,18 +186,19 @@ class DockerDialect final : public text_template::Dialect {
 };
 
 }  // namespace
-}  // namespace es::cli::format_template
+}  // namespace es::json::format_template
 
-namespace es::cli {
+namespace es::json {
 
 Result<std::string> render_format(std::string_view format, const json::Json& document,
                                   FormatInput input) {
-  return text_template::execute(format_template::DockerDialect(input), format,
-                                format_template::from_json(document));
+  return text_template::execute(
+      format_template::DockerDialect(input), format,
+      format_template::from_json(document, input != FormatInput::kMessage));
 }
 
 Status check_format(std::string_view format) {
   return text_template::check_syntax(format_template::DockerDialect(FormatInput::kRow), format);
 }
 
-}  // namespace es::cli
+}  // namespace es::json

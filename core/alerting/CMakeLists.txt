@@ -1,0 +1,1 @@
+es_module(alerting DEPS base model wire state)

@@ -1,0 +1,56 @@
+#include "core/alerting/cluster_events.h"
+
+#include "core/model/manager_policy.h"
+
+namespace es::alerting {
+
+std::optional<wire::ProblemRecord> event_of(const state::Event& change,
+                                            const std::function<NodeState(NodeId)>& liveness) {
+  using wire::ProblemRecord;
+  constexpr auto kEvent = wire::RecordLevel::kEvent;
+  if (const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&change)) {
+    if (copy->removed() || !copy->after->failed_over ||
+        (copy->before && copy->before->failed_over == copy->after->failed_over))
+      return std::nullopt;
+    const PastFailover& past = *copy->after->failed_over;
+    return ProblemRecord{0,
+                         kEvent,
+                         "failover",
+                         "volume",
+                         copy->after->name,
+                         "it has failed over from " + past.hostname +
+                             " to its mirror, and may lack the writes of up to " +
+                             age_text(past.lost_span + seconds(1)),
+                         "edgeswarm volume inspect " + copy->after->name};
+  }
+  // Only ManagerReconciler gives the label together with the role.
+  if (const auto* node = std::get_if<state::Altered<Node>>(&change)) {
+    if (node->created() || node->removed() || node->before->spec.role != NodeRole::kManager ||
+        node->after->spec.role == NodeRole::kManager ||
+        !node->after->spec.labels.contains(kManagerCandidateLabel) ||
+        liveness(node->after->id) != NodeState::kDown)
+      return std::nullopt;
+    return ProblemRecord{0,
+                         kEvent,
+                         "manager-replaced",
+                         "node",
+                         node->after->description.hostname,
+                         "it was down for too long, so another node has replaced it as a manager",
+                         "edgeswarm node ls"};
+  }
+  const auto* service = std::get_if<state::Altered<Service>>(&change);
+  if (service == nullptr || service->created() || service->removed() ||
+      !is_in_state(*service->before, UpdateState::kUpdating) ||
+      !is_in_state(*service->after, UpdateState::kRollbackStarted))
+    return std::nullopt;
+  const std::string& name = service->after->spec.name;
+  return ProblemRecord{0,
+                       kEvent,
+                       "update-rolled-back",
+                       "service",
+                       name,
+                       service->after->update_status->message,
+                       "edgeswarm service ps --no-trunc " + name};
+}
+
+}  // namespace es::alerting

@@ -1,0 +1,91 @@
+#pragma once
+// ProblemTracker: turns what a manager observes into a history of problems, and decides what each
+// receiver of alerts must be told (docs/decisions/0068).
+//
+// Every manager has one. Only the sender observes: the leader or, without one, the manager with the
+// lowest ID among those that reach each other. The others merge its history, so that they can go on.
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "core/base/prng.h"
+#include "core/model/alert_settings.h"
+#include "core/wire/problem_history.h"
+
+namespace es::alerting {
+
+// A problem ends when it has been absent for this long. Each earlier alert for the same problem within
+// kFlapWindow makes the time four times as long, up to 43 minutes.
+constexpr Duration kHoldDownTime = seconds(10);
+constexpr Duration kFlapWindow = hours(6);
+// Problems that begin within this time share a message. A node's tasks fail that much after the node.
+constexpr Duration kGroupWindow = seconds(30);
+
+struct Observation {
+  Instant now;
+  WallTime wall;
+  std::vector<wire::ProblemRecord> problems;  // errors first; only their level and texts count
+  // True for a problem that could not have been seen, such as the full disk of a node that is down.
+  std::function<bool(const wire::ProblemRecord&)> is_hidden = {};
+};
+
+class ProblemTracker {
+ public:
+  // `seed` must differ between managers, and between their starts.
+  explicit ProblemTracker(uint64_t seed) : prng_(seed) {}
+
+  // A problem enters the history when two observations in a row have it.
+  void observe(const Observation& observation, const AlertSettings& settings);
+  // Records something that has happened, and makes it due at once.
+  void add_event(wire::ProblemRecord event, const AlertSettings& settings, WallTime wall);
+  // True while a problem is about to begin or to end, so that the next observation should come soon.
+  bool is_changing() const;
+  // Returns when a problem will have lasted long enough for a receiver; kNever if none waits.
+  Instant next_deadline(const AlertSettings& settings, Instant now) const;
+
+  // Returns what the receiver must be told now, the oldest first.
+  std::vector<wire::ProblemRecord> pending(const AlertReceiver& receiver) const;
+  // The receiver has taken `told`, which is a result of pending().
+  void confirm(uint64_t receiver, const std::vector<wire::ProblemRecord>& told);
+  // Records the outcome of a request; `error` is empty after a success.
+  void set_error(uint64_t receiver, const std::string& error);
+  // Returns the problems that are present, and have lasted for the receiver's delay.
+  std::vector<wire::ProblemRecord> lasting(const AlertReceiver& receiver, Instant now) const;
+
+  // Adds what another manager knows. The sender `keeps_texts`, because its own are the newest.
+  void merge(const wire::ProblemHistory& other, Instant now, bool keeps_texts);
+  const wire::ProblemHistory& history() const { return history_; }
+  // Covers all but texts and times, which may differ between managers. With `only_alerts`, it
+  // ignores what no receiver is told.
+  uint64_t hash(bool only_alerts = false) const;
+
+ private:
+  // What this manager has seen of a problem that has not ended.
+  struct Sighting {
+    Instant first_at;
+    WallTime first_wall = {};
+    bool is_present = false;        // in the last observation
+    Instant absent_since = kNever;  // not while it is hidden
+    WallTime absent_wall = {};
+  };
+
+  void see(const wire::ProblemRecord& problem, const Observation& observation,
+           std::map<std::string, Sighting>& candidates);
+  void end_absent(const Observation& observation);
+  void mark_due(const AlertReceiver& receiver, Instant now);
+  Duration hold_down_of(const wire::ProblemRecord& record) const;
+  // Null if the record has ended, or is not present, or is about the receiver itself.
+  const Sighting* sighting_for(const AlertReceiver& receiver,
+                               const wire::ProblemRecord& record) const;
+  // Sorts the history, joins the records of one problem, and applies the limits.
+  void normalize();
+
+  Prng prng_;
+  wire::ProblemHistory history_;
+  std::map<uint64_t, Sighting> sightings_;      // by the ID of each record that has not ended
+  std::map<std::string, Sighting> candidates_;  // by key: only the last observation had them
+};
+
+}  // namespace es::alerting

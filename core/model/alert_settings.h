@@ -1,0 +1,62 @@
+#pragma once
+// AlertSettings: where the cluster posts its problems (docs/decisions/0068).
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/time.h"
+
+namespace es {
+
+constexpr size_t kMaxAlertReceivers = 8;
+constexpr Duration kDefaultAlertDelay = minutes(2);  // above the reboot of a board
+
+struct AlertReceiver {
+  uint64_t id = 0;  // from 1; never used again
+  std::string name;
+  std::string site;  // the name by which messages call the cluster
+  // The API never returns these three, and no log has them.
+  std::string url;
+  std::vector<std::string> headers = {};  // "Name: value"
+  std::string body_template = {};         // empty: the default body
+  Duration delay = kDefaultAlertDelay;    // a problem counts when it has lasted this long
+  Duration heartbeat_interval = {};       // if it is set, the URL gets heartbeats instead of alerts
+
+  bool is_heartbeat() const { return heartbeat_interval != Duration{}; }
+
+  static constexpr auto fields() {
+    using R = AlertReceiver;
+    return field_list(field(1, "ID", &R::id), field(2, "Name", &R::name),
+                      field(3, "Site", &R::site), field(4, "URL", &R::url),
+                      field(5, "Headers", &R::headers), field(6, "Template", &R::body_template),
+                      field(7, "Delay", &R::delay),
+                      field(8, "HeartbeatInterval", &R::heartbeat_interval));
+  }
+  bool operator==(const AlertReceiver&) const = default;
+};
+
+struct AlertSettings {
+  std::vector<AlertReceiver> receivers;
+  uint64_t last_id = 0;
+  WallTime silenced_at;
+  Duration silence;
+
+  // Returns how much of the silence is left. A clock that is set back ends it, because it could last
+  // for years otherwise. The clocks of managers may differ by a minute.
+  Duration silence_left(WallTime now) const {
+    const Duration passed = now - silenced_at;
+    return silence == Duration{} || passed < minutes(-1) || passed > silence ? Duration{}
+                                                                             : silence - passed;
+  }
+
+  static constexpr auto fields() {
+    using S = AlertSettings;
+    return field_list(field(1, "Receivers", &S::receivers), field(2, "LastID", &S::last_id),
+                      field(3, "SilencedAt", &S::silenced_at), field(4, "Silence", &S::silence));
+  }
+  bool operator==(const AlertSettings&) const = default;
+};
+
+}  // namespace es

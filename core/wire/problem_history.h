@@ -1,0 +1,108 @@
+#pragma once
+// ProblemHistory: the recent problems and events of a cluster, and which receivers have been told.
+// Managers exchange it directly, because it must change without a quorum, and must not wear the
+// cards. Two copies can be merged in any order (core/alerting/problem_tracker.h).
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/time.h"
+
+namespace es::wire {
+
+// With these limits, a history stays below the 128 KiB that a manager accepts.
+constexpr size_t kMaxProblemRecords = 100;
+constexpr size_t kMaxProblemTextBytes = 400;  // of the cause; the name and the command have half
+constexpr size_t kMaxDeliveries = 16;  // twice kMaxAlertReceivers, for those that were removed
+
+enum class RecordLevel : uint8_t { kEvent = 0, kWarning = 1, kError = 2 };
+constexpr auto enum_names(RecordLevel) {
+  using enum RecordLevel;
+  return std::array{EnumName{kEvent, "event"}, EnumName{kWarning, "warning"},
+                    EnumName{kError, "error"}};
+}
+
+// It only rises.
+enum class DeliveryState : uint8_t {
+  kDue = 0,       // the receiver must be told
+  kPosted = 1,    // it knows that the problem has begun
+  kFinished = 2,  // it knows all
+};
+
+struct Delivery {
+  uint64_t receiver = 0;  // AlertReceiver::id
+  DeliveryState state = DeliveryState::kDue;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Receiver", &Delivery::receiver),
+                      field(2, "State", &Delivery::state));
+  }
+  bool operator==(const Delivery&) const = default;
+};
+
+struct ProblemRecord {
+  uint64_t id = 0;  // random
+  RecordLevel level = RecordLevel::kEvent;
+  // These five are those of a problem of `status`.
+  std::string kind;
+  std::string object;
+  std::string name;
+  std::string cause;
+  std::string command;
+  WallTime began_at = {};
+  std::optional<WallTime> ended_at = {};  // of an event: `began_at`
+  std::vector<Delivery> deliveries = {};  // by ascending receiver
+
+  static constexpr auto fields() {
+    using R = ProblemRecord;
+    return field_list(field(1, "ID", &R::id), field(2, "Level", &R::level),
+                      field(3, "Kind", &R::kind), field(4, "Object", &R::object),
+                      field(5, "Name", &R::name), field(6, "Cause", &R::cause),
+                      field(7, "Command", &R::command), field(8, "BeganAt", &R::began_at),
+                      field(9, "EndedAt", &R::ended_at), field(10, "Deliveries", &R::deliveries));
+  }
+  bool operator==(const ProblemRecord&) const = default;
+};
+
+// The outcome of the last request to a receiver.
+struct ReceiverStatus {
+  uint64_t receiver = 0;
+  uint64_t version = 0;  // rises when `error` changes
+  std::string error;     // empty: it has succeeded
+
+  static constexpr auto fields() {
+    using S = ReceiverStatus;
+    return field_list(field(1, "Receiver", &S::receiver), field(2, "Version", &S::version),
+                      field(3, "Error", &S::error));
+  }
+  bool operator==(const ReceiverStatus&) const = default;
+};
+
+struct ProblemHistory {
+  std::vector<ProblemRecord> records;     // by ascending `began_at`, then ID
+  std::vector<ReceiverStatus> receivers;  // by ascending receiver
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Records", &ProblemHistory::records),
+                      field(2, "Receivers", &ProblemHistory::receivers));
+  }
+};
+
+// Anti-entropy between managers. One whose hash differs afterwards replies with its own history.
+struct HistorySync {
+  uint64_t hash = 0;                           // of the sender's history
+  std::optional<ProblemHistory> history = {};  // if it has changed since the last message
+  bool is_reply = false;                       // it gets no reply
+
+  static constexpr auto fields() {
+    using S = HistorySync;
+    return field_list(field(1, "Hash", &S::hash), field(2, "History", &S::history),
+                      field(3, "Reply", &S::is_reply));
+  }
+};
+
+}  // namespace es::wire

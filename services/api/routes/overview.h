@@ -1,0 +1,16 @@
+#pragma once
+// The overview of the cluster, for its route and for the daemon's own use.
+
+#include "services/api/backends.h"
+#include "services/schema/overview.h"
+
+namespace es::api {
+
+// It has no readings and no problems. `with_tasks` adds the tasks of each node, and all bound
+// volumes. Pre: this node has tables.
+schema::Overview cluster_overview(const Backends& backends, bool with_tasks);
+
+// Pre: this node has tables.
+std::vector<schema::AlertOverview> alert_overviews(const Backends& backends);
+
+}  // namespace es::api

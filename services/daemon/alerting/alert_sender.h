@@ -1,0 +1,47 @@
+#pragma once
+// AlertSender: posts alerts and heartbeats. Each receiver has one request at a time, on a thread of
+// its own, so that one that hangs delays no other.
+
+#include <map>
+
+#include "core/base/backoff.h"
+#include "services/daemon/alerting/history_replica.h"
+#include "services/status/alert_request.h"
+
+namespace es::daemon {
+
+// Checks the URL, the headers and the template. Errors: kInvalid, without any of them.
+Status check_alert_receiver(const AlertReceiver& receiver);
+
+class AlertSender {
+ public:
+  // Both outlive this object.
+  AlertSender(const Resources& resources, HistoryReplica& replica)
+      : node_(resources), replica_(replica) {}
+
+  // Starts the requests that are due, and returns when the next retry or heartbeat is. `versions`:
+  // see status::versions_text().
+  Instant send_due(const AlertSettings& settings, const std::string& versions);
+  // Sends a message or a heartbeat now. Errors: kUnavailable with the reason.
+  void test(const AlertReceiver& receiver, const std::string& versions, Done<void> done);
+
+ private:
+  struct Channel {
+    bool is_busy = false;
+    Instant next_at = {};
+    Backoff backoff{seconds(5), minutes(1)};
+  };
+
+  status::AlertPost heartbeat(const AlertReceiver& receiver, const std::string& versions) const;
+  void send_alert(const AlertReceiver& receiver, const std::vector<wire::ProblemRecord>& records);
+  // Records the outcome in the history, and calls `done` before it publishes that.
+  void post(const AlertReceiver& receiver, Result<status::AlertPost> request, Done<void> done);
+
+  const Resources& node_;
+  HistoryReplica& replica_;
+  std::map<uint64_t, Channel> channels_;  // by receiver
+  bool is_silenced_ = false;
+  loop::Jobs jobs_{node_.post, kMaxAlertReceivers + 1};  // one is left for a test
+};
+
+}  // namespace es::daemon

@@ -1,0 +1,64 @@
+#include "services/daemon/alerting/history_replica.h"
+
+#include "core/wire/codec.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+
+namespace es::daemon {
+
+HistoryReplica::HistoryReplica(const Resources& resources)
+    : node_(resources),
+      path_(node_.settings.data_dir + kHistoryFile),
+      tracker_(crypto::OsRandom().next()) {
+  // Without the file, the problems that last are posted once more.
+  if (const auto bytes = os::read_file(path_, 256 << 10); bytes.ok()) {
+    if (const auto saved = wire::decode<wire::ProblemHistory>(*bytes); saved.ok())
+      tracker_.merge(*saved, node_.loop.now(), false);
+  }
+  saved_hash_ = tracker_.hash(true);
+}
+
+void HistoryReplica::publish() {
+  save();
+  const state::Tables* const tables = node_.member.tables();
+  if (tables == nullptr || node_.member.get()->node().feature_level() < 10) return;
+  wire::HistorySync sync{tracker_.hash()};
+  if (std::exchange(published_hash_, sync.hash) != sync.hash) sync.history = tracker_.history();
+  for (const NodeId other : node_.member.get()->other_live_nodes()) {
+    if (tables->node(other)->manager) send(other, sync);
+  }
+}
+
+void HistoryReplica::receive(NodeId from, const wire::HistorySync& sync) {
+  if (sync.history)
+    tracker_.merge(*sync.history, node_.loop.now(), node_.member.get()->node().leads());
+  save();
+  const uint64_t hash = tracker_.hash();
+  if (hash == sync.hash) return;
+  if (sync.is_reply)
+    published_hash_ = 0;
+  else
+    send(from, {hash, tracker_.history(), true});
+}
+
+// A message that is lost shows as a different hash in the next one.
+void HistoryReplica::send(NodeId to, const wire::HistorySync& sync) const {
+  static_cast<void>(node_.member.get()->driver().send_out_of_band(to, driver::Envelope{sync}).ok());
+}
+
+void HistoryReplica::save() {
+  const uint64_t hash = tracker_.hash(true);
+  if (writer_.count() > 0 || std::exchange(saved_hash_, hash) == hash) return;
+  writer_.start(
+      [path = path_, bytes = wire::encode(tracker_.history())](const loop::Job&) {
+        return os::write_file_atomically(path, bytes, 0600);
+      },
+      [this](const Status& written) {
+        if (!written.ok())
+          node_.log.warn("cannot save the history of problems", {{"error", written.error()}});
+        save();
+      });
+}
+
+}  // namespace es::daemon

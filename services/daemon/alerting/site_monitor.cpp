@@ -1,0 +1,172 @@
+#include "services/daemon/alerting/site_monitor.h"
+
+#include <algorithm>
+
+#include "core/alerting/cluster_events.h"
+#include "core/membership/lifecycle.h"
+#include "services/api/routes/overview.h"
+#include "services/status/problems.h"
+#include "services/status/readings.h"
+
+namespace es::daemon {
+
+namespace {
+
+// With receivers, and while something changes. An alert is at most this much and kPollTimeout late.
+constexpr Duration kShortPollInterval = seconds(5);
+constexpr Duration kIdlePollInterval = minutes(1);
+constexpr Duration kPollTimeout = milliseconds(1'400);  // as for `status`
+constexpr Duration kMinLeaderlessTime = seconds(3);     // above that of an election
+
+// A failover has its event. The copy that it has left behind is a problem of its own.
+bool repeats_an_event(const schema::Overview& overview, const schema::Problem& problem) {
+  return problem.kind == "failed-over" &&
+         std::ranges::none_of(overview.volumes, [&](const schema::VolumeOverview& volume) {
+           return volume.name == problem.name && volume.is_set_aside;
+         });
+}
+
+alerting::Observation observation_of(const schema::Overview& overview, Instant now) {
+  alerting::Observation observation{now, overview.self.time, {}};
+  const std::string viewpoint = overview.stale_s ? "as " + overview.self.name + " sees it, " : "";
+  for (const schema::Problem& one : *overview.problems) {
+    if (repeats_an_event(overview, one)) continue;
+    const bool is_error = one.severity == schema::Severity::kError;
+    observation.problems.push_back(
+        {0, is_error ? wire::RecordLevel::kError : wire::RecordLevel::kWarning, one.kind,
+         one.object, one.name, viewpoint + one.cause, one.command});
+  }
+  // Without a quorum, the tables cannot show that a problem has ended.
+  observation.is_hidden = [&overview](const wire::ProblemRecord& record) {
+    return overview.stale_s ||
+           std::ranges::any_of(overview.nodes, [&](const schema::NodeOverview& node) {
+             return record.object == "node" && record.name == node.name && !node.readings;
+           });
+  };
+  return observation;
+}
+
+}  // namespace
+
+SiteMonitor::SiteMonitor(const Resources& resources, const api::Backends& backends)
+    : node_(resources),
+      backends_(backends),
+      polled_at_(node_.loop.now() - kShortPollInterval),
+      subscription_(node_.member.watch(
+          [this](const api::Notification& notification) { on_notification(notification); })) {
+  node_.member.on_history = [this](NodeId from, const wire::HistorySync& sync) {
+    if (Session* const current = session()) current->replica.receive(from, sync);
+  };
+  poll_at(node_.loop.now());
+}
+
+SiteMonitor::Session* SiteMonitor::session() {
+  const state::Tables* const tables = node_.member.tables();
+  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  if (!cluster)
+    session_.reset();
+  else if (!session_ || session_->cluster != cluster->id)
+    session_.emplace(node_, cluster->id);
+  return session_ ? &*session_ : nullptr;
+}
+
+void SiteMonitor::poll_at(Instant time) {
+  next_poll_at_ = earlier(next_poll_at_, time);
+  if (!is_polling_) timer_.at(next_poll_at_);
+}
+
+void SiteMonitor::on_notification(const api::Notification& notification) {
+  if (std::holds_alternative<api::ContainerNotification>(notification)) return;
+  poll_at(polled_at_ + kShortPollInterval);
+  const auto* change = std::get_if<state::Event>(&notification);
+  const Member* const member = node_.member.get();
+  if (change == nullptr || !session_ || !*session_->is_live || member == nullptr ||
+      !member->node().leads())
+    return;
+  auto event = alerting::event_of(*change, [this](NodeId id) { return node_.member.liveness(id); });
+  if (!event) return;
+  session_->replica.tracker().add_event(std::move(*event), node_.member.tables()->cluster()->alerts,
+                                        backends_.system.now());
+  poll_at(node_.loop.now());
+}
+
+void SiteMonitor::poll() {
+  next_poll_at_ = kNever;
+  Session* const current = session();
+  if (current == nullptr) return;
+  const Instant now = node_.loop.now();
+  const node::LocalNode& local = node_.member.get()->node();
+  if (local.leader() && !*current->is_live)
+    node_.member.barrier(
+        [is_live = current->is_live](const Status& passed) { *is_live |= passed.ok(); });
+  if (local.leader() && !local.leads()) return;
+  if (!local.leads() && node_.member.time_without_leader() < kMinLeaderlessTime)
+    return poll_at(now + milliseconds(500));
+  is_polling_ = true;
+  polled_at_ = now;
+  node_.member.collect_readings(false, kPollTimeout,
+                                [this, now](Result<wire::ReadingsByNode> others) {
+                                  is_polling_ = false;
+                                  if (others.ok()) return on_readings(now, *others);
+                                  poll_at(now + kShortPollInterval);
+                                });
+}
+
+void SiteMonitor::on_readings(Instant asked_at, const wire::ReadingsByNode& others) {
+  poll_at(asked_at + kIdlePollInterval);
+  Session* const current = session();
+  if (current == nullptr) return;
+  const node::LocalNode& local = node_.member.get()->node();
+  const state::Tables& tables = *node_.member.tables();
+  const NodeId self = local.membership().node;
+  if (!local.leads()) {
+    poll_at(asked_at + kShortPollInterval);
+    const bool defers = std::ranges::any_of(others, [&](const auto& one) {
+      const auto other = tables.node(one.first);
+      return one.first < self && other && other->manager && one.second.error.empty();
+    });
+    if (defers || node_.member.time_without_leader() < kMinLeaderlessTime) return;
+  }
+  schema::Overview overview = api::cluster_overview(backends_, false);
+  if (!local.leads()) overview.stale_s = node_.member.time_without_leader().ms() / 1'000;
+  status::Readings readings{{self.to_string(), backends_.host.readings(false)}};
+  for (const auto& [id, one] : others) readings.emplace(id.to_string(), one);
+  status::add_readings(overview, readings);
+  status::find_problems(overview);
+
+  const auto cluster = tables.cluster();
+  alerting::ProblemTracker& tracker = current->replica.tracker();
+  tracker.observe(observation_of(overview, asked_at), cluster->alerts);
+  current->replica.publish();
+  poll_at(tracker.next_deadline(cluster->alerts, asked_at));
+  poll_at(current->sender.send_due(cluster->alerts, status::versions_text(overview)));
+  if (!cluster->alerts.receivers.empty() || tracker.is_changing())
+    poll_at(asked_at + kShortPollInterval);
+}
+
+const wire::ProblemHistory& SiteMonitor::problem_history() const {
+  static const wire::ProblemHistory kEmpty;
+  return session_ ? session_->replica.tracker().history() : kEmpty;
+}
+
+void SiteMonitor::test_receiver(const AlertReceiver& receiver, Done<void> done) {
+  Session* const current = session();
+  if (current == nullptr) return done(membership::not_in_swarm());
+  current->sender.test(receiver, status::versions_text(api::cluster_overview(backends_, false)),
+                       std::move(done));
+}
+
+void SiteMonitor::read_history(NodeId node, Done<wire::ReadingsHistory> done) {
+  Member* const member = node_.member.get();
+  if (member == nullptr) return done(membership::not_in_swarm());
+  if (node == member->node().membership().node) return done(member->recorder().history());
+  if (node_.member.tables() == nullptr) return done(unavailable("only a manager asks other nodes"));
+  member->readings().collect_history(
+      node, kPollTimeout, [done = std::move(done)](Result<wire::ReadingsByNode> replies) {
+        if (!replies.ok()) return done(replies.error());
+        if (replies->empty()) return done(unavailable("the node does not answer"));
+        done(replies->begin()->second.history.value_or(wire::ReadingsHistory()));
+      });
+}
+
+}  // namespace es::daemon

@@ -1,0 +1,55 @@
+#pragma once
+// SiteMonitor: finds the problems of `status` while nobody asks, for their history and for alerts
+// (docs/decisions/0068). It polls on the leader, and on managers that have none.
+
+#include <memory>
+#include <optional>
+
+#include "services/api/backends.h"
+#include "services/daemon/alerting/alert_sender.h"
+
+namespace es::daemon {
+
+class SiteMonitor final : public api::MonitorBackend {
+ public:
+  // Both outlive this object. `backends` is not used before the loop runs.
+  SiteMonitor(const Resources& resources, const api::Backends& backends);
+
+  const wire::ProblemHistory& problem_history() const override;
+  Status check_receiver(const AlertReceiver& receiver) const override {
+    return check_alert_receiver(receiver);
+  }
+  void test_receiver(const AlertReceiver& receiver, Done<void> done) override;
+  void read_history(NodeId node, Done<wire::ReadingsHistory> done) override;
+
+ private:
+  // What exists while this node is a manager of one cluster.
+  struct Session {
+    Session(const Resources& resources, ClusterId id)
+        : cluster(id), replica(resources), sender(resources, replica) {}
+
+    const ClusterId cluster;
+    HistoryReplica replica;
+    AlertSender sender;
+    // Until a barrier has passed, the changes of the tables are replayed ones.
+    std::shared_ptr<bool> is_live = std::make_shared<bool>(false);
+  };
+
+  // Begins or ends the session as needed. Null unless this node is a manager that has its tables.
+  Session* session();
+  void on_notification(const api::Notification& notification);
+  void poll();
+  void on_readings(Instant asked_at, const wire::ReadingsByNode& others);
+  void poll_at(Instant time);
+
+  const Resources& node_;
+  const api::Backends& backends_;
+  std::optional<Session> session_;
+  Instant polled_at_;
+  Instant next_poll_at_ = kNever;
+  bool is_polling_ = false;
+  loop::Timer timer_{node_.loop, [this] { poll(); }};
+  std::unique_ptr<api::Subscription> subscription_;
+};
+
+}  // namespace es::daemon

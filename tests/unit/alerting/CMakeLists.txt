@@ -1,0 +1,1 @@
+es_unit_test(alerting LIBS es_alerting)

@@ -1,0 +1,220 @@
+#include "core/alerting/problem_tracker.h"
+
+#include <map>
+#include <set>
+
+#include "core/base/text.h"
+#include "core/wire/codec.h"
+#include "doctest/doctest.h"
+
+namespace es::alerting::problem_tracker_test {
+namespace {
+
+using wire::ProblemRecord;
+using wire::RecordLevel;
+
+constexpr WallTime kStart{hours(500'000).ns};
+
+// "a" is the error node-down of node a; "a?" is a warning, and "a~" the kind node-silent.
+ProblemRecord problem(std::string_view word) {
+  const std::string name(word.substr(0, word.find_first_of("?~")));
+  return {0,
+          word.ends_with('?') ? RecordLevel::kWarning : RecordLevel::kError,
+          word.ends_with('~') ? "node-silent" : "node-down",
+          "node",
+          name,
+          "down",
+          ""};
+}
+
+// Three managers with one receiver. The sender observes every 5 s, and publishes its history.
+struct Site {
+  std::vector<ProblemTracker> managers{ProblemTracker(1), ProblemTracker(2), ProblemTracker(3)};
+  AlertSettings settings{{{1, "team", "site", "https://example.com"}}, 1, {}, {}};
+  size_t sender = 0;
+  int64_t now_s = 0;
+  bool has_uplink = true;
+  bool has_quorum = true;
+  std::set<size_t> isolated;
+  std::vector<std::string> messages;  // "120 +a +b": when, and what began (+) or ended (-)
+
+  Instant now() const { return {seconds(now_s).ns}; }
+
+  void publish() {
+    for (size_t other = 0; other < managers.size(); ++other) {
+      if (other == sender || isolated.contains(other) || isolated.contains(sender)) continue;
+      managers[other].merge(managers[sender].history(), now(), false);
+      managers[sender].merge(managers[other].history(), now(), true);
+      CHECK(managers[other].hash() == managers[sender].hash());
+    }
+  }
+
+  void run(int64_t length_s, const std::string& problems) {
+    for (const int64_t end_s = now_s + length_s; now_s < end_s; now_s += 5) {
+      Observation observation{
+          now(), kStart + seconds(now_s), {}, [&](auto&) { return !has_quorum; }};
+      for (const std::string_view word : split_nonempty(problems, ' '))
+        observation.problems.push_back(problem(word));
+      ProblemTracker& tracker = managers[sender];
+      tracker.observe(observation, settings);
+      publish();
+      const std::vector<ProblemRecord> told = tracker.pending(settings.receivers[0]);
+      if (told.empty() || !has_uplink) continue;
+      std::set<std::string> words;
+      for (const ProblemRecord& one : told) words.insert((one.ended_at ? "-" : "+") + one.name);
+      messages.push_back(std::to_string(now_s) + " " +
+                         joined_with({words.begin(), words.end()}, " "));
+      tracker.confirm(1, told);
+      publish();
+    }
+  }
+
+  std::string sent() const { return joined_with(messages, "; "); }
+};
+
+TEST_CASE("what is posted, and when") {
+  struct Case {
+    const char* what;
+    std::vector<std::pair<int64_t, const char*>> phases;  // their length, and their problems
+    const char* messages;
+  };
+  for (const Case& one : std::vector<Case>{
+           {"once, and again at its end", {{600, "a"}, {60, ""}}, "120 +a; 610 -a"},
+           {"not a short problem", {{115, "a"}, {600, ""}}, ""},
+           {"the stages of one fault count together", {{60, "a~"}, {300, "a"}}, "120 +a"},
+           {"those that begin together share a message, also at their end",
+            {{25, "a"}, {300, "a b"}, {5, "b"}, {60, ""}},
+            "120 +a +b; 335 -a -b"},
+           {"a later one has its own", {{60, "a"}, {300, "a b"}}, "120 +a; 180 +b"},
+           {"a short gap does not end it", {{200, "a"}, {5, ""}, {200, "a"}}, "120 +a"},
+           {"a warning that becomes an error is posted again",
+            {{200, "a?"}, {200, "a"}, {60, ""}},
+            "120 +a; 320 +a; 410 -a"},
+           {"an error that becomes a warning is not", {{200, "a"}, {400, "a?"}}, "120 +a"}}) {
+    CAPTURE(one.what);
+    Site site;
+    for (const auto& [length_s, problems] : one.phases) site.run(length_s, problems);
+    CHECK(site.sent() == one.messages);
+  }
+}
+
+TEST_CASE("a problem that comes and goes for a day is posted a few times") {
+  Site site;
+  while (site.now_s < 24 * 3'600) {
+    site.run(180, "a");
+    site.run(120, "");
+  }
+  CHECK(site.messages.size() == 5);
+  site.run(3'600, "");
+  CHECK(site.messages.size() == 6);
+  CHECK(site.messages.back().ends_with("-a"));
+}
+
+TEST_CASE("a new leader goes on where the last one has stopped") {
+  Site site;
+  site.run(200, "a");
+  site.run(60, "a b");
+  site.sender = 1;
+  site.run(200, "a b");
+  site.sender = 2;
+  site.run(60, "");
+  CHECK(site.sent() == "120 +a; 325 +b; 470 -a -b");
+}
+
+TEST_CASE("after an outage of the uplink, one message has what came and went") {
+  Site site;
+  site.run(200, "a");
+  site.has_uplink = false;
+  site.run(200, "b");
+  site.run(200, "c");
+  site.has_uplink = true;
+  site.run(60, "c");
+  CHECK(site.sent() == "120 +a; 600 +c -a -b");
+}
+
+TEST_CASE("without a quorum, nothing ends; two sides of a partition join their records") {
+  Site site;
+  site.isolated = {1};
+  site.run(200, "a");
+  site.sender = 1;
+  site.has_quorum = site.has_uplink = false;
+  site.run(200, "a");
+  site.run(200, "");
+  site.isolated.clear();
+  site.sender = 0;
+  site.has_quorum = site.has_uplink = true;
+  site.run(200, "a");
+  CHECK(site.sent() == "120 +a");
+  CHECK(site.managers[1].history().records.size() == 1);
+}
+
+TEST_CASE("a silence holds back problems until it ends, and drops events") {
+  Site site;
+  site.settings.silenced_at = kStart;
+  site.settings.silence = minutes(10);
+  site.managers[0].add_event({0, RecordLevel::kEvent, "failover", "volume", "e", "", ""},
+                             site.settings, kStart);
+  site.run(300, "a b");
+  site.run(400, "b");
+  site.managers[0].add_event({0, RecordLevel::kEvent, "failover", "volume", "f", "", ""},
+                             site.settings, kStart + seconds(site.now_s));
+  site.run(5, "b");
+  CHECK(site.sent() == "600 +b; 700 -f");
+  CHECK(site.settings.silence_left(kStart + hours(-1)) == Duration{});  // the clock was set back
+}
+
+TEST_CASE("the history is bounded, and a flood does not displace what is still to be posted") {
+  Site site;
+  site.has_uplink = false;
+  site.run(200, "a");
+  const std::string filler(1'000, 'x');
+  for (int i = 0; i < 300; ++i) site.run(10, std::to_string(i) + filler);
+  site.has_uplink = true;
+  site.run(60, "");
+  CHECK(site.sent() == "3200 -a");
+  wire::ProblemHistory largest = site.managers[0].history();
+  CHECK(largest.records.size() == wire::kMaxProblemRecords);
+  for (ProblemRecord& record : largest.records) {
+    record.cause.resize(wire::kMaxProblemTextBytes + 3, 'x');
+    record.command.resize(wire::kMaxProblemTextBytes / 2 + 3, 'x');
+    record.deliveries.resize(wire::kMaxDeliveries, {1'000, wire::DeliveryState::kFinished});
+  }
+  largest.receivers.resize(wire::kMaxDeliveries,
+                           {1, 1, std::string(wire::kMaxProblemTextBytes, 'x')});
+  CHECK(wire::encoded_size(largest) < 127 << 10);
+}
+
+TEST_CASE("under random faults, each lasting problem is posted once, and so is its end") {
+  for (uint64_t seed = 0; seed < 50; ++seed) {
+    CAPTURE(seed);
+    Prng prng(seed);
+    Site site;
+    std::map<std::string, int64_t> begun_s;
+    std::set<std::string> lasting;
+    for (int step = 0; step < 60; ++step) {
+      if (prng.chance(1, 2)) begun_s["n" + std::to_string(step)] = site.now_s;
+      if (prng.chance(1, 2) && !begun_s.empty()) begun_s.erase(begun_s.begin());
+      site.sender = prng.below(3);
+      site.has_uplink = prng.chance(2, 3);
+      std::string problems;
+      for (const auto& [name, since_s] : begun_s) problems += name + " ";
+      site.run(10 + 5 * static_cast<int64_t>(prng.below(20)), problems);
+      for (const auto& [name, since_s] : begun_s) {
+        if (site.now_s - since_s > 130) lasting.insert(name);
+      }
+    }
+    site.has_uplink = true;
+    site.run(60, "");
+    std::multiset<std::string> words;
+    for (const std::string& message : site.messages) {
+      for (const std::string_view word : split_nonempty(message, ' ')) words.emplace(word);
+    }
+    for (const std::string& name : lasting) {
+      CHECK(words.count("+" + name) <= 1);
+      CHECK(words.count("-" + name) == 1);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace es::alerting::problem_tracker_test
