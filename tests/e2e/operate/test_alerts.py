@@ -73,6 +73,7 @@ def test_power_cut(lab, hooks, role):
     wait_quiet(lab)
     board = lab.leader() if role == "leader" else lab["w1"]
     cut_at = time.monotonic()
+    lab.lan.unplug(board.port)  # so that the kernel closes none of its connections
     board.power_off()
     lateness_s = hooks.wait_for(TEAM, f"ERROR node {board.name}: ", cut_at).at - cut_at - DELAY_S
     print(f"the {role}'s alert came {lateness_s:.1f} s after the set time")

@@ -3,10 +3,12 @@
 ES_SCREENSHOTS names a directory for pictures of the page.
 """
 import contextlib
+import json
 import os
 import re
 import shutil
 import subprocess
+import time
 import urllib.parse
 
 import pytest
@@ -108,6 +110,27 @@ def test_cluster(page):
     assert len(files) == 4 and sum(files) <= 300_000
 
 
+def test_ports_memory_and_volumes(lab, page):
+    manager = lab["m1"]
+    manager.es("service", "create", "-d", "--name", "db", "--publish", "8080:80", "--publish", "53:53/udp",
+               "--constraint", "node.hostname==m1", "--mount", "source=data,target=/data,volume-label=edgeswarm.volume.mirror=1m", *SLEEPER)
+    page.wait_text("#services", "of 64 MiB reserved")
+    page.wait_text(".ports", "53/udp")
+    assert page.evaluate("[...document.querySelectorAll('.ports a')].map(one => one.href)") == [f"http://{manager.ip}:8080/"]
+    page.wait_text("#volumes", "s old")
+    keep_picture(page, "volumes")
+    manager.es("service", "rm", "db")
+
+
+def test_plots_are_filled_at_the_start(lab):
+    """The boards have samples from before the command was started."""
+    started_ms = time.time() * 1000
+    with contextlib.closing(Dashboard(lab["m2"])) as second:
+        response = subprocess.check_output([*second.enter, "curl", "-s", "--noproxy", "*", second.url + "status"])
+    earlier = [sample["Nodes"] for sample in json.loads(response)["History"] if sample["Time"] < started_ms]
+    assert len(earlier[-1]) == 4 and all(0 < values[1] < 100 for values in earlier[-1].values())
+
+
 def test_logs_by_keyboard(page, dashboard):
     """Tab and Enter open live logs. A stream ends with its reader, even if the service is quiet."""
     for service, line in (("web", MARKUP), ("quiet", "begun")):
@@ -146,8 +169,10 @@ def test_board_dies_and_returns(lab, page):
     assert "Down" in page.text(".node.error") and "problem" in page.evaluate("document.title")
     page.wait_text("#events", "→ down")
     keep_picture(page, "board-down")
+    wait_for("the outage in the history", lambda: "node w1: " in lab["m1"].es("status", "--since", "1h"))
     lab["w1"].power_on()
     page.wait_text("#summary", "4 of 4 nodes ready")
+    page.wait_text("#past", "w1: ")
     page.wait_text("#problems", "w1: down", is_shown=False)
 
 

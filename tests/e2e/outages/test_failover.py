@@ -78,6 +78,7 @@ def test_power_cut(lab):
     print(f"it answered after {outage_s:.1f} s, and lacks {loss_s:.1f} s")
     check_integrity(mirror)
     assert f"failed over to {mirror.name}" in " ".join(third.call("status").stdout.split())
+    assert [one["Name"] for one in third.get("/edgeswarm/v1/history") if one["Kind"] == "failover"] == ["db"]
     owner.power_on()
     wait_for("the old copy", lambda: "copy from before a failover" in " ".join(third.call("status").stdout.split()), 90, 0.5)
     assert wait_until_armed(lab)[0] is mirror
