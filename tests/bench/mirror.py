@@ -23,7 +23,8 @@ def limit_cache(board, name):
     """The daemon and its tasks then find a quarter of the database in memory."""
     directory = f"/sys/fs/cgroup/memory/{name}" if os.path.isdir("/sys/fs/cgroup/memory") else f"/sys/fs/cgroup/{name}"
     os.mkdir(directory)
-    for file, value in (("memory.max" if "/memory/" not in directory else "memory.limit_in_bytes", CACHE_BYTES), ("cgroup.procs", board.pid)):
+    limit = "memory.limit_in_bytes" if "/memory/" in directory else "memory.max"
+    for file, value in ((limit, CACHE_BYTES), ("cgroup.procs", board.pid)):
         with open(f"{directory}/{file}", "w") as setting:
             setting.write(str(value))
     return directory

@@ -40,8 +40,8 @@ def check_integrity(board):
 
 
 def _run_client(board, program, *args, timeout=10, machine=None):
-    command = (machine or board.lab.lan.machine).inside(f"{CACHE}/examples{POSTGRES}/bin/{program}", "-h", board.ip, "-U", "postgres", *args,
-                                           new_process_tree=False)
+    command = (machine or board.lab.lan.machine).inside(
+        f"{CACHE}/examples{POSTGRES}/bin/{program}", "-h", board.ip, "-U", "postgres", *args, new_process_tree=False)
     environment = {"PATH": os.environ["PATH"], "LD_LIBRARY_PATH": library_path(), "PGPASSWORD": PASSWORD, "PGCONNECT_TIMEOUT": "3"}
     try:
         result = subprocess.run(command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,

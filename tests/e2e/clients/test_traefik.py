@@ -63,7 +63,7 @@ def fetch(host):
 
 def wait_for_route(lab, host):
     def has_both_tasks():
-        assert lab.lan.machine.in_network(lambda: {fetch( host) for _ in range(4)}) == {"app-1", "app-2"}
+        assert lab.lan.machine.in_network(lambda: {fetch(host) for _ in range(4)}) == {"app-1", "app-2"}
         return True
     wait_for(f"both tasks at {host}", has_both_tasks, 60, 0.5)
 
@@ -82,7 +82,7 @@ def no_failed_request(lab):
 
     def send():
         while not is_over.wait(0.02) or responses.total() < REQUESTS:
-            responses[fetch( "app.example")] += 1
+            responses[fetch("app.example")] += 1
     with ThreadPoolExecutor(1) as thread:
         sent = thread.submit(lab.lan.machine.in_network, send)
         try:
