@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "core/base/hash.h"
 #include "core/base/id.h"
 #include "core/base/time.h"
+#include "core/model/backup_schedule.h"
 #include "core/model/feature_level.h"
 #include "core/model/ipv4.h"
 #include "core/model/meta.h"
@@ -129,6 +131,7 @@ struct Cluster {
   std::string restored_from = {};
   bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
   Upgrade upgrade = {};
+  std::optional<BackupSchedule> backup = {};
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -150,7 +153,8 @@ struct Cluster {
         field(25, "UnlockKey", &C::unlock_key), field(26, "OtherCA", &C::other_ca),
         field(27, "IsRotatingCA", &C::is_rotating_ca), field(30, "Upgrade", &C::upgrade),
         field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring),
-        field(42, "RestoredFrom", &C::restored_from, since(10)));
+        field(42, "RestoredFrom", &C::restored_from, since(10)),
+        field(52, "Backup", &C::backup, since(10)));
   }
   bool operator==(const Cluster&) const = default;
 };

@@ -26,6 +26,8 @@ Status read_crons(std::string_view text, std::vector<Cron>& crons) {
   return {};
 }
 
+}  // namespace
+
 Status read_schedule_label(std::string_view name, std::string_view value, JobSchedule& schedule) {
   if (name == kScheduleLabel) return read_crons(value, schedule.crons);
   if (name == kScheduleTimeZoneLabel) {
@@ -39,8 +41,6 @@ Status read_schedule_label(std::string_view name, std::string_view value, JobSch
   }
   return {};
 }
-
-}  // namespace
 
 std::optional<WallTime> JobSchedule::next(WallTime after) const {
   std::optional<WallTime> first;

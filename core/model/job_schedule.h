@@ -42,6 +42,8 @@ struct JobSchedule {
   std::optional<WallTime> latest(WallTime at) const;
 };
 
+// Stores the value of one of the labels above in `schedule`. Errors: kInvalid.
+Status read_schedule_label(std::string_view name, std::string_view value, JobSchedule& schedule);
 // Checks the value of one of the labels above. Errors: kInvalid.
 Status check_schedule_label(std::string_view name, std::string_view value);
 

@@ -13,6 +13,7 @@
 #include "core/base/id.h"
 #include "core/model/upgrade.h"
 #include "core/model/volume_mirror.h"
+#include "core/wire/backup_stream.h"
 #include "core/wire/log_stream.h"
 
 namespace es::wire {
@@ -56,8 +57,8 @@ struct BackupAccess {
 
 // What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
 // ID of a mirror, which only a PassStream may name, a pass to that mirror.
-using StreamTarget =
-    std::variant<TaskAccess, VolumeAccess, BackupAccess, UpgradeOrder, LogRequest, VolumeMirrorId>;
+using StreamTarget = std::variant<TaskAccess, VolumeAccess, BackupAccess, UpgradeOrder, LogRequest,
+                                  VolumeMirrorId, BackupDestination>;
 
 // A segment with nothing set is a keepalive; the node's first one accepts the stream.
 struct StreamSegment {

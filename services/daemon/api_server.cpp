@@ -21,6 +21,8 @@ ApiServer::ApiServer(const Resources& resources, api::MembershipBackend& members
                                        Done<os::FileHandle> done) {
     if (const auto* order = std::get_if<UpgradeOrder>(&target))
       return done(node_.upgrader.accept(*order));
+    if (const auto* destination = std::get_if<wire::BackupDestination>(&target))
+      return done(backups_.accept(*destination));
     remote_.connect(from, target, std::move(done));
   };
 }

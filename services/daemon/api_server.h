@@ -9,6 +9,7 @@
 #include "services/api/docker_api.h"
 #include "services/container_api/container_api.h"
 #include "services/daemon/backends/backends.h"
+#include "services/daemon/backup/backup_receiver.h"
 #include "services/daemon/host/docker_link.h"
 #include "services/daemon/metrics_server.h"
 #include "services/daemon/streams/remote_access.h"
@@ -40,6 +41,7 @@ class ApiServer {
   LocalStorage storage_{node_};
   api::DockerApi api_;
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
+  BackupReceiver backups_{node_};
   MetricsServer metrics_server_;
   std::unique_ptr<http::Server> server_;
   // With its own limit of connections, so that tasks cannot lock the operator out.

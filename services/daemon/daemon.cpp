@@ -59,6 +59,7 @@ Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Lo
   resources_.emplace(Resources{loop, settings_, post_, log, data_, *host_, member_, *images_,
                                *image_distribution_, *containers_, *upgrader_});
   upgrade_sender_.emplace(*resources_);
+  backup_runner_.emplace(*resources_);
   return {};
 }
 

@@ -8,6 +8,7 @@
 
 #include "platform/linux/loop/mailbox.h"
 #include "services/daemon/api_server.h"
+#include "services/daemon/backup/backup_runner.h"
 #include "services/daemon/host/watchdog.h"
 #include "services/daemon/membership/enrollment.h"
 #include "services/daemon/membership/membership_steps.h"
@@ -52,6 +53,7 @@ class Daemon {
   std::optional<Upgrader> upgrader_;
   std::optional<Resources> resources_;
   std::optional<UpgradeSender> upgrade_sender_;
+  std::optional<BackupRunner> backup_runner_;
   std::optional<MembershipController> membership_;
   std::optional<ApiServer> api_;
   // Its destructor stops the member, which fails the API's waiting requests; these use `api_`

@@ -1,8 +1,11 @@
 // The edgeswarm program: the daemon, and the command line that controls it.
 
+#include "core/wire/backup_stream.h"
 #include "platform/linux/crypto/self_test.h"
 #include "services/cli/args/settings_flags.h"
+#include "services/cli/backup/scheduled_run.h"
 #include "services/cli/cli.h"
+#include "services/daemon/host/memory_lock.h"
 #include "services/daemon/run.h"
 
 extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
@@ -25,4 +28,11 @@ constexpr es::cli::Command kDaemon{
 
 }  // namespace
 
-int main(int argc, char** argv) { return es::cli::run(argc, argv, kDaemon); }
+int main(int argc, char** argv) {
+  if (argc == 1 && argv[0] == es::wire::kBackupProcessName) {
+    // If this fails, the daemon has already warned of it.
+    static_cast<void>(es::daemon::lock_memory().ok());
+    return es::cli::backup::run_scheduled_backup();
+  }
+  return es::cli::run(argc, argv, kDaemon);
+}

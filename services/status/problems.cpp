@@ -132,6 +132,20 @@ void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
                  "edgeswarm node ls");
 }
 
+void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {
+  const Findings cluster(all, "cluster", "");
+  const std::string what = "the backup to " + backup.directory + " on " + backup.node;
+  if (!backup.error.empty())
+    cluster.error("backup-failed", what + " has failed: " + backup.error, "edgeswarm backup run");
+  if (!backup.has_clock)
+    cluster.error("backup-overdue", what + " is not made, because the manager's clock is not set",
+                  "on the managers: timedatectl");
+  else if (backup.overdue_s)
+    cluster.error("backup-overdue",
+                  what + " was due " + age_text(seconds(*backup.overdue_s)) + " ago",
+                  "on the leader: timedatectl; journalctl -u edgeswarm");
+}
+
 // Returns false if the node is not ready.
 bool check_liveness(const NodeOverview& node, const Findings& found) {
   const std::string detail = with_colon(node.message);
@@ -415,6 +429,7 @@ void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
+  if (overview.backup) check_backup(*overview.backup, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);

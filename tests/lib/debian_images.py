@@ -51,15 +51,20 @@ def library_path():
     return ":".join(f"{root}{prefix}/lib/{os.uname().machine}-linux-gnu" for prefix in ("", "/usr"))
 
 
+def libraries_of(programs):
+    """The paths of the shared libraries that the programs need, with the loader."""
+    needed = subprocess.run(["ldd", *programs], env={**os.environ, "LD_LIBRARY_PATH": library_path()},
+                            capture_output=True, text=True, check=False).stdout
+    return re.findall(r"(/\S+) \(0x", needed)
+
+
 def with_libraries(paths):
     """For each path in the image, where the file is on this machine."""
     root = os.path.realpath(f"{CACHE}/examples")
     assert os.path.isdir(root), "the programs of the examples are missing; run ./dev tools e2e"
     elsewhere = {"/usr/bin/prometheus": shutil.which("prometheus"), "/usr/bin/redis-server": f"{root}/usr/bin/redis-check-rdb"}
     files = {path: elsewhere.get(path, root + path) for path in paths}
-    needed = subprocess.run(["ldd", *files.values()], env={**os.environ, "LD_LIBRARY_PATH": library_path()},
-                            capture_output=True, text=True, check=False).stdout
-    return files | {path.removeprefix(root): path for path in re.findall(r"(/\S+) \(0x", needed)}
+    return files | {path.removeprefix(root): path for path in libraries_of(files.values())}
 
 
 def make_image(lab, name):

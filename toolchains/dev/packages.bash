@@ -159,6 +159,7 @@ fetch_e2e_tools() {
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
   fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"
+  [[ -x $EDGESWARM_CACHE/bin/rclone ]] || fetch_from_package rclone usr/bin/rclone "$EDGESWARM_CACHE/bin" || warn "cannot fetch rclone"
   fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"

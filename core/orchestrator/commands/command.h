@@ -14,6 +14,7 @@
 #include "core/model/network.h"
 #include "core/model/node.h"
 #include "core/model/service.h"
+#include "core/orchestrator/commands/backup_commands.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
 
@@ -276,12 +277,14 @@ struct RecordRelease {
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, CreateSample>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, SetBackupSchedule,
+                 RequestBackup, RecordBackup, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, SetBackupSchedule,
+                 RequestBackup, RecordBackup>;
 #endif
 
 using Command =

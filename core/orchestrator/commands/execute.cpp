@@ -340,6 +340,21 @@ Outcome run(const RestoreVolume& command, Draft& draft, const CommandContext&) {
   return restore_volume(command, draft);
 }
 
+Outcome run(const SetBackupSchedule& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(set_backup_schedule(command, draft, context));
+  return CommandResult();
+}
+
+Outcome run(const RequestBackup&, Draft& draft, const CommandContext& context) {
+  ES_CHECK(request_backup(draft, context));
+  return CommandResult();
+}
+
+Outcome run(const RecordBackup& command, Draft& draft, const CommandContext& context) {
+  record_backup(command, draft, context);
+  return CommandResult();
+}
+
 Outcome run(const FinishRestore&, Draft& draft, const CommandContext&) {
   return finish_restore(draft);
 }

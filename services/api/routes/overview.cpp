@@ -9,6 +9,7 @@
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
+#include "services/api/routes/backup_schedule.h"
 #include "services/api/routes/routes.h"
 #include "services/api/routes/upgrade.h"
 #include "services/api/views.h"
@@ -91,6 +92,7 @@ void show_overview(const CallPtr& call) {
     out.is_restoring = cluster->is_restoring;
   }
   out.upgrade = upgrade_overview(*call);
+  out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(*call, *node, out.self.id));
   for (const auto& [id, service] : tables.rows<Service>())

@@ -25,6 +25,7 @@ std::span<const Route> loaded_image_routes();
 std::span<const Route> edgeswarm_routes();
 std::span<const Route> task_stream_routes();
 std::span<const Route> backup_routes();
+std::span<const Route> backup_schedule_routes();
 std::span<const Route> overview_routes();
 std::span<const Route> upgrade_routes();
 std::span<const Route> unsupported_routes();

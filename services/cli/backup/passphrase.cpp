@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "core/model/backup_schedule.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/terminal.h"
 

@@ -9,9 +9,6 @@
 
 namespace es::cli::backup {
 
-// For a new backup. It holds all secrets of the cluster, and whoever has it can guess offline.
-constexpr size_t kMinPassphraseBytes = 12;
-
 // Declares --key-file. `path` must outlive the parsing.
 void declare_key_file(Syntax& syntax, std::string& path);
 

@@ -114,6 +114,8 @@ Result<int> backup_create(Call& call);
 Result<int> backup_extract(Call& call);
 Result<int> backup_inspect(Call& call);
 Result<int> backup_restore(Call& call);
+Result<int> backup_run(Call& call);
+Result<int> backup_schedule(Call& call);
 
 Result<int> context_create(Call& call);
 Result<int> context_update(Call& call);

@@ -1,0 +1,21 @@
+# Copies the files of `edgeswarm backup schedule` off the site (docs/guide/backup.md). It needs the secret rclone.conf with a
+# remote named offsite, and BACKUP_NODE and BACKUP_DIR as in the schedule. To run it now:
+#   edgeswarm service run offsite_copy
+jobs:
+  copy:
+    image: rclone/rclone:1
+    # Not `sync`: without its disk the directory is empty, and sync would delete the copies, too.
+    entrypoint: [rclone, copy, --config, /run/secrets/rclone.conf, --include, "/edgeswarm-*.backup", --immutable, --verbose]
+    command: [/backups, "offsite:${REMOTE_DIR:-edgeswarm}"]
+    secrets: [rclone.conf]
+    volumes: ["${BACKUP_DIR:?set it to the directory of the backups}:/backups:ro"]
+    triggers:
+      schedule:
+        - cron: "0 5 * * *"
+    deploy:
+      placement:
+        constraints: ["node.hostname == ${BACKUP_NODE:?set it to the board that has the backups}"]
+
+secrets:
+  rclone.conf:
+    external: true

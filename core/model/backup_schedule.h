@@ -1,0 +1,98 @@
+#pragma once
+// BackupSchedule: when the leader makes a backup, where it goes, and how the last one ended
+// (docs/decisions/0069-scheduled-backups.md).
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/base/result.h"
+#include "core/base/time.h"
+
+namespace es {
+
+// For a new backup. It holds all secrets of the cluster, and whoever has it can guess offline.
+constexpr size_t kMinPassphraseBytes = 12;
+constexpr uint32_t kDefaultKeptBackups = 7;
+constexpr uint32_t kMaxKeptBackups = 1'000;
+
+// When backups are made, where they go, and what they have.
+struct BackupSpec {
+  std::string schedule = {};      // as the label edgeswarm.schedule of a job, but not "manual"
+  std::string time_zone = "UTC";  // a name such as Europe/Berlin, or a POSIX TZ rule
+  NodeId node = {};               // that has the directory
+  std::string directory = {};     // absolute; it is never created
+  uint32_t keep = kDefaultKeptBackups;  // how many complete backups stay, 1 to 1,000
+  bool has_images = false;              // the loaded images are included
+  bool has_volumes = false;             // the named volumes are included
+  bool has_bind_volumes = false;        // so are the directories of volumes with o=bind
+  bool allows_system_disk = false;  // the directory may be on the disk of / or of the daemon's data
+
+  static constexpr auto fields() {
+    using B = BackupSpec;
+    return field_list(field(1, "Schedule", &B::schedule), field(2, "TimeZone", &B::time_zone),
+                      field(3, "NodeID", &B::node), field(4, "Directory", &B::directory),
+                      field(5, "Keep", &B::keep), field(6, "Images", &B::has_images),
+                      field(7, "Volumes", &B::has_volumes),
+                      field(8, "BindVolumes", &B::has_bind_volumes),
+                      field(9, "AllowSystemDisk", &B::allows_system_disk));
+  }
+  bool operator==(const BackupSpec&) const = default;
+};
+
+// One attempt to make a backup. Times are by the leader's clock.
+struct BackupRun {
+  WallTime ended_at = {};
+  Duration duration = {};
+  std::string file = {};  // its name in the directory
+  uint64_t size_bytes = 0;
+  std::string error = {};     // empty: the file is complete and verified
+  std::string warnings = {};  // lines, such as about data that no backup can have
+
+  static constexpr auto fields() {
+    using B = BackupRun;
+    return field_list(field(1, "EndedAt", &B::ended_at), field(2, "Duration", &B::duration),
+                      field(3, "File", &B::file), field(4, "Size", &B::size_bytes),
+                      field(5, "Error", &B::error), field(6, "Warnings", &B::warnings));
+  }
+  bool operator==(const BackupRun&) const = default;
+};
+
+struct BackupSchedule {
+  BackupSpec spec = {};
+  // Only on managers, and never in a document of the API. Encrypted on disk, like the log.
+  std::string passphrase = {};
+  // Random, and new after each change, so that a run can be recorded only once, and only for the
+  // schedule with which it began.
+  uint64_t revision = 0;
+  bool is_requested = false;  // a user waits for a run, whatever the time
+  WallTime changed_at = {};   // the last request, or the end of the last run
+  uint32_t failures = 0;      // in a row, since the last due time or request
+  std::optional<BackupRun> last_run = {};
+  std::optional<BackupRun> last_success = {};
+
+  // Returns the due time of the next run, apart from retries. It is in the past while that run has
+  // not ended, and there is none after the year 2199.
+  std::optional<WallTime> due_at(WallTime now) const;
+  // Returns when the leader starts a run or a retry. Nothing while `now` shows that its clock is
+  // not set, unless a run is requested.
+  std::optional<WallTime> next_attempt_at(WallTime now) const;
+  // Returns the time since due_at(), if that is more than a run should take.
+  std::optional<Duration> overdue_by(WallTime now) const;
+
+  static constexpr auto fields() {
+    using B = BackupSchedule;
+    return field_list(field(1, "Spec", &B::spec), field(2, "Passphrase", &B::passphrase),
+                      field(3, "Revision", &B::revision), field(4, "Requested", &B::is_requested),
+                      field(5, "ChangedAt", &B::changed_at), field(6, "Failures", &B::failures),
+                      field(7, "LastRun", &B::last_run), field(8, "LastSuccess", &B::last_success));
+  }
+  bool operator==(const BackupSchedule&) const = default;
+};
+
+// Checks everything but the node. Errors: kInvalid.
+Status check_backup_spec(const BackupSpec& spec);
+
+}  // namespace es

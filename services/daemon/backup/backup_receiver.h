@@ -1,0 +1,28 @@
+#pragma once
+// BackupReceiver: stores the encrypted backups that managers send to this node, and sends each back
+// to be verified (docs/formats/backup.md). It never has their passphrase.
+
+#include "core/wire/backup_stream.h"
+#include "platform/linux/loop/jobs.h"
+#include "services/daemon/resources.h"
+
+namespace es::daemon {
+
+class BackupReceiver {
+ public:
+  // `resources` outlives this object.
+  explicit BackupReceiver(const Resources& resources) : node_(resources) {}
+
+  // Returns the socket for the stream. It ends an earlier stream, whose manager has probably lost
+  // its lead. Errors: kInvalid, kIo.
+  Result<os::FileHandle> accept(const wire::BackupDestination& destination);
+
+ private:
+  const Resources& node_;
+  uint64_t transfer_ = 0;  // the ID of the last job
+  // One thread of its own: two transfers never share the file, and a disk that hangs delays nothing
+  // else.
+  loop::Jobs jobs_{node_.post, 1};
+};
+
+}  // namespace es::daemon

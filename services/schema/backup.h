@@ -1,0 +1,58 @@
+#pragma once
+// Backups by schedule (docs/guide/backup.md).
+
+#include <optional>
+#include <string>
+
+#include "core/model/backup_schedule.h"
+#include "services/schema/schema.h"
+
+namespace es::schema {
+
+// GET /backup/schedule. Times are judged by the clock of the manager that was asked.
+struct BackupOverview {
+  std::string schedule;  // such as "0 3 * * *"
+  std::string time_zone;
+  std::string node;  // the name of the node that has the directory; its ID if it was removed
+  std::string directory;
+  int64_t keep = 0;
+  bool has_images = false;
+  bool has_volumes = false;
+  bool has_bind_volumes = false;
+  std::optional<int64_t> age_s;      // since the last verified backup began
+  std::string file;                  // of that backup
+  uint64_t size_bytes = 0;           // likewise
+  std::string error;                 // why the last run has failed; empty if it has not
+  std::string warnings;              // the lines that the last run has printed
+  bool is_requested = false;         // a run that a user has asked for has not ended
+  bool has_clock = true;             // false: it shows a year before 2020
+  std::optional<WallTime> next_at;   // of the next run or retry; not in the future while one runs
+  std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
+
+  static constexpr auto fields() {
+    using B = BackupOverview;
+    return field_list(field(1, "Schedule", &B::schedule), field(2, "TimeZone", &B::time_zone),
+                      field(3, "Node", &B::node), field(4, "Directory", &B::directory),
+                      field(5, "Keep", &B::keep), field(6, "Images", &B::has_images),
+                      field(7, "Volumes", &B::has_volumes),
+                      field(8, "BindVolumes", &B::has_bind_volumes),
+                      field(9, "AgeSeconds", &B::age_s), field(10, "File", &B::file),
+                      field(11, "Size", &B::size_bytes), field(12, "Error", &B::error),
+                      field(13, "Warnings", &B::warnings), field(14, "Requested", &B::is_requested),
+                      field(15, "HasClock", &B::has_clock), field(16, "NextRun", &B::next_at),
+                      field(17, "OverdueSeconds", &B::overdue_s));
+  }
+};
+
+// The body of POST /backup/schedule.
+struct BackupScheduleRequest {
+  BackupSpec spec;
+  std::string passphrase;  // 12 to 1,024 bytes, in base 64
+
+  static constexpr auto fields() {
+    using B = BackupScheduleRequest;
+    return field_list(field(1, "Spec", &B::spec), field(2, "Passphrase", &B::passphrase));
+  }
+};
+
+}  // namespace es::schema

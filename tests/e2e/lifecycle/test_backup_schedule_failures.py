@@ -1,0 +1,71 @@
+"""Scheduled backups with three managers: due times, and boards that lose their power in the middle of one."""
+import os
+import signal
+import sys
+
+import pytest
+
+from lib.backup_disk import BackupDisk, backup_process, outcome, stop_in_the_middle
+from lib.backups import COMMAND_TIMEOUT_S, inspect, key_flags
+from lib.card import STOP_FILE_SYSTEM
+from lib.waiting import wait_for
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    manager = lab.form(("m1", "m2", "m3"), ("w1",), with_image=False)
+    lab.disk = BackupDisk(lab["w1"])
+    lab.disk.mount()
+    result = lab.disk.schedule(manager, "--keep", "1", "0 0 29 2 *")
+    assert result.returncode == 0, result.stderr
+    return lab
+
+
+def test_leader_loses_power(lab):
+    leader = lab.leader()
+    stop_in_the_middle(leader, lab.disk)
+    leader.power_off()
+    assert lab.disk.numbers() == [1]
+    assert outcome(lab.leader(60))["Error"] == ""
+    assert (lab.disk.numbers(), len(lab.disk.files())) == ([2], 1)
+    leader.power_on()
+    lab.wait_ready(lab.boards, 3)
+
+
+def test_board_of_the_disk_loses_power(lab):
+    leader, board = lab.leader(), lab["w1"]
+    pid = stop_in_the_middle(leader, lab.disk)
+    board.machine.run(sys.executable, "-c", STOP_FILE_SYSTEM, lab.disk.mount_point)
+    board.power_off()
+    os.kill(pid, signal.SIGCONT)
+    assert "connection was lost" in outcome(leader)["Error"]
+    board.power_on()
+    lab.disk.mount()
+    inspect(lab, *lab.disk.files("*.backup"))
+    lab.wait_ready(lab.boards, 3)
+    leader.es("backup", "run", timeout=COMMAND_TIMEOUT_S)
+    assert (lab.disk.numbers(), len(lab.disk.files())) == ([3], 1)
+
+
+def test_process_is_killed(lab):
+    os.kill(stop_in_the_middle(lab.leader(), lab.disk), signal.SIGKILL)
+    assert "was killed" in outcome(lab.manager())["Error"]
+    wait_for("the removal of its file", lambda: not lab.disk.files("*-partial"))
+
+
+def test_removal_ends_a_run(lab):
+    leader, before = lab.leader(), lab.disk.numbers()
+    stop_in_the_middle(leader, lab.disk)
+    leader.es("backup", "schedule", "none")
+    wait_for("the end of the run", lambda: not backup_process(leader) and not lab.disk.files("*-partial"))
+    assert lab.disk.numbers() == before
+
+
+def test_due_time_on_the_system_disk_of_the_leader(lab):
+    leader = lab.leader()
+    directory = f"{leader.directory}/backups"
+    os.mkdir(directory)
+    leader.es("backup", "schedule", *key_flags(lab), "--node", leader.name, "--dir", directory, "--allow-system-disk", "* * * * *",
+              timeout=COMMAND_TIMEOUT_S)
+    names = wait_for("a second backup", lambda: [name for name in os.listdir(directory) if "-000002-" in name], 180, 0.5)
+    assert int(names[0].removesuffix("Z.backup")[-2:]) < 10, "it begins at a whole minute"
