@@ -15,6 +15,12 @@ std::optional<BackupSchedule> backup_schedule_in(const state::Draft& draft) {
   return draft.cluster() ? draft.cluster()->backup : std::nullopt;
 }
 
+// The run would wait for the end of the restore, and its user with it.
+Status check_not_restoring(const state::Draft& draft) {
+  if (!draft.cluster()->is_restoring) return {};
+  return precondition("a restore has not finished; run it again first");
+}
+
 void put_backup_schedule(std::optional<BackupSchedule> schedule, state::Draft& draft,
                          const CommandContext& context) {
   if (schedule) {
@@ -47,6 +53,7 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
   const state::Ref<Node> node = draft.node(command.spec->node);
   if (!node || !draft.cluster())
     return not_found("node " + command.spec->node.to_string() + " not found");
+  ES_CHECK(check_not_restoring(draft));
   if (node->feature_level < SetBackupSchedule::kSince)
     return precondition("node " + node->description.hostname +
                         " is too old to store backups; upgrade it first");
@@ -59,6 +66,7 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
 Status request_backup(state::Draft& draft, const CommandContext& context) {
   std::optional<BackupSchedule> schedule = backup_schedule_in(draft);
   if (!schedule) return no_backup_schedule();
+  ES_CHECK(check_not_restoring(draft));
   if (!std::exchange(schedule->is_requested, true))
     put_backup_schedule(std::move(schedule), draft, context);
   return {};

@@ -12,7 +12,8 @@ namespace es::orchestrator {
 struct CommandContext;
 
 // Replaces the schedule and its record of runs, and requests a run. Errors: kInvalid; kNotFound for
-// the node, or if there is no schedule to remove; kPrecondition if the node is too old.
+// the node, or if there is no schedule to remove; kPrecondition if the node is too old, and during
+// a restore.
 struct SetBackupSchedule {
   static constexpr uint32_t kSince = 10;
 
@@ -26,7 +27,8 @@ struct SetBackupSchedule {
   bool operator==(const SetBackupSchedule&) const = default;
 };
 
-// Requests a run of the schedule now, unless one is requested. Errors: kNotFound.
+// Requests a run of the schedule now, unless one is requested. Errors: kNotFound; kPrecondition
+// during a restore.
 struct RequestBackup {
   static constexpr uint32_t kSince = SetBackupSchedule::kSince;
 

@@ -123,12 +123,16 @@ Result<std::vector<BackupDirectory::Stored>> BackupDirectory::list() const {
   return all;
 }
 
-Status BackupDirectory::rename_to(const std::string& name) const {
+Status BackupDirectory::sync() const {
   // Some network file systems cannot sync a directory.
-  if (renameat(directory_.get(), partial_name_.c_str(), directory_.get(), name.c_str()) != 0 ||
-      (fsync(directory_.get()) != 0 && errno != EINVAL))
+  if (fsync(directory_.get()) == 0 || errno == EINVAL) return {};
+  return os::os_error("cannot write " + destination_.spec.directory);
+}
+
+Status BackupDirectory::rename_to(const std::string& name) const {
+  if (renameat(directory_.get(), partial_name_.c_str(), directory_.get(), name.c_str()) != 0)
     return os::os_error("cannot store " + name);
-  return {};
+  return sync();
 }
 
 Status BackupDirectory::remove(const std::string& name) const {
@@ -148,6 +152,7 @@ Result<std::string> BackupDirectory::keep_verified() {
        ++index)
     ES_CHECK(remove(old[index].name));
   ES_CHECK(remove(prefix_ + kIncompleteName));
+  ES_CHECK(sync());
   return name;
 }
 

@@ -41,6 +41,7 @@ class BackupDirectory {
   Status check_disk(const std::string& data_dir) const;
   // Returns the complete backups, the oldest first.
   Result<std::vector<Stored>> list() const;
+  Status sync() const;
   Status rename_to(const std::string& name) const;
   Status remove(const std::string& name) const;
 

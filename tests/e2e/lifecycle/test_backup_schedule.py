@@ -182,8 +182,7 @@ def test_unset_clock_and_missed_times(lab):
     due = time.gmtime(time.time() + 2 * 86400)
     assert lab.disk.schedule(manager, "--volumes", "--keep", "2", f"0 0,1 {due.tm_mday} * *").returncode == 0
     restart_with_clock(manager, 5 * 86400)
-    assert "was due" in wait_problem(manager, "backup-overdue")["Cause"]
-    wait_for("the backup that was missed", lambda: not backup_problems(manager), 240, 1)
+    wait_for("the backup that was missed", lambda: last + 2 in lab.disk.numbers() and not backup_problems(manager), 240, 1)
     expect_unchanged("one backup for two times", lambda: backup_process(manager), 3)
     assert lab.disk.numbers() == [last + 1, last + 2]
 

@@ -1,14 +1,18 @@
 """Scheduled backups with three managers: due times, and boards that lose their power in the middle of one."""
 import os
 import signal
+import subprocess
 import sys
+import time
 
 import pytest
 
 from lib.backup_disk import BackupDisk, backup_process, outcome, stop_in_the_middle
 from lib.backups import COMMAND_TIMEOUT_S, inspect, key_flags
 from lib.card import STOP_FILE_SYSTEM
+from lib.status import wait_problem
 from lib.waiting import wait_for
+from lib.wrong_clock import restart_with_clock
 
 
 @pytest.fixture(scope="module")
@@ -16,17 +20,35 @@ def lab(lab):
     manager = lab.form(("m1", "m2", "m3"), ("w1",), with_image=False)
     lab.disk = BackupDisk(lab["w1"])
     lab.disk.mount()
-    result = lab.disk.schedule(manager, "--keep", "1", "0 0 29 2 *")
+    due = time.gmtime(time.time() + 2 * 86400)
+    result = lab.disk.schedule(manager, "--keep", "1", f"0 0 {due.tm_mday} * *")
     assert result.returncode == 0, result.stderr
     return lab
 
 
+def follower(lab):
+    return next(lab[name] for name in lab.managers() if name != lab.leader().name)
+
+
+def test_overdue(lab):
+    """By the clock of the manager that is asked, the leader has missed a time."""
+    board = follower(lab)
+    restart_with_clock(board, 5 * 86400)
+    assert "was due" in wait_problem(board, "backup-overdue")["Cause"]
+    board.expect_refusal("not made on time", "backup", "schedule")
+    restart_with_clock(board, 0)
+    lab.wait_ready(lab.boards, 3)
+
+
 def test_leader_loses_power(lab):
-    leader = lab.leader()
+    leader, asked = lab.leader(), follower(lab)
     stop_in_the_middle(leader, lab.disk)
-    leader.power_off()
-    assert lab.disk.numbers() == [1]
-    assert outcome(lab.leader(60))["Error"] == ""
+    with subprocess.Popen([lab.binary, "--run-dir", asked.run_dir, "backup", "run"], stderr=subprocess.PIPE, text=True) as waiting:
+        assert "Making a backup" in waiting.stderr.readline()
+        leader.power_off()
+        assert lab.disk.numbers() == [1]
+        _, errors = waiting.communicate(timeout=COMMAND_TIMEOUT_S)
+    assert waiting.returncode == 0, errors
     assert (lab.disk.numbers(), len(lab.disk.files())) == ([2], 1)
     leader.power_on()
     lab.wait_ready(lab.boards, 3)

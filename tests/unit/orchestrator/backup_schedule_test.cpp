@@ -82,6 +82,17 @@ TEST_CASE("backup schedule: it needs feature level 10, also on its node") {
   CHECK(rig.run(rig.command).error().code == Errc::kPrecondition);
 }
 
+TEST_CASE("backup schedule: during a restore, it can only be removed") {
+  BackupRig rig;
+  REQUIRE(rig.run(rig.command).ok());
+  Cluster cluster = *rig.draft.cluster();
+  cluster.is_restoring = true;
+  rig.draft.put(cluster);
+  CHECK_FALSE(rig.run(rig.command).ok());
+  CHECK_FALSE(rig.run(RequestBackup{}).ok());
+  CHECK(rig.run(SetBackupSchedule{}).ok());
+}
+
 TEST_CASE("backup schedule: due times and wrong clocks") {
   BackupRig rig;
   REQUIRE(rig.run(rig.command).ok());
