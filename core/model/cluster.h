@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "core/base/id.h"
 #include "core/base/time.h"
 #include "core/model/alert_settings.h"
+#include "core/model/backup_schedule.h"
 #include "core/model/feature_level.h"
 #include "core/model/ipv4.h"
 #include "core/model/meta.h"
@@ -131,6 +133,7 @@ struct Cluster {
   bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
   Upgrade upgrade = {};
   AlertSettings alerts = {};
+  std::optional<BackupSchedule> backup = {};
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -153,7 +156,7 @@ struct Cluster {
         field(27, "IsRotatingCA", &C::is_rotating_ca), field(30, "Upgrade", &C::upgrade),
         field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring),
         field(42, "RestoredFrom", &C::restored_from, since(10)),
-        field(50, "Alerts", &C::alerts, since(10)));
+        field(50, "Alerts", &C::alerts, since(10)), field(52, "Backup", &C::backup, since(10)));
   }
   bool operator==(const Cluster&) const = default;
 };

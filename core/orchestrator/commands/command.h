@@ -14,6 +14,7 @@
 #include "core/model/network.h"
 #include "core/model/node.h"
 #include "core/model/service.h"
+#include "core/orchestrator/commands/backup_commands.h"
 #include "core/state/draft.h"
 #include "core/state/liveness.h"
 
@@ -289,15 +290,17 @@ struct UpdateAlerts {
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
-using LaterCommands = state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile,
-                                   ReleaseVolume, RebalanceService, RenameFile, RunJob, MoveVolume,
-                                   PromoteVolume, UpdateVolume, RestoreVolume, FinishRestore,
-                                   StartUpgrade, RecordRelease, UpdateAlerts, CreateSample>;
+using LaterCommands =
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
+                 RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts,
+                 SetBackupSchedule, RequestBackup, RecordBackup, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts>;
+                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts,
+                 SetBackupSchedule, RequestBackup, RecordBackup>;
 #endif
 
 using Command =

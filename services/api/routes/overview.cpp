@@ -11,6 +11,7 @@
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
+#include "services/api/routes/backup_schedule.h"
 #include "services/api/routes/routes.h"
 #include "services/api/routes/upgrade.h"
 #include "services/api/views.h"
@@ -169,6 +170,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   }
   out.upgrade = upgrade_overview(backends);
   out.alerts = alert_overviews(backends);
+  out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
   for (const auto& [id, service] : tables.rows<Service>())
