@@ -8,6 +8,7 @@
 #include "platform/linux/os/process.h"
 #include "services/cli/backup/backup_source.h"
 #include "services/cli/bundle/installer.h"
+#include "services/cli/channel/channels.h"
 #include "services/cli/cli.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/this_board.h"
@@ -47,6 +48,10 @@ Result<int> cli::shut_down_this_board(Call&, const std::string&, bool) {
 }
 
 Status cli::bundle::install(const Console&, EngineClient&, const BundleFile&, InstallOptions) {
+  return needs_ssh("bundle apply");
+}
+
+Result<int> cli::channel::apply_channels(const Console&, const ChannelOptions&) {
   return needs_ssh("bundle apply");
 }
 

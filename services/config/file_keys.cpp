@@ -1,6 +1,7 @@
 // The settings that only edgeswarm.conf has. `edgeswarm provision` copies some values into the
 // files of other programs, so they are checked strictly.
 
+#include <algorithm>
 #include <array>
 
 #include "core/base/amount.h"
@@ -79,6 +80,19 @@ Status add_ssh_key(const std::string& text, Settings& to) {
                       to.board.ssh_keys);
 }
 
+// "URL" or "NAME=URL". The name becomes that of files and labels, as in check_bundle_name().
+Status add_bundle_url(const std::string& text, Settings& to) {
+  const bool has_name = text.find('=') < text.find(':');
+  const std::string name = has_name ? std::string(trimmed(cut_at(text, '=').first)) : "default";
+  const std::string url = has_name ? std::string(trimmed(cut_at(text, '=').second)) : text;
+  const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
+  if (name.empty() || !std::ranges::all_of(name, is_allowed) || !registry::Url::parse(url).ok())
+    return invalid("must be an http or https URL, or the name of its bundles, '=' and the URL");
+  if (!to.bundle_urls.emplace(name, url).second)
+    return invalid("another line has a URL for bundles of this name");
+  return {};
+}
+
 constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
 
 constexpr std::array kFileKeys{
@@ -94,6 +108,12 @@ constexpr std::array kFileKeys{
               return add_if_valid(is_digest(text),
                                   "must be the digest that `edgeswarm bundle key` prints", text,
                                   to.bundle_keys);
+            }},
+    Setting{"bundle-url", add_bundle_url},
+    Setting{"bundle-window",
+            [](const std::string& text, Settings& to) -> Status {
+              ES_TRY(to.bundle_window, UpdateWindow::parse(text));
+              return {};
             }},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {

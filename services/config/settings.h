@@ -14,6 +14,7 @@
 #include "core/base/time.h"
 #include "core/model/address.h"
 #include "core/model/meta.h"
+#include "services/config/update_window.h"
 #include "services/registry/settings.h"
 
 namespace es::config {
@@ -75,6 +76,9 @@ struct Settings {
   std::string advertise_address;
 
   std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
+  // The channels, by the name of their bundles. A URL may be secret.
+  std::map<std::string, std::string> bundle_urls;
+  std::optional<UpdateWindow> bundle_window;  // empty: at any hour
   BoardSettings board;
 };
 

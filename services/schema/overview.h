@@ -11,6 +11,7 @@
 #include "core/model/task.h"
 #include "core/wire/readings.h"
 #include "services/json/shape.h"
+#include "services/schema/bundle.h"
 #include "services/schema/schema.h"
 #include "services/schema/upgrade.h"
 #include "services/schema/volume_copy.h"
@@ -232,7 +233,7 @@ struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
   std::string kind;     // a fixed word for scripts: "node-down"
-  std::string object;   // "cluster", "node", "service" or "volume"
+  std::string object;   // "cluster", "node", "service", "volume" or "bundle"
   std::string name;     // of the object
   std::string cause;    // a sentence without a full stop
   std::string command;  // the advice: a command that shows more, or repairs the problem
@@ -267,21 +268,22 @@ struct Overview {
   std::vector<NodeOverview> nodes;
   std::vector<ServiceOverview> services;
   std::vector<VolumeOverview> volumes;           // those that move or are mirrored
+  std::vector<BundleReport> bundles;             // only managers know them
   std::optional<bool> is_healthy;                // in `status`: there is no problem
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
 
   static constexpr auto fields() {
     using O = Overview;
-    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
-                      field(3, "FaultTolerance", &O::fault_tolerance),
-                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
-                      field(5, "ManagersKept", &O::managers_kept),
-                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
-                      field(8, "StaleSeconds", &O::stale_s),
-                      field(9, "ClusterError", &O::cluster_error),
-                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
-                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
-                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems));
+    return field_list(
+        field(1, "Scope", &O::scope), field(2, "Self", &O::self),
+        field(3, "FaultTolerance", &O::fault_tolerance),
+        field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
+        field(5, "ManagersKept", &O::managers_kept), field(6, "Restoring", &O::is_restoring),
+        field(7, "Upgrade", &O::upgrade), field(8, "StaleSeconds", &O::stale_s),
+        field(9, "ClusterError", &O::cluster_error), field(10, "ClusterReason", &O::cluster_reason),
+        field(11, "Nodes", &O::nodes), field(12, "Services", &O::services),
+        field(13, "Volumes", &O::volumes), field(14, "Healthy", &O::is_healthy),
+        field(15, "Problems", &O::problems), field(18, "Bundles", &O::bundles));
   }
 };
 

@@ -18,15 +18,17 @@ struct Release {
   DeployOutcome outcome = DeployOutcome::kIncomplete;
   // Of the release that this rollback has returned to; 0 for a deploy.
   uint64_t restored_number = 0;
-  Labels images;                     // by the name of the service
-  std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
+  Labels images;                      // by the name of the service
+  std::vector<std::string> missing;   // what a rollback needs, and the cluster no longer has
+  std::vector<std::string> stateful;  // the services that have data, or may have
 
   static constexpr auto fields() {
     using R = Release;
     return field_list(field(1, "Number", &R::number), field(2, "CreatedAt", &R::created_at),
                       field(3, "Outcome", &R::outcome),
                       field(4, "RestoredNumber", &R::restored_number),
-                      field(5, "Images", &R::images), field(6, "Missing", &R::missing));
+                      field(5, "Images", &R::images), field(6, "Missing", &R::missing),
+                      field(7, "Stateful", &R::stateful));
   }
 };
 

@@ -132,6 +132,17 @@ void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
                  "edgeswarm node ls");
 }
 
+void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
+  const Findings found(all, "bundle", bundle.name);
+  if (bundle.fault == BundleFault::kFailed)
+    found.error("bundle-failed", bundle.cause,
+                "publish a corrected bundle, or: edgeswarm bundle dismiss {}");
+  else
+    found.warn(bundle.fault == BundleFault::kRefused ? "bundle-refused" : "channel-failing",
+               bundle.node + " gets no updates: " + bundle.cause,
+               "on " + bundle.node + ": sudo edgeswarm bundle apply --name {}");
+}
+
 // Returns false if the node is not ready.
 bool check_liveness(const NodeOverview& node, const Findings& found) {
   const std::string detail = with_colon(node.message);
@@ -415,6 +426,7 @@ void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
+  for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);

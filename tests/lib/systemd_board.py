@@ -105,7 +105,7 @@ class SystemdBoard(Board):
 
     def _install(self):
         shutil.copy2(self.binary, f"{self.directory}/edgeswarm")
-        for path in glob.glob(f"{ROOT}/config/systemd/*.service"):
+        for path in glob.glob(f"{ROOT}/config/systemd/*"):
             with open(path) as file:
                 self._write(f"units/{os.path.basename(path)}", file.read().replace("/usr/bin/edgeswarm", "/edgeswarm"))
         self._enable("edgeswarm.service")

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
+#include "services/api/documents/bundle_reports.h"
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
@@ -91,6 +92,7 @@ void show_overview(const CallPtr& call) {
     out.is_restoring = cluster->is_restoring;
   }
   out.upgrade = upgrade_overview(*call);
+  out.bundles = bundle_reports(tables);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(*call, *node, out.self.id));
   for (const auto& [id, service] : tables.rows<Service>())

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/amount.h"
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/deploy_outcome.h"
 #include "core/state/image_catalog.h"
@@ -36,6 +37,14 @@ std::vector<std::string> missing_parts(const state::Draft& state, const StackRel
   return missing;
 }
 
+// Only the tasks show whether the image declares a volume.
+bool may_have_data(const state::Draft& state, const ServiceSpec& spec) {
+  if (may_be_stateful(*spec.task)) return true;
+  const state::Ref<Service> service = state.service_by_name(spec.name);
+  return service && std::ranges::any_of(state.tasks_of_service(service->id),
+                                        [](const auto& task) { return is_stateful(*task); });
+}
+
 void list_releases(const CallPtr& call) {
   const state::Draft state(*call->cluster.tables());
   const auto releases = orchestrator::releases_of(state, call->argument(0));
@@ -48,9 +57,12 @@ void list_releases(const CallPtr& call) {
                         : one->outcome,
                     one->restored_number,
                     {},
-                    missing_parts(state, *one)});
-    for (const ServiceSpec& spec : one->services)
+                    missing_parts(state, *one),
+                    {}});
+    for (const ServiceSpec& spec : one->services) {
       list.back().images[spec.name] = spec.task->container.image;
+      if (may_have_data(state, spec)) list.back().stateful.push_back(spec.name);
+    }
   }
   call->reply(json::write(list));
 }

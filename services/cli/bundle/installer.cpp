@@ -14,6 +14,7 @@
 #include "services/cli/bundle/image_pins.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
+#include "services/cli/bundle/series_reports.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/built_images.h"
@@ -21,6 +22,7 @@
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
+#include "services/schema/bundle.h"
 
 namespace es::cli::bundle {
 
@@ -42,7 +44,7 @@ class Installer {
   enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
 
   std::string record() const { return series_record(bundle_.header()); }
-  std::string label() const { return "edgeswarm.bundle." + manifest_.name; }
+  std::string label() const { return schema::kBundleLabelPrefix + manifest_.name; }
   Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
   Result<std::string> read_part(const Part& part, size_t max_bytes) const;
@@ -65,7 +67,7 @@ class Installer {
 
 Result<bool> Installer::needs_apply(const std::string& last_record, const char* owner) const {
   ES_CHECK(check_sequence(bundle_.header(), last_record, bundle_.path(), owner));
-  return last_record != record() || options_.reapply;
+  return last_record != record() || options_.reapply || options_.is_claimed;
 }
 
 // Returns the parts of this kind that can run on this node. The best platform match comes last, so
@@ -153,7 +155,9 @@ Status Installer::deploy(const Part& part) {
 
 Status Installer::deploy_all(const std::vector<const Part*>& stacks) {
   for (const Part* part : stacks) ES_CHECK(deploy(*part));
+  if (options_.is_claimed) return {};
   const auto set_label = [this](Json& cluster) {
+    remove_series_reports(cluster, manifest_.name);
     cluster["Spec"]["Labels"][label()] = record();
     return Status();
   };
@@ -176,6 +180,11 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
     ES_TRY(const Json cluster, engine_.get("/swarm"));
     ES_TRY(cluster_needs_apply,
            needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
+    if (!cluster_needs_apply &&
+        value_at(cluster, "/Spec/Labels").contains(label() + "." + schema::kBundleFailureSuffix))
+      return Error{Errc::kPrecondition,
+                   "this bundle has failed in this cluster; see `edgeswarm "
+                   "status`, or try it again with --again"};
   }
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) {
@@ -213,6 +222,7 @@ Status Installer::run() {
   }
   ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
   if (node_needs_apply && lock) ES_CHECK(write_series_record(data, manifest_.name, record()));
+  if (options_.is_claimed) return {};
   const std::string title = manifest_.title();
   console_.out(node_needs_apply || outcome == Outcome::kDeployed
                    ? "Applied bundle " + title + ".\n"

@@ -12,11 +12,20 @@ namespace es::cli::bundle {
 using namespace es::bundle;
 
 struct InstallOptions {
-  bool reapply = false;           // apply the bundle even if it is already applied
+  bool reapply = false;  // apply the bundle even if it is already applied
+  // The caller has claimed the bundle for the cluster. It records and reports the outcome itself.
+  bool is_claimed = false;
   bool is_system_daemon = false;  // see installed_program()
   std::string endpoint;           // of the daemon
   std::string data_directory;     // used if the daemon does not answer
 };
+
+// The error for a bundle that is not of the series `name`. The message begins with `subject`.
+inline Error other_series(const std::string& subject, const Manifest& manifest,
+                          const std::string& name) {
+  return invalid(subject + " is a bundle of the name \"" + manifest.name + "\", not \"" + name +
+                 "\"; if it is the right one, give its name with --name or in bundle-url");
+}
 
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
 // node's last one (kPrecondition), or for other processors (kInvalid). Then installs the program,

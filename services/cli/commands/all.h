@@ -108,6 +108,7 @@ Result<int> bundle_key(Call& call);
 Result<int> bundle_create(Call& call);
 Result<int> bundle_inspect(Call& call);
 Result<int> bundle_apply(Call& call);
+Result<int> bundle_dismiss(Call& call);
 Result<int> upgrade_cluster(Call& call);
 
 Result<int> backup_create(Call& call);

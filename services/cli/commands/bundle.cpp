@@ -6,12 +6,15 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
+#include "services/cli/bundle/series_reports.h"
+#include "services/cli/channel/channels.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
@@ -78,6 +81,37 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
               : "") +
          pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
+}
+
+bool is_url(const std::string& source) { return source.find("://") != source.npos; }
+
+// `source`: a file, a URL, or empty for the channels of the board.
+Result<int> apply_over_ssh(const Call& call, std::string flags, const std::string& config,
+                           const std::string& source) {
+  if (is_url(source)) {
+    ES_TRY(const registry::Url url, registry::Url::parse(source));
+    if (!url.user_info.empty())
+      return invalid(
+          "the board's log of sudo would show the password; put the URL into "
+          "bundle-url on the board, and leave it out here");
+    return run_on_board(call, flags + " " + shell_quoted(source), config);
+  }
+  // Before a long copy; the board checks the key.
+  if (!source.empty()) ES_CHECK(bundle::BundleFile::open(source));
+  return run_on_board(call, flags, config, source);
+}
+
+// The timer runs on every board, so it does not warn of wrong lines each time.
+Status read_apply_settings(const Console& console, const std::string& path,
+                           channel::ChannelOptions& to) {
+  if (!to.is_scheduled || path.empty()) {
+    ES_TRY(to.settings, settings_in(console, path));
+  } else {
+    ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
+    if (!problems.empty()) to.config_error = path + ": " + problems[0].message;
+  }
+  to.settings.registries.proxies = registry::Proxies::from_environment();
+  return {};
 }
 
 }  // namespace
@@ -190,28 +224,68 @@ Result<int> bundle_inspect(Call& call) {
 
 Result<int> bundle_apply(Call& call) {
   std::string config;
-  std::vector<std::string> paths;
-  bundle::InstallOptions options;
-  Syntax syntax(call, {"bundle apply /mnt/a.bundle"});
-  syntax.flag(options.reapply, "again",
-              "Apply the last bundle again, to restore images or stacks that were removed");
+  std::string name;
+  std::vector<std::string> sources;
+  channel::ChannelOptions options;
+  bundle::InstallOptions& install = options.install;
+  Syntax syntax(call, {"bundle apply /mnt/a.bundle",
+                       "bundle apply --name shop https://example.com/shop.bundle", "bundle apply"});
+  syntax.flag(install.reapply, "again",
+              "Apply the last bundle again, after it has failed or its stacks were removed");
+  syntax.value("name", "NAME", "Accept only bundles of this name (default for a URL: \"default\")",
+               [&name](const std::string& text) { return bundle::check_bundle_name(name = text); });
+  syntax.flag(options.is_scheduled, "scheduled",
+              "For the timer: check each bundle-url, only on a manager and inside bundle-window");
   declare_config(syntax, config);
-  syntax.arguments(paths, 1, 1);
+  syntax.arguments(sources, 0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (is_ssh_endpoint(call.endpoint)) {
-    ES_CHECK(bundle::BundleFile::open(paths[0]));  // before a long copy; the board checks the key
-    return run_on_board(call, options.reapply ? "--again" : "", config, paths[0]);
-  }
+  if (options.is_scheduled && (!sources.empty() || install.reapply))
+    return syntax.usage_error("--scheduled takes neither a bundle nor --again");
+  const std::string source = sources.empty() ? "" : sources[0];
+  if (is_ssh_endpoint(call.endpoint))
+    return apply_over_ssh(call,
+                          std::string(install.reapply ? " --again" : "") +
+                              (options.is_scheduled ? " --scheduled" : "") +
+                              (name.empty() ? "" : " --name " + name),
+                          config, source);
 
-  ES_TRY(const config::Settings settings, settings_in(call.console, config));
-  ES_TRY(const auto file, bundle::BundleFile::open(paths[0], &settings.bundle_keys));
+  ES_CHECK(read_apply_settings(call.console, config, options));
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
-  options.is_system_daemon = call.endpoint == kDefaultSocket;
-  options.data_directory = settings.data_dir;
-  use_configured_socket(call, settings);
-  options.endpoint = call.endpoint;
+  install.is_system_daemon = call.endpoint == kDefaultSocket;
+  install.data_directory = options.settings.data_dir;
+  use_configured_socket(call, options.settings);
+  install.endpoint = call.endpoint;
+  if (!sources.empty() && !is_url(source)) {
+    ES_TRY(const auto file, bundle::BundleFile::open(source, &options.settings.bundle_keys));
+    if (!name.empty() && name != file.header().manifest.name)
+      return bundle::other_series(source, file.header().manifest, name);
+    EngineClient engine(call.endpoint);
+    ES_CHECK(bundle::install(call.console, engine, file, install));
+    return kExitSuccess;
+  }
+  auto& urls = options.settings.bundle_urls;
+  if (!sources.empty()) urls = {{name.empty() ? "default" : name, source}};
+  std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });
+  if (!urls.empty()) return channel::apply_channels(call.console, options);
+  if (options.is_scheduled) return kExitSuccess;
+  return syntax.usage_error("missing FILE or URL, and edgeswarm.conf has no bundle-url" +
+                            (name.empty() ? "" : " for the name " + name));
+}
+
+Result<int> bundle_dismiss(Call& call) {
+  std::vector<std::string> names;
+  Syntax syntax(call, {"bundle dismiss default"});
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
   EngineClient engine(call.endpoint);
-  ES_CHECK(bundle::install(call.console, engine, file, options));
+  const auto dismiss = [&names](Json& cluster) -> Status {
+    if (bundle::remove_series_reports(cluster, names[0])) return {};
+    return not_found("bundles of the name " + names[0] +
+                     " have no problem; see `edgeswarm status`");
+  };
+  ES_CHECK(update_cluster(engine, dismiss, ""));
+  call.console.out(one_line(names[0]) + "\n");
   return kExitSuccess;
 }
 

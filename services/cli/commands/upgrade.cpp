@@ -1,40 +1,18 @@
-#include "services/cli/client/upgrade.h"
+#include <algorithm>
+#include <map>
 
 #include "core/base/text.h"
-#include "services/bundle/programs.h"
-#include "services/bundle/transfer.h"
 #include "services/cli/args/syntax.h"
+#include "services/cli/bundle/cluster_upgrade.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/progress/upgrade_progress.h"
-#include "services/cli/progress/wait.h"
 #include "services/cli/terminal.h"
 #include "services/json/write.h"
 
 namespace es::cli {
 
 namespace {
-
-// Until the manager's report of the bundle is in the tables. A node may report once in 5 s.
-constexpr Duration kBundleReportTimeout = seconds(30);
-
-Error about_file(const es::bundle::BundleFile& file, const Error& error) {
-  return prefixed(file.path() + " ", error);
-}
-
-Status check_bundle_fits(const es::bundle::BundleFile& file,
-                         const std::vector<schema::UpgradeNode>& nodes) {
-  const es::bundle::Manifest& manifest = file.header().manifest;
-  if (const Status fits = check_only_programs(manifest); !fits.ok())
-    return about_file(file, fits.error());
-  for (const schema::UpgradeNode& node : nodes) {
-    const Platform platform{node.architecture, "linux", node.variant};
-    if (const auto found = programs_for(manifest, platform); !found.ok())
-      return invalid(about_file(file, found.error()).message + "; node " + node.name +
-                     " needs one");
-  }
-  return file.verify();
-}
 
 // Each manager hands the key to its next daemon by itself. But after a power cut in the middle,
 // only the operator can unlock it.
@@ -45,20 +23,6 @@ Status confirm_unlock_key(const Console& console, EngineClient& engine) {
   return Error{Errc::kUnauthorized,
                "the managers are locked when they restart, and this is not the unlock key; enter "
                "it, or pass it on standard input"};
-}
-
-Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
-  ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
-  const os::Cancellation never;
-  ES_CHECK(es::bundle::Transfer(socket, never).send(file));
-  const Instant deadline = os::steady_now() + kBundleReportTimeout;
-  for (; os::steady_now() < deadline; sleep_for(milliseconds(100))) {
-    ES_TRY(const auto state, fetch_upgrade(engine));
-    for (const schema::UpgradeNode& node : state.nodes) {
-      if (node.is_manager && node.bundle == file.header().digest) return {};
-    }
-  }
-  return {};  // the start of the upgrade then says what is missing
 }
 
 // Each node goes back to its own previous program. They differ if an upgrade has replaced another.
@@ -95,24 +59,23 @@ Result<int> upgrade_cluster(Call& call) {
 
   EngineClient engine(call.endpoint);
   ES_TRY(const auto before, fetch_upgrade(engine));
-  schema::UpgradeRequest request;
-  request.is_rollback = is_rollback;
+  std::string id;
   if (is_rollback) {
     ES_CHECK(confirm_unlock_key(call.console, engine));
+    ES_TRY(const Json started,
+           engine.post(kUpgradePath, json::write(schema::UpgradeRequest{"", "", true})));
+    id = text_at(started, "/ID");
   } else {
     ES_TRY(const auto file, es::bundle::BundleFile::open(paths[0]));
-    ES_CHECK(check_bundle_fits(file, before.nodes));
+    ES_CHECK(bundle::check_bundle_fits(file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
-    ES_CHECK(upload_bundle(engine, file));
-    request.bundle = file.header().digest;
-    request.name = file.header().manifest.title();
+    ES_TRY(id, bundle::start_upgrade(engine, file));
   }
-  ES_TRY(const Json started, engine.post(kUpgradePath, json::write(request)));
   const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
   call.console.out("One node at a time; tasks keep running. It goes on if you end this command.\n");
   if (managers < 3)
     call.console.out("With fewer than three managers, commands pause briefly when one restarts.\n");
-  if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, text_at(started, "/ID")));
+  if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, id));
   if (!detaches && is_rollback) ES_CHECK(check_one_version(engine));
   return kExitSuccess;
 }

@@ -257,8 +257,9 @@ Status wait_for_run(const Console& console, EngineClient& engine, const std::str
                           quiet);
 }
 
-Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
-                      const std::vector<StackService>& deployed, StackWait options) {
+Result<StackOutcome> watch_stack(const Console& console, EngineClient& engine,
+                                 const std::string& stack,
+                                 const std::vector<StackService>& deployed, StackWait options) {
   std::vector<WatchedService> services;
   for (const StackService& one : deployed) {
     services.push_back({one.name, {}, {}, {}, one.is_unchanged, one.must_complete});
@@ -266,17 +267,23 @@ Status wait_for_stack(const Console& console, EngineClient& engine, const std::s
   }
   ES_TRY(const bool has_ended, watch_services(console, engine, stack, services, options));
   engine.set_cancelled({});
-  size_t failure_count = 0;
+  StackOutcome outcome{has_ended, {}};
   for (const WatchedService& one : services) {
     if (!has_ended || !one.has(Convergence::Outcome::kFailure)) continue;
-    console.err("edgeswarm: " + one_line(one.name + ": " + one.last.error) + "\n");
+    outcome.failures.push_back(one_line(one.name + ": " + one.last.error));
+    console.err("edgeswarm: " + outcome.failures.back() + "\n");
     const char* const filter = one.last.has_update_failed ? "" : "_up-to-date=true";
     print_last_output(console, engine, tasks_of_service(engine, one.name, filter).value_or({}));
-    ++failure_count;
   }
-  if (failure_count == 0) return {};
-  return Error{Errc::kPrecondition, std::to_string(failure_count) + " of " +
-                                        std::to_string(services.size()) +
+  return outcome;
+}
+
+Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
+                      const std::vector<StackService>& deployed, StackWait options) {
+  ES_TRY(const StackOutcome outcome, watch_stack(console, engine, stack, deployed, options));
+  if (outcome.failures.empty()) return {};
+  return Error{Errc::kPrecondition, std::to_string(outcome.failures.size()) + " of " +
+                                        std::to_string(deployed.size()) +
                                         " services failed; see `edgeswarm stack ps " + stack + "`"};
 }
 

@@ -33,9 +33,19 @@ struct StackWait {
   Duration timeout = minutes(10);  // while no service shows anything new
 };
 
-// Does the same for the services of a stack at once, with one line for each. Prints the cause of each
-// failure on standard error, with the last output of the task. A service may also run once and exit
-// with code 0.
+struct StackOutcome {
+  bool has_ended = false;             // false after Ctrl-C
+  std::vector<std::string> failures;  // "SERVICE: CAUSE"
+};
+
+// Like wait_for_stack(), but services that have failed are no error. Errors: those of the daemon.
+Result<StackOutcome> watch_stack(const Console& console, EngineClient& engine,
+                                 const std::string& stack,
+                                 const std::vector<StackService>& deployed, StackWait options);
+
+// Does the same as wait_until_converged() for the services of a stack at once, with one line for
+// each. Prints the cause of each failure on standard error, with the last output of the task. A
+// service may also run once and exit with code 0.
 Status wait_for_stack(const Console& console, EngineClient& engine, const std::string& stack,
                       const std::vector<StackService>& deployed, StackWait options);
 

@@ -352,14 +352,14 @@ Result<std::vector<StackService>> deploy_stack(const Console& console, EngineCli
 
 Result<std::vector<StackService>> restore_release(const Console& console, EngineClient& engine,
                                                   const std::string& stack, uint64_t number,
-                                                  const Json& specs) {
+                                                  const Json& specs, bool prunes) {
   Deployment deployment{console, engine, stack, false, "never", number};
   std::vector<StackObject> objects;
   for (const Json& spec : specs) {
     const std::string name = text_at(spec, "/Name");
     objects.push_back({"service", name, "service " + name + ": ", spec});
   }
-  ES_CHECK(deployment.run(objects, true, false));
+  ES_CHECK(deployment.run(objects, prunes, false));
   return std::move(deployment.services);
 }
 

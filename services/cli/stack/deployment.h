@@ -32,10 +32,11 @@ Result<std::vector<StackService>> deploy_stack(const Console& console, EngineCli
                                                const std::vector<compose::StackObject>& objects,
                                                const DeployOptions& options);
 
-// The same for `specs`, the services of the release with this number. It removes all others.
+// The same for `specs`, the services of the release with this number. If `prunes` is set, it removes
+// all others.
 Result<std::vector<StackService>> restore_release(const Console& console, EngineClient& engine,
                                                   const std::string& stack, uint64_t number,
-                                                  const Json& specs);
+                                                  const Json& specs, bool prunes = true);
 
 inline std::string releases_path(const std::string& stack) {
   return "/edgeswarm/v1/stacks/" + path_escape(stack) + "/releases";

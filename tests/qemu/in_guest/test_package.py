@@ -36,6 +36,7 @@ def test_install(lab):
     sh(f"dpkg -i {PACKAGE.format(1)}")
     assert (unit("ActiveState"), unit("UnitFileState")) == ("active", "enabled")
     wait_for("the unit that stops tasks at a reboot", lambda: sh("systemctl is-active edgeswarm-shutdown"), interval=1)
+    assert sh("systemctl is-active edgeswarm-update.timer") == "active"
     assert sh("cat /proc/sys/net/netfilter/nf_conntrack_max") == "65536"
     assert "unmanaged-devices" in sh("cat /usr/lib/NetworkManager/conf.d/edgeswarm.conf")
     assert "complete " in sh("cat /usr/share/bash-completion/completions/edgeswarm")

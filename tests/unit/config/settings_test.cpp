@@ -64,6 +64,11 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
            {"wifi-ssid = Home # upstairs",
             "line 1: wifi-ssid: "
             "put a comment on its own line, or a value with '#' in double quotes"},
+           {"bundle-url = ftp://me:hush@host/a",
+            "line 1: bundle-url: must be an http or https URL, or the name of its bundles, '=' "
+            "and the URL"},
+           {"bundle-url = https://host/a?token=hush\nbundle-url = default=https://host/b",
+            "line 2: bundle-url: another line has a URL for bundles of this name"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},

@@ -1,0 +1,201 @@
+#include "services/cli/channel/channel_check.h"
+
+#include <algorithm>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "services/bundle/programs.h"
+#include "services/bundle/series.h"
+#include "services/cli/client/document.h"
+#include "services/json/write.h"
+
+namespace es::cli::channel {
+
+namespace {
+
+// After this many runs of the timer, which take at least three hours, a channel that fails is a
+// problem, and a claim that has not moved is abandoned. Counting runs needs no clock. The time must
+// stay above TimeoutStartSec of edgeswarm-update.service.
+constexpr uint64_t kMaxFruitlessRuns = 12;
+constexpr size_t kMaxReportBytes = 400;
+
+}  // namespace
+
+ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
+                           const ChannelOptions& options, const ThisNode& node, std::string name,
+                           registry::Url url, ChannelCache& cache)
+    : console_(console),
+      engine_(engine),
+      options_(options),
+      node_(node),
+      name_(std::move(name)),
+      cache_(cache),
+      remote_(std::move(url), options.settings.registries, options.settings.bundle_keys, cache,
+              node.data_dir + "/bundles/" + name_ + ".download"),
+      labels_(engine, name_) {}
+
+Result<es::bundle::Header> ChannelCheck::accepted_header(const std::string& cluster_record) const {
+  ES_TRY(es::bundle::Header header, remote_.header());
+  const es::bundle::Manifest& manifest = header.manifest;
+  if (manifest.name != name_) return bundle::other_series(remote_.title(), manifest, name_);
+  ES_CHECK(check_sequence(header, cluster_record, remote_.title(), "the cluster"));
+  if (series_record(header) == cluster_record && !options_.install.reapply) return header;
+  ES_TRY(const std::string own_record, es::bundle::read_series_record(node_.data_dir, name_));
+  ES_CHECK(check_sequence(header, own_record, remote_.title(), "this node"));
+  if (!node_.id.empty() && !check_only_programs(manifest).ok() &&
+      std::ranges::count(manifest.parts, es::bundle::PartKind::kProgram, &es::bundle::Part::kind) >
+          0)
+    return invalid(remote_.title() +
+                   " has edgeswarm beside images or stacks, so only one node would get it; put it "
+                   "into a bundle of its own");
+  return header;
+}
+
+Status ChannelCheck::apply_on_this_node() {
+  ES_CHECK(remote_.check());
+  ES_TRY(const es::bundle::Header header, accepted_header(""));
+  ES_TRY(const std::string record, es::bundle::read_series_record(node_.data_dir, name_));
+  if (record == series_record(header) && !options_.install.reapply) {
+    console_.out("Bundle " + header.manifest.title() + " is already applied.\n");
+    return {};
+  }
+  ES_TRY(const es::bundle::BundleFile file, remote_.download());
+  const Status installed = bundle::install(console_, engine_, file, options_.install);
+  remote_.discard();
+  return installed;
+}
+
+// A line that cannot be read may be the one that was meant to close the window.
+Result<bool> ChannelCheck::is_window_open() const {
+  if (!options_.is_scheduled) return true;
+  if (!options_.config_error.empty()) return invalid(options_.config_error);
+  const auto& window = options_.settings.bundle_window;
+  return window ? window->contains(console_.now()) : true;
+}
+
+Result<bool> ChannelCheck::must_wait_for(const Claim& claim) {
+  if (claim.node == node_.id) return false;
+  const auto holder = engine_.get("/nodes/" + path_escape(claim.node));
+  if (!holder.ok()) {
+    if (holder.error().code == Errc::kNotFound) return false;
+    return holder.error();
+  }
+  if (text_at(*holder, "/Status/State") == "down" || !holder->contains("ManagerStatus"))
+    return false;
+  if (!options_.is_scheduled)
+    return unavailable("manager " + text_at(*holder, "/Description/Hostname") +
+                       " is applying a bundle of this name; wait, or end its turn with `edgeswarm "
+                       "bundle dismiss " +
+                       name_ + "`");
+  if (std::exchange(cache_.awaited_claim, claim.to_text()) != claim.to_text())
+    cache_.wait_count = 0;
+  return ++cache_.wait_count <= kMaxFruitlessRuns;
+}
+
+Result<ChannelCheck::Outcome> ChannelCheck::outcome_of(const ClusterUpdate::Verdict& verdict,
+                                                       const std::string& record) {
+  if (!verdict.ok()) return verdict.error();
+  remote_.discard();
+  if (*verdict) return Outcome{Outcome::Kind::kFailed, **verdict};
+  return Outcome{Outcome::Kind::kApplied, "Applied bundle " + name_ + " (sequence " +
+                                              std::string(cut_at(record, ' ').first) + ")."};
+}
+
+Result<ChannelCheck::Outcome> ChannelCheck::resume(const Claim& claim) {
+  return outcome_of(ClusterUpdate(console_, engine_, labels_, name_, node_.host, claim).resume(),
+                    claim.record);
+}
+
+Result<ChannelCheck::Outcome> ChannelCheck::give_up_claim(Outcome outcome) {
+  remote_.discard();
+  ES_CHECK(labels_.write({{SeriesLabels::kClaim, ""}}));
+  return outcome;
+}
+
+// The claim comes before the download, so that the site pays for only one.
+Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(Claim claim) {
+  ES_CHECK(remote_.check_space());
+  ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
+  console_.out("Fetching " + remote_.title() + "\n");
+  const auto file = remote_.download();
+  const bool has_begun = claim.phase != Phase::kDownload;
+  if (const auto header = remote_.header(); !header.ok())
+    return has_begun ? resume(claim)
+                     : give_up_claim({Outcome::Kind::kRefused, header.error().message});
+  if (!file.ok()) return file.error();
+  ES_TRY(const bool is_open, has_begun ? true : is_window_open());
+  if (!is_open) return Outcome{Outcome::Kind::kPostponed, ""};
+  return outcome_of(ClusterUpdate(console_, engine_, labels_, name_, node_.host, claim)
+                        .apply(*file, options_.install),
+                    claim.record);
+}
+
+// What has begun to change the cluster is finished at any hour, and first.
+Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
+  using enum Outcome::Kind;
+  std::optional<Claim> claim = labels_.claim();
+  const bool has_begun = claim && claim->phase != Phase::kDownload;
+  ES_TRY(const bool is_open, has_begun ? true : is_window_open());
+  if (!is_open) return Outcome{kPostponed, ""};
+  if (claim) {
+    ES_TRY(const bool must_wait, must_wait_for(*claim));
+    if (must_wait) return Outcome{kPostponed, ""};
+    claim->node = node_.id;
+    if (claim->phase > Phase::kDeploy) return resume(*claim);
+  }
+  ES_CHECK(remote_.check());
+  const auto header = accepted_header(labels_.at(""));
+  const std::string record = header.ok() ? series_record(*header) : "";
+  if (claim && claim->record == record) return download_and_apply(*claim);
+  if (has_begun) return resume(*claim);
+  if (!header.ok()) return give_up_claim({kRefused, header.error().message});
+  if (record != labels_.at("") || options_.install.reapply)
+    return download_and_apply({node_.id, record});
+  if (const auto failure = labels_.report(schema::kBundleFailureSuffix))
+    return give_up_claim({kHasFailedBefore, failure->cause + "; to try it again, use --again"});
+  return give_up_claim({kCurrent, "Bundle " + header->manifest.title() + " is already applied."});
+}
+
+// Returns whether this is news. The errors of an outage vary, and each change would be a write.
+Result<bool> ChannelCheck::report(schema::BundleFault fault, const std::string& cause) {
+  const schema::BundleReport now{name_, fault, shortened(one_line(cause), kMaxReportBytes),
+                                 node_.host};
+  const auto before = labels_.report(node_.id);
+  if (before && before->fault == fault &&
+      (fault == schema::BundleFault::kUnreachable || before->cause == now.cause))
+    return false;
+  ES_CHECK(labels_.write({{node_.id, json::print(json::write(now))}}));
+  return true;
+}
+
+Status ChannelCheck::run() {
+  using enum Outcome::Kind;
+  const bool is_scheduled = options_.is_scheduled;
+  if (!is_scheduled) cache_.is_damaged = false;
+  if (node_.id.empty()) return apply_on_this_node();
+  ES_CHECK(labels_.read());
+  const Result<Outcome> outcome = apply_in_cluster();
+  if (!outcome.ok()) {
+    if (!is_scheduled) return outcome.error();
+    if (outcome.error().code == Errc::kConflict) return {};  // another manager was faster
+    if (++cache_.failure_count < kMaxFruitlessRuns) return outcome.error();
+    ES_TRY(const bool is_news, report(schema::BundleFault::kUnreachable, outcome.error().message));
+    return is_news ? outcome.error() : Status();
+  }
+  if (outcome->kind == kPostponed) return {};
+  cache_.failure_count = 0;
+  const Error error{Errc::kPrecondition, outcome->text};
+  if (outcome->kind == kRefused) {
+    ES_TRY(const bool is_news,
+           is_scheduled ? report(schema::BundleFault::kRefused, outcome->text) : true);
+    return is_news ? error : Status();
+  }
+  ES_CHECK(labels_.write({{node_.id, ""}}));
+  if (is_scheduled && (outcome->kind == kCurrent || outcome->kind == kHasFailedBefore)) return {};
+  if (outcome->kind == kFailed || outcome->kind == kHasFailedBefore) return error;
+  console_.out(outcome->text + "\n");
+  return {};
+}
+
+}  // namespace es::cli::channel

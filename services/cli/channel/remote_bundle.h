@@ -1,0 +1,54 @@
+#pragma once
+// RemoteBundle: a bundle on a web server. Its signed header comes first, so a node can refuse the
+// bundle, or see that it is not new, before it stores a byte. All functions block.
+
+#include <string>
+#include <vector>
+
+#include "services/bundle/bundle_file.h"
+#include "services/cli/channel/channel_cache.h"
+#include "services/registry/web_client.h"
+
+namespace es::cli::channel {
+
+class RemoteBundle {
+ public:
+  // `settings`, `keys` and `cache` must outlive this object. `path`: where a download is kept.
+  RemoteBundle(registry::Url url, const registry::Settings& settings,
+               const std::vector<std::string>& keys, ChannelCache& cache, std::string path);
+
+  // "the file at https://HOST". The rest of the URL may be secret.
+  std::string title() const { return "the file at " + url_.origin(); }
+
+  // Brings the cache up to date with the server. Errors: those of WebClient; kUnavailable for any
+  // other status than success.
+  Status check();
+  // Verifies the cached header, and the size of the file. Errors: those of parse_header(); kCorrupt
+  // also if the file is known to be damaged.
+  Result<es::bundle::Header> header() const;
+
+  // These two need a valid header(). Errors: kIo if the rest of the bundle would fill the disk.
+  Status check_space() const;
+  // Continues an earlier download of this bundle, and verifies the result. If the server's file is
+  // damaged, header() fails afterwards. Errors: those of check() and check_space(); kCorrupt, kIo.
+  Result<es::bundle::BundleFile> download();
+  // Removes the download, if there is one.
+  void discard() const;
+
+ private:
+  Result<std::unique_ptr<registry::Download>> request(std::vector<std::string> headers);
+  Error server_error(const Error& error) const;
+  uint64_t total_bytes() const;
+  uint64_t stored_bytes() const;
+  Status append(uint64_t offset_bytes);
+  Status complete();
+
+  const registry::Url url_;
+  const std::vector<std::string>& keys_;
+  ChannelCache& cache_;
+  const std::string path_;
+  const os::Cancellation never_;
+  registry::WebClient client_;
+};
+
+}  // namespace es::cli::channel

@@ -1,0 +1,39 @@
+#pragma once
+// What managers record about a series of bundles in the cluster's labels (docs/formats/bundle.md).
+
+#include <string>
+
+#include "services/schema/schema.h"
+
+namespace es::schema {
+
+// The label of a series is this prefix and its name. Its other labels continue with a dot.
+constexpr const char* kBundleLabelPrefix = "edgeswarm.bundle.";
+// Follows that dot in the label of a failed bundle. The ID of a manager follows it in the label of
+// that manager's problem with the channel.
+constexpr const char* kBundleFailureSuffix = "failure";
+
+enum class BundleFault : uint8_t { kFailed, kRefused, kUnreachable };
+constexpr auto enum_names(BundleFault) {
+  using enum BundleFault;
+  return std::array{EnumName{kFailed, "failed"}, EnumName{kRefused, "refused"},
+                    EnumName{kUnreachable, "unreachable"}};
+}
+
+// Why the cluster does not run the bundle of a channel.
+struct BundleReport {
+  std::string name;  // of the series
+  // `failed`: the cluster has tried the bundle. `refused`: a manager does not accept the file.
+  // `unreachable`: many attempts in a row have not come to an end.
+  BundleFault fault = BundleFault::kFailed;
+  std::string cause;
+  std::string node;  // the host name of the manager that reports it
+
+  static constexpr auto fields() {
+    using B = BundleReport;
+    return field_list(field(1, "Name", &B::name), field(2, "Fault", &B::fault),
+                      field(3, "Cause", &B::cause), field(4, "Node", &B::node));
+  }
+};
+
+}  // namespace es::schema

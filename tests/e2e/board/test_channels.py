@@ -1,0 +1,384 @@
+"""Managers fetch bundles from real web servers (docs/guide/upgrades.md, "From a web server")."""
+import datetime
+import json
+import os
+import pathlib
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib.programs import SLEEPER
+from lib.status import problems
+from lib.upgrades import Builds, upgrade_state, years
+from lib.waiting import wait_for
+from lib.web_servers import PASSWORD, USER, WebServers
+
+RUNS_UNTIL_PROBLEM = 12
+HEADER_RANGE = "bytes=0-262143"
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.www = WebServers(lab)
+    lab.builds = Builds(lab, trial="1s")
+    lab.form(workers=("w1",), flags=lab.builds.daemon_flags)
+    return lab
+
+
+class Channel:
+    """Its bundles, its stack and its file have the same name."""
+
+    def __init__(self, lab, name):
+        self.lab = lab
+        self.name = name
+        self.sequence = 0
+        self.configure(lab.www.nginx)
+
+    def configure(self, base, more=""):
+        self.url = f"{base}/{self.name}"
+        self.config = self.lab.write(f"{self.name}.conf", f"{self.lab.builds.settings}certs-dir = {self.lab.www.certs_dir}\n"
+                                     f"bundle-url = {self.name}={self.url}\n{more}\n")
+
+    def create(self, *flags, name=None, key=None, **services):
+        """Returns the bytes of the next bundle. Without services, it has an image."""
+        self.sequence += 1
+        stack = self.lab.write("stack.json", json.dumps({"services": services, "volumes": {"data": {}}}))
+        parts = flags or (("-s", f"{self.name}={stack}") if services else ("-i", self.lab.image()))
+        path = pathlib.Path(self.lab.directory, "next.bundle")
+        subprocess.run([self.lab.binary, "bundle", "create", "-k", key or self.lab.builds.key, "--name", name or self.name,
+                        "--sequence", str(self.sequence), *parts, path], check=True, capture_output=True)
+        return path.read_bytes()
+
+    def publish(self, content=None, **services):
+        content = self.create(**services) if content is None else content
+        self.lab.www.publish(self.name, content)
+        return content
+
+    def apply(self, *args, on="m1"):
+        result = self.lab[on].on_board("bundle", "apply", "--config", self.config, *args)
+        return result.returncode, result.stdout + result.stderr
+
+    def tick(self, on="m1"):
+        """One run of the timer."""
+        return self.apply("--scheduled", on=on)
+
+    def tick_everywhere(self):
+        with ThreadPoolExecutor(4) as pool:
+            return list(pool.map(self.tick, self.lab.boards))
+
+    def start_tick(self, on="m1"):
+        board = self.lab[on]
+        return board.machine.start(board.binary, "bundle", "apply", "--config", self.config, "--scheduled", output=subprocess.PIPE,
+                                   environment={"EDGESWARM_HOST": f"unix://{board.socket_path}"})
+
+    def cut_download(self):
+        """Ends a run in the middle of its download. Returns the size of what it has stored."""
+        self.configure(f"{self.lab.www.nginx}/slow")
+        run = self.start_tick()
+        wait_for("a part of the bundle", lambda: self.download().exists() and self.download().stat().st_size > 200_000)
+        kill(run)
+        wait_for("the end of the request", lambda: any(one[3] == "bytes=0-" for one in self.lab.www.requests()))
+        self.configure(self.lab.www.nginx)
+        return self.download().stat().st_size
+
+    def download(self, on="m1"):
+        return pathlib.Path(self.lab[on].data_dir, "bundles", f"{self.name}.download")
+
+    def phase(self, on="m1"):
+        return json.loads(self.lab[on].get("/swarm")["Spec"]["Labels"].get(f"edgeswarm.bundle.{self.name}.claim", "{}")).get("Phase")
+
+    def problems(self, on="m3"):
+        return {kind: one["Cause"] for (kind, name), one in problems(self.lab[on]).items() if name == self.name}
+
+    def versions(self):
+        return {one["Spec"]["Name"].partition("_")[2]: one["Spec"]["TaskTemplate"]["ContainerSpec"]["Env"][0].partition("=")[2]
+                for one in self.lab["m3"].get("/services") if one["Spec"]["Name"].startswith(f"{self.name}_")}
+
+    def releases(self):
+        return self.lab["m3"].get(f"/edgeswarm/v1/stacks/{self.name}/releases")
+
+
+@pytest.fixture
+def channel(lab):
+    one = Channel(lab, f"c{len(list(pathlib.Path(lab.directory).glob('c*.conf')))}")
+    lab.www.requests()
+    yield one
+    lab["m3"].call("stack", "rm", "--detach=false", one.name)
+
+
+def kill(run):
+    """`run` is nsenter, and its child the command."""
+    os.kill(int(pathlib.Path(f"/proc/{run.pid}/task/{run.pid}/children").read_text()), 9)
+    run.communicate()
+
+
+def service(version, works=True, **more):
+    return {"image": "busybox", "command": ["sh", "-c", SLEEPER[-1] if works else "exit 7"], "environment": [f"V={version}"],
+            "stop_grace_period": "0s", **more}
+
+
+def cards(lab):
+    """Changes with each commit, and each write to a manager's data directory outside the store."""
+    return [({path: path.stat().st_mtime_ns for pattern in ("*", "*/*") for path in pathlib.Path(board.data_dir).glob(pattern)
+              if path.parent.name != "store"}, board.metric("edgeswarm_raft_commit_index")) for board in lab.managers()]
+
+
+def quiet_cards(lab):
+    states = []
+    wait_for("the end of all writes", lambda: states.append(cards(lab)) or states[-10:] == 10 * states[-1:], interval=0.1)
+    return states[-1]
+
+
+def expect(result, code, text):
+    assert result[0] == code and text in result[1], result
+
+
+def expect_silent(lab, channel):
+    """The timers neither write nor print anything."""
+    before = quiet_cards(lab)
+    assert channel.tick_everywhere() == 4 * [(0, "")]
+    assert cards(lab) == before
+
+
+def downloads(lab):
+    return [one for one in lab.www.requests() if one[3] != HEADER_RANGE]
+
+
+def test_once(lab, channel):
+    """All timers fire at once: one download and one deploy. Then each check is a 304."""
+    for version in ("1", "2"):
+        channel.publish(web=service(version))
+        results = channel.tick_everywhere()
+        assert [code for code, _ in results] == [0, 0, 0, 0] and sum("Applied bundle" in text for _, text in results) == 1, results
+        assert len(downloads(lab)) == 1 and len(channel.releases()) == int(version)
+        assert channel.versions() == {"web": version} and lab["m1"].running(f"{channel.name}_web")
+    expect_silent(lab, channel)
+    lab.www.requests()
+    expect_silent(lab, channel)
+    assert sorted(one[:3] for one in lab.www.requests()) == [(lab[name].ip, 304, 0) for name in ("m1", "m2", "m3")]
+    assert not any(channel.download(name).exists() for name in lab.boards)
+    expect(channel.apply(), 0, "is already applied")
+
+
+def test_server_without_etags_and_ranges(lab, channel):
+    channel.publish()
+    channel.cut_download()
+    channel.configure(lab.www.python)
+    expect(channel.tick(), 0, "Applied bundle")
+    expect_silent(lab, channel)
+    channel.publish()
+    expect(channel.tick("m2"), 0, "(sequence 2)")
+
+
+def test_resume(lab, channel):
+    size = len(channel.publish())
+    stored = channel.cut_download()
+    assert channel.tick("m2") == (0, "")
+    expect(channel.apply(on="m2"), 1, "manager m1 is applying")
+    expect(channel.tick(), 0, "Applied bundle")
+    assert downloads(lab) == [(lab["m1"].ip, 206, size - stored, f"bytes={stored}-")]
+
+
+def test_connection_lost(lab, channel):
+    """One run goes on by itself when the server closes the connection."""
+    content = channel.publish()
+    channel.configure(f"{lab.www.nginx}/slow")
+    run = channel.start_tick()
+    wait_for("a part of the bundle", lambda: channel.download().exists() and channel.download().stat().st_size > 200_000)
+    os.link(f"{lab.www.root}/{channel.name}", f"{lab.www.root}/open")
+    channel.publish(content)
+    os.truncate(f"{lab.www.root}/open", 0)  # nginx gives up on the file that it has open
+    assert b"Applied bundle" in run.communicate()[0]
+    first, second = downloads(lab)
+    assert second[3] == f"bytes={first[2]}-" and first[2] + second[2] == len(content)
+
+
+def test_change_between_attempts(lab, channel):
+    """Neither the start of another bundle nor a start that the card has spoilt is used."""
+    channel.publish()
+    channel.cut_download()
+    channel.publish()
+    expect(channel.tick(), 0, "(sequence 2)")
+    assert [one[3] for one in downloads(lab)] == ["bytes=0-"]
+    channel.publish()
+    stored = channel.cut_download()
+    channel.download().write_bytes(channel.download().read_bytes()[:-9] + b"spoilt it")
+    expect(channel.tick(), 0, "(sequence 3)")
+    assert [one[3] for one in downloads(lab)] == [f"bytes={stored}-", "bytes=0-"]
+
+
+def test_refused(lab, channel):
+    """A bad file changes nothing but the problem, which a good one ends. It is downloaded at most once."""
+    older = channel.create(web=service("0"))
+    channel.publish(web=service("1"))
+    expect(channel.tick(), 0, "Applied bundle")
+    lab["m1"].es("bundle", "key", other_key := f"{lab.directory}/other.key")
+    good = channel.create(web=service("2"))
+    first, manifest, _, rest = good.split(b"\n", 3)
+    lab.www.requests()
+    for content, reason in ((b"<html>", "is not a bundle"), (b"\n".join([first, manifest, b"", rest]), "signature does not match"),
+                            (b"", "is not a bundle"), (channel.create(key=other_key, web=service("2")), "does not trust"),
+                            (older, "already has sequence 2"), (channel.create(name="other", web=service("2")), 'the name "other"'),
+                            (good[:-9], "is incomplete"), (good[:-1] + b"x", "is damaged"),
+                            (channel.create("-p", lab.binary, "-i", lab.image()), "a bundle of its own")):
+        channel.publish(content)
+        expect(channel.tick(), 1, reason)
+        assert channel.tick() == (0, "")
+        assert reason in channel.problems()["bundle-refused"]
+        assert len(downloads(lab)) == (reason == "is damaged")
+        assert len(channel.releases()) == 1 and not channel.download().exists() and channel.phase() is None
+    expect(channel.apply(), 1, "a bundle of its own")
+    channel.publish(good)
+    expect(channel.tick("m2"), 0, "Applied bundle")
+    assert channel.problems() == {}
+
+
+def test_https_redirect_and_password(lab, channel):
+    """The password and the token are in no output, label or file. A channel that keeps failing is one problem."""
+    channel.publish()
+    address = lab.www.secure_address
+    channel.configure(f"https://{USER}:wrong-{PASSWORD}@{address}/moved/token-{PASSWORD}/..")
+    texts = []
+    for _ in range(RUNS_UNTIL_PROBLEM):
+        assert channel.problems() == {}
+        expect(result := channel.tick(), 1, "status 401")
+        texts.append(result[1])
+    assert f"m1 gets no updates: cannot fetch the file at https://{address}" in channel.problems()["channel-failing"]
+    before = quiet_cards(lab)
+    assert channel.tick() == (0, "") and cards(lab) == before
+    texts.append(str(lab["m1"].get("/swarm")))
+    channel.configure(f"https://{USER}:{PASSWORD}@{address}/moved", "certs-dir = /nowhere")
+    expect(channel.tick(), 1, "certificate")
+    channel.configure(f"https://{USER}:{PASSWORD}@{address}/moved")
+    expect(result := channel.tick(), 0, "Applied bundle")
+    assert channel.problems() == {}
+    texts += [result[1], lab["m1"].log_tail(1000), pathlib.Path(lab["m1"].run_dir, "channels", channel.name).read_text()]
+    assert PASSWORD not in "".join(texts) and not lab["m1"].files_with(PASSWORD)
+
+
+def test_full_disk(lab, channel):
+    """The manager does not claim what it cannot store, so another one applies it."""
+    channel.publish()
+    channel.download().parent.mkdir(exist_ok=True)
+    lab["m1"].machine.run("mount", "-t", "tmpfs", "-o", "size=64M", "tmpfs", channel.download().parent)
+    try:
+        expect(channel.tick(), 1, "are free")
+        assert not downloads(lab)
+        expect(channel.tick("m2"), 0, "Applied bundle")
+    finally:
+        lab["m1"].machine.run("umount", channel.download().parent)
+
+
+def test_disk_fills_during_download(lab, channel):
+    channel.publish()
+    channel.configure(f"{lab.www.nginx}/slow")
+    machine, directory = lab["m1"].machine, channel.download().parent
+    directory.mkdir(exist_ok=True)
+    machine.run("mount", "-t", "tmpfs", "-o", "size=80M", "tmpfs", directory)
+    try:
+        run = channel.start_tick()
+        wait_for("the download", lambda: machine.run("ls", directory).stdout)
+        machine.run("cp", "/dev/zero", directory / "filler", check=False)
+        assert b"No space left" in run.communicate()[0] and run.returncode == 1
+        assert machine.run("ls", directory).stdout == "filler\n"
+    finally:
+        machine.run("umount", directory)
+    assert [channel.tick("m2") for _ in range(RUNS_UNTIL_PROBLEM)] == RUNS_UNTIL_PROBLEM * [(0, "")]
+    expect(channel.tick("m2"), 0, "Applied bundle")
+
+
+def test_window(lab, channel):
+    channel.publish()
+    hour = datetime.datetime.now(datetime.timezone.utc).hour
+    channel.configure(lab.www.nginx, f"bundle-window = {(hour + 2) % 24}-{hour}")
+    assert channel.tick() == (0, "") and not lab.www.requests()
+    channel.configure(lab.www.nginx, "bundle-window = at night")
+    expect(channel.tick(), 1, "bundle-window: must be like")
+    channel.configure(lab.www.nginx, f"bundle-window = {hour}-{(hour + 2) % 24}")
+    expect(channel.tick(), 0, "Applied bundle")
+
+
+def test_url_by_hand(lab, channel):
+    channel.publish()
+    expect(channel.apply(channel.url), 1, 'not "default"')
+    for board in ("w1", "m2"):
+        expect(channel.apply("--name", channel.name, channel.url, on=board), 0, "Applied bundle")
+        expect(channel.apply("--name", channel.name, channel.url, on=board), 0, "is already applied")
+    assert len(downloads(lab)) == 2
+
+
+def test_failure(lab, channel):
+    """The whole stack goes back, nobody tries again, and a later bundle ends the problem."""
+    database = service("1", volumes=["data:/data"])
+    channel.publish(web=service("1"), api=service("1"), old=service("1"), db=database)
+    expect(channel.tick(), 0, "Applied bundle")
+    bad = channel.publish(web=service("2"), api=service("2", works=False), new=service("2"), db=database)
+    expect(channel.tick("m2"), 1, "went back to release 1")
+    assert channel.versions() == {"web": "1", "api": "1", "old": "1", "db": "1"}
+    wait_for("the old release", lambda: channel.releases()[-1]["Outcome"] == "succeeded" and set(problems(lab["m1"])) == {
+        ("bundle-failed", channel.name)}, 60)
+    for name in ("m1", "m2", "m3"):
+        assert f"sequence 2 has failed: {channel.name}_api: " in channel.problems(name)["bundle-failed"]
+    count = len(channel.releases())
+    assert channel.tick_everywhere() == 4 * [(0, "")]
+    expect(channel.apply(), 1, "use --again")
+    expect(channel.apply(lab.write("bad.bundle", bad)), 1, "has failed in this cluster")
+    assert len(channel.releases()) == count
+    channel.publish(web=service("3"), db=database)
+    expect(channel.tick("m3"), 0, "Applied bundle")
+    assert channel.problems() == {}
+
+
+def test_data_stays(lab, channel):
+    """What has data or runs once does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
+    def stack(version, works):
+        return {"web": service(version), "db": service(version, works, volumes=["data:/data"]),
+                "migrate": service(version, command=["true"], restart="no")}
+    channel.publish(**stack("1", True))
+    expect(channel.tick(), 0, "Applied bundle")
+    channel.publish(**stack("2", False), cache=service("2"))
+    expect(channel.tick(), 1, f"has data or runs once: {channel.name}_db, {channel.name}_migrate")
+    assert channel.versions() == {"web": "1", "db": "2", "migrate": "2", "cache": "2"}
+    lab["m2"].es("bundle", "dismiss", channel.name)
+    assert channel.problems() == {} and channel.tick() == (0, "")
+    lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
+
+
+def test_again(lab, channel):
+    """The site lacks a secret."""
+    stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])}, "secrets": {"key": {"external": True}}}))
+    channel.publish(channel.create("-s", f"{channel.name}={stack}"))
+    expect(channel.tick(), 1, "is unchanged")
+    assert "secret create" in channel.problems()["bundle-failed"]
+    lab["m1"].es("secret", "create", "key", "-", input="hush")
+    assert channel.tick() == (0, "")
+    expect(channel.apply("--again", on="m2"), 0, "Applied bundle")
+    assert channel.problems() == {}
+
+
+def test_power_cut(lab, channel):
+    """Another manager finds the failure and goes back, without the server and outside the window."""
+    pinned = {"deploy": {"placement": {"constraints": ["node.hostname==w1"]}}}
+    channel.publish(web=service("1", **pinned), api=service("1", **pinned))
+    expect(channel.tick(), 0, "Applied bundle")
+    channel.publish(web=service("2", **pinned), api=service("2", works=False, **pinned))
+    run = channel.start_tick("m2")
+    wait_for("the end of the deploy", lambda: channel.phase() == "verify", interval=0.01)
+    lab["m2"].power_off()
+    run.communicate()
+    hour = datetime.datetime.now(datetime.timezone.utc).hour
+    channel.configure("http://nowhere.invalid", f"bundle-window = {(hour + 2) % 24}-{hour}")
+    wait_for("the failure", lambda: "went back to release 1" in channel.tick()[1], 60, 1)
+    assert channel.versions() == {"web": "1", "api": "1"} and "bundle-failed" in channel.problems()
+    lab["m2"].power_on()
+    lab.wait_ready(list(lab.boards), 3)
+
+
+def test_program(lab, channel):
+    """A bundle with only edgeswarm upgrades all nodes."""
+    channel.publish(channel.create("-p", lab.builds.newer()))
+    expect(channel.tick("m3"), 0, "one at a time")
+    wait_for("the upgrade", lambda: upgrade_state(lab["m1"])["State"] == "completed", 300, 1)
+    assert set(years(lab).values()) == {lab.builds.year}
+    assert channel.tick_everywhere() == 4 * [(0, "")]

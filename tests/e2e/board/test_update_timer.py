@@ -1,0 +1,60 @@
+"""The timer for channels under a real systemd, with its journal."""
+import glob
+import pathlib
+import shutil
+import subprocess
+
+import pytest
+
+from lib.lab import ROOT
+from lib.systemd_board import SystemdBoard, missing_for_systemd
+from lib.waiting import wait_for
+from lib.web_servers import WebServers
+
+FAST = "[Timer]\nOnActiveSec=\nOnActiveSec=1\nOnUnitInactiveSec=1\nRandomizedDelaySec=0\nAccuracySec=100ms\n"
+
+
+@pytest.fixture(autouse=True)
+def needs_systemd():
+    if reason := missing_for_systemd():
+        pytest.skip(reason)
+
+
+def test_units(lab):
+    """Systemd knows each key, also those of the card image."""
+    for path in [*glob.glob(f"{ROOT}/config/systemd/*"), *glob.glob(f"{ROOT}/config/image/root/etc/systemd/system/edgeswarm-update*/*")]:
+        text = pathlib.Path(path).read_text().replace("/usr/bin/edgeswarm", lab.binary).replace("=edgeswarm ", f"={lab.binary} ")
+        lab.write(f"units/{path.rpartition('system/' if '/image/' in path else 'systemd/')[2]}", text)
+    result = subprocess.run(["systemd-analyze", "verify", "--man=no", f"{lab.directory}/units/edgeswarm-update.timer",
+                             f"{lab.directory}/units/edgeswarm-update.service"], capture_output=True, text=True, check=False)
+    assert result.returncode == 0 and "edgeswarm" not in result.stderr, result.stderr
+
+
+def test_timer(lab):
+    """The setting is all that it takes. A run that finds nothing new leaves no line in the journal."""
+    www = WebServers(lab)
+    board = SystemdBoard(lab, "m1")
+    lab.write("m1/units/edgeswarm-update.timer.d/fast.conf", FAST)
+    lab.write("m1/units/edgeswarm-update.service.d/log.conf", "")
+    lab.write("m1/units/systemd-journald.service", "[Unit]\nDefaultDependencies=no\n[Service]\nType=notify\n"
+              "ExecStart=/usr/lib/systemd/systemd-journald\nSockets=systemd-journald.socket\nStandardOutput=null\n")
+    lab.write("m1/etc/systemd/journald.conf", "[Journal]\nStorage=volatile\nReadKMsg=no\nAudit=no\n")
+    lab.write("m1/units/edgeswarm.service.d/journal.conf", "[Unit]\nWants=systemd-journald.service\nAfter=systemd-journald.service\n")
+    shutil.copy("/usr/lib/systemd/system/systemd-journald.socket", f"{board.directory}/units")
+    board.power_on().es("init")
+    key, bundle = f"{lab.directory}/key", pathlib.Path(lab.directory, "a.bundle")
+    with open(f"{board.directory}/etc/edgeswarm.conf", "a") as settings:
+        settings.write(f"{board.es('bundle', 'key', key)}\nbundle-url = {www.nginx}/a.bundle\n")
+        board.es("bundle", "create", "-k", key, "-i", lab.image(), bundle)
+        www.publish("a.bundle", bundle.read_bytes())
+
+    def journal():
+        return board.run("journalctl", "-u", "edgeswarm-update.service").stdout
+
+    wait_for("the bundle", lambda: "Applied bundle default" in journal(), 60)
+    assert "busybox" in board.es("image", "ls")
+    before, statuses = journal(), []
+    wait_for("three more checks", lambda: statuses.extend(one[1] for one in www.requests()) or statuses.count(304) >= 3, 60)
+    assert journal() == before
+    board.systemctl("stop", "edgeswarm")
+    assert board.run("systemctl", "is-active", "edgeswarm-update.timer").stdout == "inactive\n"
