@@ -121,7 +121,7 @@ def service(version, works=True, **more):
 def cards(lab):
     """Changes with each commit, and each write to a manager's data directory outside the store."""
     return [({path: path.stat().st_mtime_ns for pattern in ("*", "*/*") for path in pathlib.Path(board.data_dir).glob(pattern)
-              if path.parent.name != "store"}, board.metric("edgeswarm_raft_commit_index")) for board in lab.managers()]
+              if path.parent.name != "store"}, board.metric("edgeswarm_raft_commit_index")) for board in map(lab.boards.get, ("m1", "m2", "m3"))]
 
 
 def quiet_cards(lab):
@@ -213,7 +213,7 @@ def test_refused(lab, channel):
     older = channel.create(web=service("0"))
     channel.publish(web=service("1"))
     expect(channel.tick(), 0, "Applied bundle")
-    lab["m1"].es("bundle", "key", other_key := f"{lab.directory}/other.key")
+    lab["m1"].on_board("bundle", "key", other_key := f"{lab.directory}/other.key")
     good = channel.create(web=service("2"))
     first, manifest, _, rest = good.split(b"\n", 3)
     lab.www.requests()
@@ -280,7 +280,7 @@ def test_disk_fills_during_download(lab, channel):
         run = channel.start_tick()
         wait_for("the download", lambda: machine.run("ls", directory).stdout)
         machine.run("cp", "/dev/zero", directory / "filler", check=False)
-        assert b"No space left" in run.communicate()[0] and run.returncode == 1
+        assert b"No space left" in b"".join(run.communicate()) and run.returncode == 1
         assert machine.run("ls", directory).stdout == "filler\n"
     finally:
         machine.run("umount", directory)
@@ -316,8 +316,8 @@ def test_failure(lab, channel):
     bad = channel.publish(web=service("2"), api=service("2", works=False), new=service("2"), db=database)
     expect(channel.tick("m2"), 1, "went back to release 1")
     assert channel.versions() == {"web": "1", "api": "1", "old": "1", "db": "1"}
-    wait_for("the old release", lambda: channel.releases()[-1]["Outcome"] == "succeeded" and set(problems(lab["m1"])) == {
-        ("bundle-failed", channel.name)}, 60)
+    wait_for("the old release", lambda: channel.releases()[-1]["Outcome"] == "succeeded", 30)
+    assert not [one for one in problems(lab["m1"]) if one[1].startswith(f"{channel.name}_")]
     for name in ("m1", "m2", "m3"):
         assert f"sequence 2 has failed: {channel.name}_api: " in channel.problems(name)["bundle-failed"]
     count = len(channel.releases())

@@ -44,9 +44,10 @@ def test_timer(lab):
     board.power_on().es("init")
     key, bundle = f"{lab.directory}/key", pathlib.Path(lab.directory, "a.bundle")
     with open(f"{board.directory}/etc/edgeswarm.conf", "a") as settings:
-        settings.write(f"{board.es('bundle', 'key', key)}\nbundle-url = {www.nginx}/a.bundle\n")
-        board.es("bundle", "create", "-k", key, "-i", lab.image(), bundle)
+        subprocess.run([lab.binary, "bundle", "key", key], stdout=settings, check=True)
+        subprocess.run([lab.binary, "bundle", "create", "-k", key, "-i", lab.image(), bundle], check=True)
         www.publish("a.bundle", bundle.read_bytes())
+        settings.write(f"bundle-url = {www.nginx}/a.bundle\n")
 
     def journal():
         return board.run("journalctl", "-u", "edgeswarm-update.service").stdout
