@@ -43,7 +43,8 @@ Result<std::string> revert_stack(const Console& console, EngineClient& engine,
                                  const std::string& stack, int64_t number) {
   ES_TRY(const auto releases, read_as<ReleaseList>(engine.get(releases_path(stack))));
   const auto last = static_cast<uint64_t>(number);
-  if (releases.empty() || releases.back().number == last) return "stack " + stack + " is unchanged";
+  if (!releases.empty() && releases.back().number == last)
+    return "stack " + stack + " is unchanged";
   const auto target = std::find_if(releases.rbegin(), releases.rend(), [&](const auto& one) {
     return one.number <= last && one.outcome == DeployOutcome::kSucceeded && one.missing.empty();
   });

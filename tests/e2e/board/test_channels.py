@@ -332,14 +332,16 @@ def test_failure(lab, channel):
 
 def test_data_stays(lab, channel):
     """What has data or runs once does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
+    lab.load_everywhere(lab.image("keeps:1", config='{"Volumes": {"/data": {}}}'))
+
     def stack(version, works):
-        return {"web": service(version), "db": service(version, works, volumes=["data:/data"]),
-                "migrate": service(version, command=["true"], restart="no")}
+        return {"web": service(version), "log": service(version, image="keeps:1"),
+                "db": service(version, works, volumes=["data:/data"]), "migrate": service(version, command=["true"], restart="no")}
     channel.publish(**stack("1", True))
     expect(channel.tick(), 0, "Applied bundle")
     channel.publish(**stack("2", False), cache=service("2"))
-    expect(channel.tick(), 1, f"has data or runs once: {channel.name}_db, {channel.name}_migrate")
-    assert channel.versions() == {"web": "1", "db": "2", "migrate": "2", "cache": "2"}
+    expect(channel.tick(), 1, f"has data or runs once: {channel.name}_db, {channel.name}_log, {channel.name}_migrate")
+    assert channel.versions() == {"web": "1", "db": "2", "log": "2", "migrate": "2", "cache": "2"}
     lab["m2"].es("bundle", "dismiss", channel.name)
     assert channel.problems() == {} and channel.tick() == (0, "")
     lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
@@ -349,7 +351,7 @@ def test_again(lab, channel):
     """The site lacks a secret."""
     stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])}, "secrets": {"key": {"external": True}}}))
     channel.publish(channel.create("-s", f"{channel.name}={stack}"))
-    expect(channel.tick(), 1, "is unchanged")
+    expect(channel.tick(), 1, "has no release to go back to")
     assert "secret create" in channel.problems()["bundle-failed"]
     lab["m1"].es("secret", "create", "key", "-", input="hush")
     assert channel.tick() == (0, "")

@@ -35,7 +35,7 @@ def test_timer(lab):
     www = WebServers(lab)
     board = SystemdBoard(lab, "m1")
     lab.write("m1/units/edgeswarm-update.timer.d/fast.conf", FAST)
-    lab.write("m1/units/edgeswarm-update.service.d/log.conf", "")
+    lab.write("m1/units/edgeswarm-update.service.d/log.conf", "[Unit]\nStartLimitIntervalSec=0\n")  # hides the lab's own
     lab.write("m1/units/systemd-journald.service", "[Unit]\nDefaultDependencies=no\n[Service]\nType=notify\n"
               "ExecStart=/usr/lib/systemd/systemd-journald\nSockets=systemd-journald.socket\nStandardOutput=null\n")
     lab.write("m1/etc/systemd/journald.conf", "[Journal]\nStorage=volatile\nReadKMsg=no\nAudit=no\n")

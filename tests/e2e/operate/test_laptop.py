@@ -224,6 +224,8 @@ def test_commands_on_the_board(lab, laptop):
     board.sh(f"echo '{line}' >>/etc/edgeswarm.conf")
     laptop.sh(f"{host} bundle apply 'a b.bundle'")
     assert "bundled" in board.es("image", "ls") and board.sh("ls -A /home/pi") == ".bashrc"
+    assert "cannot fetch the file at http://127.0.0.1:9" in laptop.error_of(f"{host} bundle apply 'http://127.0.0.1:9/a?b&c'")
+    assert "into bundle-url" in laptop.error_of(f"{host} bundle apply https://me:hush@example.com/a")
 
     assert "have stopped" in laptop.sh(f"{host} shutdown")
     assert board.es("ps", "-q") == ""
