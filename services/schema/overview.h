@@ -13,6 +13,7 @@
 #include "services/json/shape.h"
 #include "services/schema/alerts.h"
 #include "services/schema/backup.h"
+#include "services/schema/bundle.h"
 #include "services/schema/schema.h"
 #include "services/schema/upgrade.h"
 #include "services/schema/volume_copy.h"
@@ -251,7 +252,7 @@ struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
   std::string kind;     // a fixed word for scripts: "node-down"
-  std::string object;   // "cluster", "node", "service", "volume" or "alert"
+  std::string object;   // "cluster", "node", "service", "volume", "bundle" or "alert"
   std::string name;     // of the object
   std::string cause;    // a sentence without a full stop
   std::string command;  // the advice: a command that shows more, or repairs the problem
@@ -287,23 +288,24 @@ struct Overview {
   std::vector<ServiceOverview> services;
   std::vector<VolumeOverview> volumes;  // those that move or are mirrored; all with ?tasks=1
   std::vector<AlertOverview> alerts;    // only managers know them
+  std::vector<BundleReport> bundles;    // only managers know them
   std::optional<bool> is_healthy;       // in `status`: there is no problem
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
   std::optional<BackupOverview> backup;          // absent if no backups are scheduled
 
   static constexpr auto fields() {
     using O = Overview;
-    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
-                      field(3, "FaultTolerance", &O::fault_tolerance),
-                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
-                      field(5, "ManagersKept", &O::managers_kept),
-                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
-                      field(8, "StaleSeconds", &O::stale_s),
-                      field(9, "ClusterError", &O::cluster_error),
-                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
-                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
-                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems),
-                      field(16, "Alerts", &O::alerts), field(17, "Backup", &O::backup));
+    return field_list(
+        field(1, "Scope", &O::scope), field(2, "Self", &O::self),
+        field(3, "FaultTolerance", &O::fault_tolerance),
+        field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
+        field(5, "ManagersKept", &O::managers_kept), field(6, "Restoring", &O::is_restoring),
+        field(7, "Upgrade", &O::upgrade), field(8, "StaleSeconds", &O::stale_s),
+        field(9, "ClusterError", &O::cluster_error), field(10, "ClusterReason", &O::cluster_reason),
+        field(11, "Nodes", &O::nodes), field(12, "Services", &O::services),
+        field(13, "Volumes", &O::volumes), field(14, "Healthy", &O::is_healthy),
+        field(15, "Problems", &O::problems), field(16, "Alerts", &O::alerts),
+        field(17, "Backup", &O::backup), field(18, "Bundles", &O::bundles));
   }
 };
 

@@ -146,6 +146,17 @@ void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {
                   "on the leader: timedatectl; journalctl -u edgeswarm");
 }
 
+void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
+  const Findings found(all, "bundle", bundle.name);
+  if (bundle.fault == BundleFault::kFailed)
+    found.error("bundle-failed", bundle.cause,
+                "publish a corrected bundle, or: edgeswarm bundle dismiss {}");
+  else
+    found.warn(bundle.fault == BundleFault::kRefused ? "bundle-refused" : "channel-failing",
+               bundle.node + " gets no updates: " + bundle.cause,
+               "on " + bundle.node + ": sudo edgeswarm bundle apply --name {}");
+}
+
 // Returns false if the node is not ready.
 bool check_liveness(const NodeOverview& node, const Findings& found) {
   const std::string detail = with_colon(node.message);
@@ -437,6 +448,7 @@ void find_problems(Overview& overview) {
   check_membership(overview, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
   if (overview.backup) check_backup(*overview.backup, all);
+  for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);

@@ -8,6 +8,7 @@
 #include "core/base/text.h"
 #include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
+#include "services/api/documents/bundle_reports.h"
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
@@ -170,6 +171,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   }
   out.upgrade = upgrade_overview(backends);
   out.alerts = alert_overviews(backends);
+  out.bundles = bundle_reports(tables);
   out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
