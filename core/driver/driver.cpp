@@ -140,9 +140,10 @@ SocketAddress Driver::address_of(NodeId node) const {
 
 Status Driver::send_out_of_band(NodeId to, const Envelope& envelope, const SocketAddress& address) {
   // Readings are small, and must not wait behind an image. Besides, the leader then needs no new
-  // connection to ask every node.
+  // connection to ask every node. A time must not wait either.
   const bool is_small = std::holds_alternative<wire::ReadingsRequest>(envelope.content) ||
-                        std::holds_alternative<wire::ReadingsReply>(envelope.content);
+                        std::holds_alternative<wire::ReadingsReply>(envelope.content) ||
+                        std::holds_alternative<wire::SetClock>(envelope.content);
   const auto channel = is_small ? ports::Channel::kControl : ports::Channel::kBulk;
   if (const NodeId via = node_->router().relay_to(to); !via.empty())
     return send_through(via, {to, encode(envelope)}, channel);

@@ -11,6 +11,7 @@
 #include "core/base/result.h"
 #include "core/identity/authorization.h"
 #include "core/node/message.h"
+#include "core/wire/clock.h"
 #include "core/wire/image_exchange.h"
 #include "core/wire/readings.h"
 #include "core/wire/relay.h"
@@ -23,7 +24,7 @@ struct Envelope {
   std::variant<node::Message, wire::ImageSearch, wire::ImagePoll, wire::ImageOffers,
                wire::BlobRequest, wire::BlobChunk, wire::RelayRequest, wire::Relayed,
                wire::StreamInput, wire::StreamOutput, wire::ReadingsRequest, wire::ReadingsReply,
-               wire::PassStream>
+               wire::PassStream, wire::SetClock>
       content;
 
   static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }

@@ -94,6 +94,7 @@ constexpr Rule kRules[] = {
     {K::kReadingsReply, "ReadingsReply", kFromMembers, kToManagers, 64 * kKiB, kSmall, 4},
     // A node takes a pass only from the node that the leader has named for that mirror.
     {K::kPassStream, "PassStream", kFromMembers, kToAll, 33 * kKiB, kSmall, 4},
+    {K::kSetClock, "SetClock", kFromManagers, kToAll, kShort, kSmall, 4},
 };
 
 }  // namespace

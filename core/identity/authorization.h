@@ -62,6 +62,7 @@ enum class MessageKind : uint8_t {
   kReadingsRequest = 75,
   kReadingsReply = 76,
   kPassStream = 77,
+  kSetClock = 78,
 };
 
 // This kind and all later ones bypass the node's step function.

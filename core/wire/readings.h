@@ -15,6 +15,7 @@
 #include "core/base/id.h"
 #include "core/model/board.h"
 #include "core/model/volume_mirror.h"
+#include "core/wire/clock.h"
 
 namespace es::wire {
 
@@ -138,6 +139,9 @@ struct NodeReadings {
   std::optional<DiskReadings> data_disk = {};     // only in a cluster
   std::optional<DiskReadings> volumes_disk = {};  // only if the volumes have a disk of their own
   std::vector<Incident> incidents = {};           // the newest first
+  WallTime time = {};  // by the node's clock; absent below feature level 10
+  TimeSource time_source = TimeSource::kNone;
+  ClockReadings clock = {};
 
   static constexpr auto fields() {
     using R = NodeReadings;
@@ -154,7 +158,8 @@ struct NodeReadings {
         field(13, "MemoryPressure", &R::memory_pressure),
         field(14, "CPUPressure", &R::cpu_pressure), field(15, "IOPressure", &R::io_pressure),
         field(16, "DataDisk", &R::data_disk), field(17, "VolumesDisk", &R::volumes_disk),
-        field(18, "Incidents", &R::incidents));
+        field(18, "Incidents", &R::incidents), field(19, "Time", &R::time),
+        field(20, "TimeSource", &R::time_source), field(21, "Clock", &R::clock));
   }
   bool operator==(const NodeReadings&) const = default;
 };

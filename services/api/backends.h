@@ -217,6 +217,8 @@ class ClusterBackend {
   // `timeout`. There are none unless this node is a manager. Errors: kLimit, kUnavailable.
   virtual void collect_readings(bool with_tasks, Duration timeout,
                                 Done<wire::ReadingsByNode> done) = 0;
+  // Tells this node, and all others that are not down, to set their clocks. Pre: it is a manager.
+  virtual void set_clocks(const wire::SetClock& request) = 0;
 };
 
 // This node's membership in a cluster.

@@ -145,6 +145,13 @@ constexpr std::array kDaemonFlags{
             },
             "yes|no",
             "Let managers use exec, cp and port-forward on this node's tasks (default yes)"},
+    Setting{"chrony",
+            [](const std::string& text, Settings& to) -> Status {
+              if (text != "yes" && text != "no") return invalid("must be yes or no");
+              to.uses_chrony = text == "yes";
+              return {};
+            },
+            "yes|no", "Let this board's chronyd share the time with the others (default yes)"},
     Setting{"upgrade-trial", set_upgrade_trial, "DURATION",
             "How long a new program must run before it replaces this one (default 1m)"},
     Setting{"node-generic-resource",

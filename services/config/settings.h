@@ -56,6 +56,7 @@ struct Settings {
   SocketAddress metrics_address;  // empty: only the API's socket has /metrics
   LogLevel log_level = LogLevel::kInfo;
   bool allows_remote_exec = true;       // exec, cp and port-forward from other nodes
+  bool uses_chrony = true;              // if a chronyd runs
   Duration upgrade_trial = minutes(1);  // how long a new program must run before it is kept
   Labels engine_labels;
   // Allocatable resources; if not set, the board's total minus a reserve for the system.

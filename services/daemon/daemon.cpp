@@ -56,8 +56,9 @@ Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Lo
                       log.with_component("runtime"));
   upgrader_.emplace(Upgrader::Ports{loop, settings_, post_, *host_, member_, data_.vault(), log,
                                     process.restart});
+  time_.emplace(loop, post_, settings_, member_, log.with_component("time"));
   resources_.emplace(Resources{loop, settings_, post_, log, data_, *host_, member_, *images_,
-                               *image_distribution_, *containers_, *upgrader_});
+                               *image_distribution_, *containers_, *upgrader_, *time_});
   upgrade_sender_.emplace(*resources_);
   return {};
 }

@@ -50,6 +50,7 @@ class Daemon {
   std::optional<distribution::ImageDistribution> image_distribution_;
   std::optional<Containers> containers_;
   std::optional<Upgrader> upgrader_;
+  std::optional<TimeSync> time_;
   std::optional<Resources> resources_;
   std::optional<UpgradeSender> upgrade_sender_;
   std::optional<MembershipController> membership_;

@@ -4,6 +4,7 @@
 
 #include "services/daemon/data_directory.h"
 #include "services/daemon/host/containers.h"
+#include "services/daemon/time/time_sync.h"
 #include "services/daemon/upgrade/upgrader.h"
 
 namespace es::daemon {
@@ -20,6 +21,7 @@ struct Resources {
   distribution::ImageDistribution& image_distribution;
   Containers& containers;
   Upgrader& upgrader;
+  TimeSync& time;
 };
 
 }  // namespace es::daemon

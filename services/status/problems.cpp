@@ -5,6 +5,7 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "platform/linux/board/health_conditions.h"
+#include "services/status/clocks.h"
 
 namespace es::status {
 
@@ -237,6 +238,20 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
   }
 }
 
+void check_clock(const Overview& overview, const NodeOverview& node, const Findings& found) {
+  const auto clock = clock_of(node);
+  if (!clock) return;
+  found.warn("clock-error", node.readings->clock.error, "on {}: journalctl -u chrony");
+  const NodeOverview* const reference = reference_clock(overview);
+  const Duration offset = reference ? least_offset(*clock, *clock_of(*reference)) : Duration();
+  if (!is_skewed(offset)) return;
+  const bool has_chrony = node.readings->clock.has_chrony;
+  found.warn("clock-skew",
+             "its clock is " + offset_text(offset) + " that of " + reference->name +
+                 (has_chrony ? "" : ", and it has no chrony"),
+             has_chrony ? "edgeswarm time ls" : "on {}: sudo apt install chrony");
+}
+
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
   const Findings found(all, "node", node.name);
   if (!check_liveness(node, found)) return;
@@ -249,6 +264,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
                     ", so it is not published there",
                 "on {}: sudo ss -tulpn");
   check_hardware(node, found);
+  check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);
   if (!node.has_memory_controller)
     found.warn("kernel",
@@ -289,7 +305,7 @@ void check_job(const JobOverview& job, const Findings& found) {
     found.error("clock-not-set",
                 "it does not run, because the manager's clock is not set; it needs NTP or a "
                 "real-time clock",
-                "on the managers: timedatectl");
+                "on a laptop: edgeswarm time set");
   else if (job.overdue_s > kMaxJobDelaySeconds && job.is_running)
     found.error("job-overrun",
                 "its last run has not ended, and the next one was due " + age + " ago",
@@ -297,7 +313,7 @@ void check_job(const JobOverview& job, const Findings& found) {
   else if (job.overdue_s > kMaxJobDelaySeconds)
     found.error("job-overdue",
                 "its run was due " + age + " ago, and has not started; check the leader's clock",
-                "on the leader: timedatectl");
+                "edgeswarm time ls");
 }
 
 void check_service(const ServiceOverview& service, std::vector<Problem>& all) {

@@ -96,6 +96,16 @@ def test_card(lab):
     assert int(pi.sh("date +%Y")) >= 2026, pi.sh("date")
 
 
+def test_saves_a_step_back(lab):
+    """chronyd runs, and the saved time follows each step of the clock."""
+    pi = lab["pi"]
+    pi.sh("chronyc tracking")
+    now = int(pi.sh("date +%s"))
+    for time in (now + 10**8, now):
+        pi.sh(f"date -s @{time}")
+        wait_for("the saved time", lambda: 0 <= int(pi.sh("stat -c %Y /data/clock")) - time < 600, interval=1)
+
+
 def test_joins(lab):
     """With a network, the board joins and runs a task with a memory limit."""
     pi = lab["pi"]

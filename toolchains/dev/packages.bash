@@ -95,6 +95,13 @@ fetch_login_programs() {
     fetch_packages "$EDGESWARM_CACHE/login-programs" openssh-server libwrap0 libnsl2 sudo # Debian 12
 }
 
+# chrony, and the libraries for it that this machine lacks. Installed, it would set this machine's clock.
+fetch_chrony() {
+  local libraries
+  mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install chrony | awk '/^Inst lib/ && !/perl|systemd/ { print $2 }')
+  fetch_packages "$EDGESWARM_CACHE/chrony" chrony "${libraries[@]}"
+}
+
 # A registry, and the tools to fill it.
 fetch_registry() {
   ./dev setup openssl skopeo
@@ -156,6 +163,7 @@ fetch_e2e_tools() {
   fetch_example_programs || warn "cannot fetch the programs of the examples"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
+  fetch_chrony || warn "cannot fetch chrony"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
   fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"

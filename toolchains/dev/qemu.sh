@@ -10,7 +10,8 @@
 #   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
-#   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
+#   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
+#   pi              a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail
 #   tasks        images from other nodes, exec, and volumes on NFS
@@ -52,7 +53,7 @@ case $test in
     prepare_guests arm64
     prepare_guests armhf
     ;;
-  devices | memory) prepare_guests arm64 ;;
+  devices | memory | time) prepare_guests arm64 ;;
   pi)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
     [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2

@@ -20,6 +20,7 @@ case $#:${1:-}:$(id -u) in
   1:qemu:0)
     ./dev setup qemu-system-arm "${system_tools[@]}"
     board_system arm64
+    fetch_chrony || warn "cannot fetch chrony"
     ;;
   1:docker:* | 1:e2e:* | 1:qemu:*) ;;
   1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge; install micromamba, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;

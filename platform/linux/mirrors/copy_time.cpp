@@ -2,6 +2,7 @@
 
 #include <sys/timex.h>
 
+#include <atomic>
 #include <ctime>
 
 #include "platform/linux/os/file.h"
@@ -9,7 +10,16 @@
 
 namespace es::mirrors {
 
+namespace {
+
+std::atomic<bool> is_clock_distrusted = false;  // a process has one clock
+
+}  // namespace
+
+void distrust_clock(bool is_distrusted) { is_clock_distrusted = is_distrusted; }
+
 bool is_clock_synchronized() {
+  if (is_clock_distrusted) return false;
   timex clock{};
   const int state = adjtimex(&clock);
   return state >= 0 && state != TIME_ERROR;

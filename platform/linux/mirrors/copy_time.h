@@ -11,6 +11,9 @@ namespace es::mirrors {
 
 // Whether a time daemon has told the kernel so. See adjtimex(2).
 bool is_clock_synchronized();
+// While this is set, the clock does not count as synchronized. The kernel cannot tell a time server
+// from a manager that has only its saved time. Any thread may call both functions.
+void distrust_clock(bool is_distrusted);
 
 struct CopyTime {
   std::string boot_id;  // empty: the time is unknown

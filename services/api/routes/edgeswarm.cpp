@@ -1,5 +1,6 @@
 // /edgeswarm/v1, for functions that Docker's API does not have, and /metrics.
 
+#include "core/base/utf8.h"
 #include "core/model/volume.h"
 #include "services/api/access.h"
 #include "services/api/documents/shapes.h"
@@ -153,6 +154,16 @@ void show_path_check(const CallPtr& call) {
   call->reply(json::write(out));
 }
 
+// It needs no leader. The client then asks for the readings until no clock is being set.
+void set_clocks(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  wire::SetClock request;
+  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
+  if (!request.is_valid()) return call->fail(invalid("the time must be in the years 2020 to 2099"));
+  call->cluster.set_clocks(request);
+  call->reply_empty(202);
+}
+
 void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*call)); }
 
 constexpr std::array kEdgeswarmRoutes{
@@ -171,6 +182,7 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"DELETE", "/edgeswarm/v1/shutdown", Access::kAnyNode, cancel_shutdown},
     Route{"POST", "/edgeswarm/v1/data-paths", Access::kAnyNode, begin_path_check},
     Route{"GET", "/edgeswarm/v1/data-paths", Access::kAnyNode, show_path_check},
+    Route{"POST", "/edgeswarm/v1/time", Access::kManager, set_clocks},
     Route{"GET", "/metrics", Access::kAnyNode, show_metrics},
 };
 

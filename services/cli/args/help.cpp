@@ -26,6 +26,7 @@ constexpr Topic kTopics[] = {
     {"Cluster", "status dashboard events", "See whether all is well, and what happens"},
     {"", "init join join-token leave", "Create a cluster, and add boards to it"},
     {"", "node device", "List and manage nodes; list their devices"},
+    {"", "time", "Show and set the clocks of the boards"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
     {"", "backup restore upgrade", "Save and restore it; upgrade edgeswarm"},
     {"Applications", "stack service", "Deploy, update and scale; read the logs"},

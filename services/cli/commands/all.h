@@ -11,6 +11,8 @@ Result<int> join(Call& call);
 Result<int> join_token(Call& call);
 Result<int> leave(Call& call);
 Result<int> shutdown_node(Call& call);
+Result<int> time_ls(Call& call);
+Result<int> time_set(Call& call);
 Result<int> info(Call& call);
 Result<int> cluster_status(Call& call);
 Result<int> dashboard(Call& call);

@@ -49,6 +49,7 @@ wire::TaskReadings read_task(const cgroup::Tree& cgroups, TaskId task) {
 wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   const board::Machine machine;
   wire::NodeReadings readings;
+  node.time.add_readings(readings);
   readings.board = node.host.read_board();
   read_processor_times(machine, readings);
   const std::string memory = machine.text("/proc/meminfo");

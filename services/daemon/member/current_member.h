@@ -40,6 +40,7 @@ class CurrentMember final : public api::ClusterBackend {
                                              std::function<void(wire::LogBatch)> on_batch) override;
   void collect_readings(bool with_tasks, Duration timeout,
                         Done<wire::ReadingsByNode> done) override;
+  void set_clocks(const wire::SetClock& request) override { member_->set_clocks(request); }
   void open_stream(NodeId node, const wire::StreamTarget& target,
                    StreamRelay::OnAnswer on_answer) override;
 

@@ -129,6 +129,15 @@ void Member::request_shutdown(bool is_requested) {
   driver_->handle(node::ShutdownChanged{is_requested});
 }
 
+// After an error, the readings show that the node has another time.
+void Member::set_clocks(const wire::SetClock& request) {
+  for (const NodeId other : other_live_nodes()) {
+    if (node().tables()->node(other)->feature_level >= wire::SetClock::kSince)
+      static_cast<void>(driver_->send_out_of_band(other, driver::Envelope{request}).ok());
+  }
+  ports_.set_clock(request);
+}
+
 // The key for encrypted networks is derived from that of the certificate. So it is renewed with it,
 // and is still known after a reboot without a manager. SHA-256 does not reveal the other key.
 void Member::describe(const crypto::NodeIdentity& identity) {
@@ -211,6 +220,8 @@ void Member::received_out_of_band(NodeId from, driver::Envelope envelope) {
           mirrors_.receive(from, content);
         else if constexpr (requires { readings_.receive(from, content); })
           readings_.receive(from, content);
+        else if constexpr (requires { ports_.set_clock(content); })
+          ports_.set_clock(content);
         else
           ports_.image_distribution.exchange().receive(from, envelope);
       },

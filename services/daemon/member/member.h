@@ -49,6 +49,7 @@ struct MemberPorts {
   std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
   StreamRelay::Connect connect_stream;
   std::function<wire::NodeReadings(bool with_tasks)> read_node;
+  std::function<void(const wire::SetClock&)> set_clock;
   volumes::LocalVolumes& volumes;
   volumes::Freezer& freezer;
   const cgroup::Tree& cgroups;
@@ -80,6 +81,8 @@ class Member final : private driver::Host {
   // Tells the node that the board shuts down, or stays on after all, if that is a change.
   void request_shutdown(bool is_requested);
   bool is_shutting_down() const { return is_shutting_down_; }
+  // See ClusterBackend::set_clocks().
+  void set_clocks(const wire::SetClock& request);
 
   driver::Driver& driver() { return *driver_; }
   const driver::Driver& driver() const { return *driver_; }

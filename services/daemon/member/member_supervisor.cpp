@@ -69,6 +69,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
       std::cref(node_.member.connect_stream),
       [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
+      [&time = node_.time](const wire::SetClock& request) { time.set_clock(request); },
       runtime->volumes(),
       runtime->freezer(),
       runtime->cgroups(),

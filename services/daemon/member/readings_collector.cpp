@@ -30,6 +30,8 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   }
   keep_between(readings.uptime_ns, 0);
   readings.error = shortened(readings.error, wire::kMaxReadingsErrorBytes);
+  readings.time.ns = std::clamp<int64_t>(readings.time.ns, 0, INT64_MAX / 2);
+  readings.clock.error = shortened(readings.clock.error, wire::kMaxReadingsErrorBytes);
   readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
   for (wire::TaskReadings& task : readings.tasks) {
     keep_between(task.cpu_ns, 0);
@@ -67,6 +69,7 @@ void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_task
   Collection* const collection = add(nodes, with_tasks, timeout, done);
   if (collection == nullptr)
     return done(Error{Errc::kLimit, "too many clients wait for readings; try again"});
+  collection->began_at = ports_.loop.now();
   const NodeId leader = ports_.other_leader ? ports_.other_leader() : NodeId();
   const wire::ReadingsRequest recursive{collection->request.request, with_tasks, true};
   if (nodes.size() > kMaxUnansweredRequests && !leader.empty() &&
@@ -103,7 +106,8 @@ void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
       !(is_from_resolver && std::erase(collection.unasked, node) > 0))
     return;
   if (collection.client.empty()) {
-    collection.replies.emplace(node, without_impossible_values(reply.readings));
+    wire::NodeReadings& kept = collection.replies[node] = without_impossible_values(reply.readings);
+    kept.clock.delay_ns = kept.time.ns == 0 ? 0 : (ports_.loop.now() - collection.began_at).ns;
   } else if (wire::encoded_size(reply) <= kMaxForwardedReplyBytes) {
     const wire::ReadingsReply forwarded{collection.client_request, reply.readings, node};
     static_cast<void>(ports_.send(collection.client, driver::Envelope{forwarded}).ok());

@@ -61,6 +61,7 @@ class ReadingsCollector {
     Instant direct_at = {};  // before this time, no other node is asked
     NodeId client = {};      // has sent a recursive request, and gets the replies
     uint64_t client_request = 0;
+    Instant began_at = {};
   };
 
   // Null if there are too many.

@@ -61,3 +61,12 @@ def test_clock_of_the_leader_is_behind(lab):
     board = follower(lab)
     with wrong_clock(board, 2 * 86400):
         assert "has not started" in wait_problem(board, "job-overdue", "backup")["Cause"]
+
+
+def test_skew(lab):
+    """Every manager names the same board, also that board itself."""
+    board = follower(lab)
+    with wrong_clock(board, -8):
+        for manager in lab.boards.values():
+            assert "behind" in wait_problem(manager, "clock-skew", board.name)["Cause"]
+            assert [name for kind, name in problems(manager) if kind == "clock-skew"] == [board.name]

@@ -88,6 +88,7 @@ class FakeCluster : public ClusterBackend {
     }
     done(std::move(replies));
   }
+  void set_clocks(const wire::SetClock&) override {}
 
  private:
   struct Stream;

@@ -135,6 +135,18 @@ TEST_CASE_FIXTURE(CollectorFixture, "impossible readings become absent") {
   CHECK(result->value().at(kFirst) == rest);
 }
 
+TEST_CASE_FIXTURE(CollectorFixture, "the manager measures the delay of a node's time") {
+  wire::NodeReadings lies;
+  lies.time = WallTime{INT64_MAX};
+  lies.clock.delay_ns = INT64_MIN;
+  const Instant began = loop.now();
+  collect({kFirst}, hours(1));
+  loop.run_until(began + milliseconds(20), [] { return false; });
+  reply(kFirst, lies);
+  CHECK(result->value().at(kFirst).clock.delay_ns == (loop.now() - began).ns);
+  CHECK(result->value().at(kFirst).time.ns == INT64_MAX / 2);
+}
+
 TEST_CASE_FIXTURE(CollectorFixture, "collections are limited, and end with the membership") {
   for (size_t i = 0; i < kMaxCollections; ++i) collect({kFirst}, hours(1));
   CHECK(!result);

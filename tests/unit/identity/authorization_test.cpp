@@ -68,6 +68,7 @@ constexpr Row kTable[] = {
     {"ReadingsRequest", "ml", "ml", "ml"},
     {"ReadingsReply", "-", "wuml", "wuml"},
     {"PassStream", "wuml", "wuml", "wuml"},
+    {"SetClock", "ml", "ml", "ml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {
