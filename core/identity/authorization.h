@@ -63,6 +63,7 @@ enum class MessageKind : uint8_t {
   kReadingsReply = 76,
   kPassStream = 77,
   kHistorySync = 78,
+  kSetClock = 79,
 };
 
 // This kind and all later ones bypass the node's step function.

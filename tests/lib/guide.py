@@ -1,7 +1,7 @@
 """Runs the commands of a page of docs/guide on the boards of a lab, as its reader would.
 
 A block marked `console` has commands after a prompt, such as `pi-1$ `. The lines below a command are a part of its output; a
-command must fail if they begin with "edgeswarm: " or a number of problems, and otherwise succeed. A block marked `yaml` whose
+command must fail if they begin with "edgeswarm: " or a number of problems, or have a WRONG of `doctor`, and otherwise succeed. A block marked `yaml` whose
 first line is a comment with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command
 has printed. /media/usb is one directory on all machines.
 """
@@ -58,6 +58,7 @@ class Reader:
     def __init__(self, lab):
         self.lab = lab
         self.transcript = ""
+        self.replacements = {}  # of texts in commands, such as the URLs of examples
         self.followed = set()  # (page, heading)
         self._hosts = lab.write("hosts", "".join(f"{PREFIX}.{number} pi-{number}\n" for number in range(1, MAX_BOARDS + 1)))
         os.chmod(lab.write("bin/sudo", '#!/bin/sh\nexec "$@"\n'), 0o755)
@@ -99,6 +100,8 @@ class Reader:
 
     def _run(self, host, command, shown, typed):
         line = re.sub(r"([\w.-]+)…", self._completed, command).replace("/media/usb", str(self.home("usb")))
+        for shown_text, text in self.replacements.items():
+            line = line.replace(shown_text, text)
         environment = {"PATH": f"{self.lab.directory}/bin:{os.environ['PATH']}", "HOME": str(self.home(host)), "TERM": "xterm",
                        **{name: value for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")}}
         machine = self.lab.lan.machine
@@ -110,7 +113,7 @@ class Reader:
         status, output = run_in_terminal(machine.inside("unshare", "--mount", "bash", "-c", script), typed, environment)
         self.transcript += output
         print(f"{host}$ {command}\n{output}", end="")
-        if (status != 0) != normalized(shown).startswith(("edgeswarm: ", "PROBLEMS")):
+        if (status != 0) != (normalized(shown).startswith(("edgeswarm: ", "PROBLEMS")) or "\nWRONG " in shown):
             raise Failed(f"`{command}` on {host} ended with {status}: {output[-600:]}")
         lines = [normalized(one) for one in output.splitlines()]
         for expected in shown.splitlines():

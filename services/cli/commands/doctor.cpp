@@ -4,6 +4,7 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/doctor/site.h"
 #include "services/cli/doctor/this_board.h"
 #include "services/cli/remote/board_selection.h"
 #include "services/cli/remote/contexts.h"

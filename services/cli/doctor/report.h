@@ -8,9 +8,9 @@
 
 #include "core/ports/board.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/console.h"
 #include "services/config/settings.h"
 #include "services/json/json.h"
-#include "services/schema/overview.h"
 
 namespace es::cli {
 
@@ -50,15 +50,15 @@ struct Report {
                    std::string ok_message);
   // Returns true for root. Otherwise, adds a note that `topic` was not checked.
   bool require_root(const char* topic);
+  // Prints and removes the findings; with `fixes`, it applies their fixes first. Returns false if an
+  // error remains.
+  bool print(const Console& console);
 };
 
 // Each function adds its findings to the report.
 void check_system(Report& report);   // cmdline, cgroups, kernel, runtime, clock, power, heat
 void check_storage(Report& report);  // disk, card, sync latency
 void check_network(Report& report);  // ports, firewall, addresses, managers, other nodes
-
-// Whether the cluster can be left alone. Pre: the overview is that of the cluster, with its tasks.
-void check_site(Report& report, const schema::Overview& overview);
 
 // On a manager: whether each loaded image of a service is on two nodes.
 void check_image_copies(Report& report);

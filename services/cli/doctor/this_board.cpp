@@ -5,14 +5,12 @@
 
 #include <algorithm>
 
-#include "core/base/printable.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
-#include "services/cli/status/overview.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {
@@ -83,37 +81,6 @@ void add_daemon_warnings(Report& report) {
   }
 }
 
-void print_finding(const Console& console, const char* word, const Finding& finding) {
-  constexpr size_t kWordColumns = 7;
-  constexpr size_t kLeftColumns = 21;
-  std::string left = word;
-  left.resize(kWordColumns, ' ');
-  left += finding.topic;
-  const size_t width =
-      console.is_terminal ? std::max<size_t>(static_cast<size_t>(console.columns), 40) : SIZE_MAX;
-  for (const std::string& line : wrap(one_line(finding.message), width - kLeftColumns)) {
-    left.resize(kLeftColumns, ' ');
-    console.out(std::exchange(left, {}) + line + "\n");
-  }
-  for (const std::string& command : finding.commands)
-    console.out(std::string(kLeftColumns + 2, ' ') + command + "\n");
-}
-
-// Applies the finding's fix if `fixes` is set, and prints the result. Returns false if an error
-// remains.
-bool fix_and_print(const Console& console, Finding finding, bool fixes) {
-  if (finding.severity != Severity::kError) {
-    const char* const word = finding.severity == Severity::kOk ? "ok" : "note";
-    print_finding(console, finding.severity == Severity::kFixed ? "fixed" : word, finding);
-    return true;
-  }
-  if (finding.fix && !fixes) finding.message += " (`edgeswarm doctor --fix` does this)";
-  const auto fixed = finding.fix && fixes ? finding.fix() : invalid(finding.message);
-  finding.message = fixed.ok() ? *fixed : fixed.error().message;
-  print_finding(console, fixed.ok() ? "fixed" : "WRONG", finding);
-  return fixed.ok();
-}
-
 }  // namespace
 
 Result<int> check_this_board(Call& call, const std::string& path, bool fixes) {
@@ -133,28 +100,10 @@ Result<int> check_this_board(Call& call, const std::string& path, bool fixes) {
   check_network(report);
   check_image_copies(report);
   add_daemon_warnings(report);
-  bool is_healthy = true;
-  for (Finding& finding : report.findings)
-    is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
-  report.findings.clear();
+  const bool is_healthy = report.print(call.console);
   check_floating_address(report);
   check_data_paths(report);  // last, because a fix may have repaired them
-  for (Finding& finding : report.findings)
-    is_healthy &= fix_and_print(call.console, std::move(finding), fixes);
-  return is_healthy ? kExitSuccess : kExitFailure;
-}
-
-Result<int> check_this_site(Call& call) {
-  Report report{EngineClient(call.endpoint)};
-  ES_TRY(const schema::Overview overview, fetch_overview(report.engine, true));
-  if (overview.scope != schema::Scope::kCluster)
-    return unavailable(overview.cluster_error.value_or(
-        "only a manager of a cluster knows the site; run this command on one"));
-  check_site(report, overview);
-  bool is_ready = true;
-  for (Finding& finding : report.findings)
-    is_ready &= fix_and_print(call.console, std::move(finding), false);
-  return is_ready ? kExitSuccess : kExitFailure;
+  return report.print(call.console) && is_healthy ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli

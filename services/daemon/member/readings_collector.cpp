@@ -30,6 +30,8 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   }
   keep_between(readings.uptime_ns, 0);
   readings.error = shortened(readings.error, wire::kMaxReadingsErrorBytes);
+  readings.time.ns = std::clamp<int64_t>(readings.time.ns, 0, INT64_MAX / 2);
+  readings.clock.error = shortened(readings.clock.error, wire::kMaxReadingsErrorBytes);
   readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
   for (wire::TaskReadings& task : readings.tasks) {
     keep_between(task.cpu_ns, 0);
@@ -72,6 +74,7 @@ void ReadingsCollector::collect(const std::vector<NodeId>& nodes, bool with_task
                                 Done<wire::ReadingsByNode> done) {
   Collection* const collection = add(nodes, with_tasks, timeout, done);
   if (collection == nullptr) return done(too_many_collections());
+  collection->began_at = ports_.loop.now();
   const NodeId leader = ports_.other_leader ? ports_.other_leader() : NodeId();
   const wire::ReadingsRequest recursive{collection->request.request, with_tasks, true};
   if (nodes.size() > kMaxUnansweredRequests && !leader.empty() &&
@@ -117,8 +120,9 @@ void ReadingsCollector::receive(NodeId from, const wire::ReadingsReply& reply) {
       !(is_from_resolver && std::erase(collection.unasked, node) > 0))
     return;
   if (collection.client.empty()) {
-    auto& readings = collection.replies[node] = without_impossible_values(reply.readings);
-    if (!collection.request.with_history) readings.history.reset();
+    wire::NodeReadings& kept = collection.replies[node] = without_impossible_values(reply.readings);
+    if (!collection.request.with_history) kept.history.reset();
+    kept.clock.delay_ns = kept.time.ns == 0 ? 0 : (ports_.loop.now() - collection.began_at).ns;
   } else if (wire::encoded_size(reply) <= kMaxForwardedReplyBytes) {
     const wire::ReadingsReply forwarded{collection.client_request, reply.readings, node};
     static_cast<void>(ports_.send(collection.client, driver::Envelope{forwarded}).ok());

@@ -69,6 +69,7 @@ constexpr Row kTable[] = {
     {"ReadingsReply", "-", "wuml", "wuml"},
     {"PassStream", "wuml", "wuml", "wuml"},
     {"HistorySync", "-", "ml", "ml"},
+    {"SetClock", "ml", "ml", "ml"},
 };
 
 const char* senders_of(const Row& row, Receiver receiver) {

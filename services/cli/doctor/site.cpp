@@ -1,7 +1,11 @@
+#include "services/cli/doctor/site.h"
+
 #include <algorithm>
 
 #include "core/base/text.h"
 #include "services/cli/doctor/report.h"
+#include "services/cli/status/overview.h"
+#include "services/status/clocks.h"
 
 namespace es::cli {
 
@@ -41,6 +45,19 @@ void check_site_mirrors(Report& report, const schema::Overview& overview) {
                      count == 0 ? "no service has a volume" : "each volume has a mirror");
 }
 
+void check_site_backup(Report& report, const schema::Overview& overview) {
+  const std::optional<schema::BackupOverview>& backup = overview.backup;
+  const bool has_data =
+      std::ranges::count(overview.volumes, CopyState::kBound, &schema::VolumeOverview::state) > 0;
+  const char* const error = !backup ? "none is scheduled; see `edgeswarm backup schedule --help`"
+                            : !backup->age_s ? "none has succeeded yet; run `edgeswarm backup run`"
+                            : has_data && !backup->has_volumes
+                                ? "it lacks the volumes; schedule it again with --volumes"
+                                : "";
+  report.add_result("backup", error,
+                    !backup ? "" : "to " + backup->directory + " on " + backup->node);
+}
+
 void check_site_alerts(Report& report, const schema::Overview& overview) {
   for (const bool wants_heartbeat : {false, true}) {
     std::vector<std::string> names;
@@ -59,16 +76,29 @@ void check_site_alerts(Report& report, const schema::Overview& overview) {
 
 }  // namespace
 
-void check_site(Report& report, const schema::Overview& overview) {
+Result<int> check_this_site(Call& call) {
+  Report report{EngineClient(call.endpoint)};
+  ES_TRY(const schema::Overview overview, fetch_overview(report.engine, true));
+  if (overview.scope != schema::Scope::kCluster)
+    return unavailable(overview.cluster_error.value_or(
+        "only a manager of a cluster knows the site; run this command on one"));
   check_site_managers(report, overview);
   check_site_mirrors(report, overview);
+  check_site_backup(report, overview);
   check_site_alerts(report, overview);
+  report.add_result("time",
+                    status::has_time_source(overview)
+                        ? ""
+                        : "no manager has a time server, a clock chip or GPS, so the time is wrong "
+                          "after a power cut; see `edgeswarm time ls`",
+                    "a manager has a source of time");
   const size_t count = overview.problems->size();
   report.add_result("status",
                     count == 0 ? ""
                                : "`edgeswarm status` shows " + std::to_string(count) +
                                      (count == 1 ? " problem" : " problems"),
                     "no problems");
+  return report.print(call.console) ? kExitSuccess : kExitFailure;
 }
 
 }  // namespace es::cli
