@@ -15,6 +15,9 @@ namespace {
 
 constexpr size_t kLogLengthBytes = 4;
 constexpr size_t kLogChecksumBytes = 8;
+// The log grows by zeros in such steps. The sync of a pass that overwrites them needs no commit of the
+// file system's journal, which would write five times as much as the pass.
+constexpr size_t kLogGrowthBytes = 16 << 10;
 
 std::string log_checksum(std::string_view bytes) {
   const crypto::Digest digest = crypto::sha256(bytes);
@@ -46,14 +49,26 @@ Result<size_t> append_to_log(const std::string& path, const LoggedPass& pass) {
   std::string entry;
   append_big_endian(body.size(), kLogLengthBytes, entry);
   entry += log_checksum(body) + body;
-  if (!os::exists(path)) {
-    ES_CHECK(os::write_file_atomically(path, entry, 0600));
-    return entry.size();
+  const Result<std::string> old = os::read_small_file(path, 4 * kMaxLogBytes);
+  if (!old.ok() && old.error().code != Errc::kNotFound) return old.error();
+  const std::string_view bytes = old.ok() ? std::string_view(*old) : "";
+  size_t begin = 0;
+  while (begin + kLogLengthBytes <= bytes.size()) {
+    const uint64_t size = read_big_endian(bytes.substr(begin, kLogLengthBytes));
+    if (size == 0 || size > bytes.size()) break;
+    begin += kLogLengthBytes + kLogChecksumBytes + static_cast<size_t>(size);
   }
-  ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY | O_APPEND));
-  if (!os::write_all(file.get(), entry) || fdatasync(file.get()) != 0)
+  const size_t end = begin + entry.size();
+  if (end > bytes.size()) entry.append(kLogGrowthBytes - end % kLogGrowthBytes, '\0');
+  if (!old.ok()) {
+    ES_CHECK(os::write_file_atomically(path, entry, 0600));
+    return end;
+  }
+  ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
+  if (lseek(file.get(), static_cast<off_t>(begin), SEEK_SET) < 0 ||
+      !os::write_all(file.get(), entry) || fdatasync(file.get()) != 0)
     return os::os_error("cannot write " + path);
-  return static_cast<size_t>(lseek(file.get(), 0, SEEK_END));
+  return end;
 }
 
 }  // namespace es::mirrors

@@ -32,7 +32,7 @@ struct LoggedPass {
 
 // Returns the passes up to the first that is torn; none without a log. Errors: kIo.
 Result<std::vector<LoggedPass>> read_log(const std::string& path);
-// Returns the size of the log, which is durable. Pre: it has no torn pass. Errors: kIo.
+// Returns the size of the log's passes, which are durable. Pre: it has no torn pass. Errors: kIo.
 Result<size_t> append_to_log(const std::string& path, const LoggedPass& pass);
 
 }  // namespace es::mirrors

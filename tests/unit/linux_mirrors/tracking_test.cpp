@@ -191,7 +191,7 @@ TEST_CASE(
   const std::string generation = tree.mirror.state().value()->generation;
   const std::string log = tree.mirror.path() + "/log";
   const std::string entries = os::read_file(log, 1 << 20).value();
-  write_at(log, std::ssize(entries), entries.substr(0, 40));
+  write_at(log, static_cast<off_t>(entries.find_last_not_of('\0') + 1), entries.substr(0, 40));
   write_at(tree.mirrored, 0, synced);
   REQUIRE(tree.mirror.recover(tree.cancellation).ok());
   CHECK(tree.is_equal());
