@@ -9,6 +9,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/client/document.h"
+#include "services/cli/doctor/bug_report.h"
 #include "services/cli/doctor/report.h"
 #include "services/cli/format/human.h"
 #include "services/config/config_file.h"
@@ -83,14 +84,19 @@ void add_daemon_warnings(Report& report) {
 
 }  // namespace
 
-Result<int> check_this_board(Call& call, const std::string& path, bool fixes) {
+Result<int> check_this_board(Call& call, const std::string& path, DoctorMode mode) {
   Report report{EngineClient(call.endpoint)};
   const auto hardware = board::make_board();
   report.host_info = hardware->host_info();
   report.readings = hardware->read();
   report.board = hardware->description();
   report.is_root = geteuid() == 0;
-  report.fixes = fixes;
+  report.fixes = mode == DoctorMode::kFix;
+  if (mode == DoctorMode::kReport && !report.is_root)
+    return Error{Errc::kUnauthorized, "a report needs root; run this command with sudo"};
+  std::string checks;
+  Console console = call.console;
+  if (mode == DoctorMode::kReport) console.out = [&](std::string_view text) { checks += text; };
   check_settings(report, path);
   use_configured_socket(call, report.settings);
   report.engine = EngineClient(call.endpoint);
@@ -100,10 +106,14 @@ Result<int> check_this_board(Call& call, const std::string& path, bool fixes) {
   check_network(report);
   check_image_copies(report);
   add_daemon_warnings(report);
-  const bool is_healthy = report.print(call.console);
+  const bool is_healthy = report.print(console);
   check_floating_address(report);
   check_data_paths(report);  // last, because a fix may have repaired them
-  return report.print(call.console) && is_healthy ? kExitSuccess : kExitFailure;
+  const bool are_paths_healthy = report.print(console);
+  if (mode != DoctorMode::kReport)
+    return is_healthy && are_paths_healthy ? kExitSuccess : kExitFailure;
+  call.console.out(bug_report(report, checks));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

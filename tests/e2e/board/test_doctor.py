@@ -37,6 +37,24 @@ def test_healthy(lab):
                 "data path"])
 
 
+def test_report(lab):
+    """The report has its sections and measurements, and none of the secrets that the settings and the log have."""
+    board, token = lab["m1"], lab["m1"].es("join-token", "-q", "manager")
+    settings = lab.write("report.conf", f"join-token = {token}\nwifi-ssid = barn\nwifi-password = hay and straw\n")
+    journal = lab.write("journal/journalctl", f"#!/bin/sh\necho 'a log: {token}, hay and straw, https://me:s3cr3t@example.com/a'\n")
+    os.chmod(journal, 0o755)
+    path = os.path.join(lab.directory, "report.txt")
+    result = board.on_board("doctor", "--config", settings, "--report", path,
+                            before=("env", f"PATH={os.path.dirname(journal)}:{os.environ['PATH']}"))
+    assert result.returncode == 0 and result.stdout.startswith(f"Wrote {path}")
+    with open(path) as file:
+        text = file.read()
+    for expected in ("## Board", "MemoryAvailableBytes", "running as a manager", "2 of 2 nodes ready", "card: writes ", "AES-128-GCM: ",
+                     "a log: [removed], [removed], https://[removed]@example.com/a"):
+        assert expected in text
+    assert "TKN-1-" not in text and "straw" not in text
+
+
 def test_duplicate_address(lab):
     """Another machine has the address of this board."""
     other = Machine("rival")

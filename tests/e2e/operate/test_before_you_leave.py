@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from lib.backup_disk import BackupDisk
 from lib.chrony import Chrony
 from lib.guide import Reader
 from lib.lan import SWITCH_ADDRESS
@@ -36,7 +37,9 @@ def reader(lab, hooks):
     made = Reader(lab)
     made.replacements = {"https://chat.example.com": hooks.url, "https://hc.example.com": hooks.url}
     made.follow("getting-started.md", "Deploy a stack")
-    lab["pi-2"].machine.run("mount", "-t", "tmpfs", "-o", "size=64m", "usb", str(made.home("usb")))
+    disk = BackupDisk(lab["pi-2"])
+    disk.mount_point = str(made.home("usb"))
+    disk.mount()
     return made
 
 

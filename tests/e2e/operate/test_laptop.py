@@ -273,6 +273,12 @@ def test_doctor_visits_all_boards(laptop):
     assert result.stdout.count("running as a worker") == result.stdout.count("running as a manager") == 1, result
 
 
+def test_report_and_site(laptop):
+    laptop.sh("edgeswarm -c pair doctor --report")
+    assert laptop.sh("cat edgeswarm-report.txt").count("## Speed") == 2
+    assert "WRONG  alerts" in laptop.call("edgeswarm -c pair doctor --site").stdout
+
+
 def test_backup(laptop):
     laptop.sh("echo a long passphrase >phrase; edgeswarm backup --images --volumes -k phrase site.backup")
     assert "busybox" in laptop.sh("edgeswarm backup inspect -k phrase site.backup")

@@ -1,0 +1,18 @@
+#pragma once
+// The text of `doctor --report`: what a developer who has no such board needs to know about it.
+
+#include <string>
+#include <vector>
+
+#include "services/cli/doctor/report.h"
+
+namespace es::cli {
+
+// `checks` is the output of the checks that have filled `report`. Takes up to half a minute, and
+// writes 32 MiB to the data directory to measure the card.
+std::string bug_report(Report& report, const std::string& checks);
+
+// Replaces join tokens, unlock keys, the credentials in URLs, and each of `secrets` that is not empty.
+std::string without_secrets(std::string text, const std::vector<std::string>& secrets);
+
+}  // namespace es::cli
