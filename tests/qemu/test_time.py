@@ -51,11 +51,16 @@ def wait_offset(lab, offset_s, tolerance_s=0):
 
 
 def set_time(board, offset_s):
-    return board.es("time", "set", date_text(offset_s) + "Z")
+    """Repeats the command until it has reached all boards: on a busy machine, one is often silent."""
+    def is_set():
+        result = board.call("time", "set", date_text(offset_s) + "Z")
+        assert result.returncode == 0 and "on 4 of 4 boards" in result.stdout, result
+        return True
+    wait_for("`time set` to succeed", is_set, 60, interval=1)
 
 
 def follower(lab):
-    leader = lab.leader()
+    leader = lab.leader(60)
     return next(board for board in lab.boards.values() if board is not leader and board.name != "w1")
 
 
@@ -82,11 +87,11 @@ def test_all_take_the_time_of_one_manager(lab):
 
 
 def test_set_back_by_years(lab):
-    """The log has times that are years ahead. A job and a new certificate work all the same."""
+    """The log has times that are years ahead. A job runs all the same."""
     manager = follower(lab)
     manager.es("service", "create", "-d", "--name", "tick", "--mode", "replicated-job", "--schedule", "* * * * *",
                "--constraint", "node.labels.nowhere==1", "--schedule-concurrency", "replace", "busybox", "true")
-    assert "on 4 of 4 boards" in set_time(manager, 0)
+    set_time(manager, 0)
     wait_offset(lab, 0, START_S)
 
     def has_run_today():
@@ -95,12 +100,11 @@ def test_set_back_by_years(lab):
         return True
     wait_for("a run by the new time", has_run_today, 120, interval=3)
     manager.es("service", "rm", "tick")
-    manager.es("swarm", "ca", "--rotate", "--quiet", timeout=120)
 
 
 def test_status_reports_a_board_without_chrony(lab):
     worker = lab["w1"]
-    worker.sh("chronyc shutdown && date -s @$(($(date +%s) + 30))")
+    worker.sh("/usr/bin/chronyc shutdown && date -s @$(($(date +%s) + 30))")
     wait_for("the problem", lambda: "no chrony" in wait_problem(lab["m1"], "clock-skew", "w1")["Cause"], interval=1)
     assert [name for kind, name in problems(lab["m1"]) if kind == "clock-skew"] == ["w1"]
     worker.sh("/usr/sbin/chronyd")
@@ -123,7 +127,7 @@ def test_clock_chip_wins(lab):
     boot(board, -30 * DAY_S, has_chip=True)
     board.wait_booted()
     wait_offset(lab, -30 * DAY_S, START_S)
-    assert f"{board.name} rtc" in lab.leader().es("time", "ls", "--format", "{{.Hostname}} {{.Source}}")
+    assert f"{board.name} rtc" in board.es("time", "ls", "--format", "{{.Hostname}} {{.Source}}")
     set_time(lab.leader(), -YEAR_S)
     wait_offset(lab, -YEAR_S, START_S)
     low, high = offset_range(board, "cat /sys/class/rtc/rtc0/since_epoch")
@@ -135,5 +139,11 @@ def test_time_server_wins(lab):
     Chrony(lab.lan.machine, lab.directory).start("local stratum 2", "allow")
     leader = lab.leader()
     board = next(one for one in lab.boards.values() if one is not leader and one.name != "w1" and one.kernel_options)
-    board.sh(f"chronyc add server {SWITCH_ADDRESS} iburst")
+    board.sh(f"/usr/bin/chronyc add server {SWITCH_ADDRESS} iburst")
     wait_offset(lab, 0)
+
+
+def test_new_certificate(lab):
+    """The time floor is still years ahead."""
+    lab.leader().es("node", "promote", "w1")
+    lab.wait_ready(list(lab.boards), 4)

@@ -10,6 +10,7 @@
 #include "services/cli/progress/wait.h"
 #include "services/cli/status/overview.h"
 #include "services/json/time_text.h"
+#include "services/json/write.h"
 #include "services/status/clocks.h"
 
 namespace es::cli {

@@ -111,7 +111,7 @@ def test_set_reports_each_board_that_it_cannot_set(lab):
     lab["w1"].chrony.stop()
     wait_for("a board without chrony", lambda: clocks(lab["m1"])["w1"]["Chrony"] == "no")
     assert "2020 to 2099" in lab["m1"].call("time", "set", "1999-01-01T00:00:00Z").stderr
-    assert "not a swarm manager" in lab["w1"].call("time", "set").stderr
+    assert "not a manager" in lab["w1"].call("time", "set").stderr
     result = lab["m1"].call("time", "set", "2040-01-01T00:00:00Z")
     assert result.returncode == 1 and "on 0 of 4 boards" in result.stdout, result
     assert all(f"{name}: its clock could not be set" in result.stderr for name in MANAGERS), result.stderr

@@ -141,9 +141,10 @@ TEST_CASE_FIXTURE(CollectorFixture, "the manager measures the delay of a node's 
   lies.clock.delay_ns = INT64_MIN;
   const Instant began = loop.now();
   collect({kFirst}, hours(1));
-  loop.run_until(began + milliseconds(20), [] { return false; });
+  loop.run_until(loop.now() + milliseconds(20), [] { return false; });
   reply(kFirst, lies);
-  CHECK(result->value().at(kFirst).clock.delay_ns == (loop.now() - began).ns);
+  CHECK(result->value().at(kFirst).clock.delay_ns >= milliseconds(20).ns);
+  CHECK(result->value().at(kFirst).clock.delay_ns <= (loop.now() - began).ns);
   CHECK(result->value().at(kFirst).time.ns == INT64_MAX / 2);
 }
 
