@@ -10,6 +10,7 @@ from lib.docker_engine import DockerEngines
 from lib.lab import Lab
 from lib.namespaces import children_of, command_of
 from lib.programs import SLEEPER
+from lib.webhooks import Webhooks
 from peers import etcd_leader, serf_member
 
 MANAGERS, WORKERS = ("m1", "m2", "m3"), ("w1", "w2")
@@ -72,6 +73,21 @@ def three_managers(lab, seconds):
             show(column[0], {name: cost[index] for name, cost in costs.items()}, *column[1:])
 
 
+def with_alerts(lab, hooks, seconds):
+    """A heartbeat of a minute falls into the measured time."""
+    leader = lab.leader()
+    leader.es("alert", "add", "team", "--url", hooks.url + "/team")
+    leader.es("alert", "test")
+    leader.es("alert", "add", "alive", "--heartbeat", "1m", "--url", hooks.url + "/ping")
+    nodes = {"leader with alerts": [leader.pid]}
+    measure_costs(nodes, 10)
+    (costs,) = measure_costs(nodes, max(seconds, 60)).values()
+    row("PSS, leader with alerts", pss_mib(leader.pid), "MiB", 8, 1)
+    for cost, (title, *rest) in zip(costs, (("processor", "%", 0.2, 3), ("sent", "B/s", 1200, 0), ("disk", "B", 0, 0))):
+        row(f"{title}, leader with alerts", cost, *rest)
+    leader.es("alert", "rm", "team", "alive")
+
+
 def workers(lab):
     for name in WORKERS:
         lab.board(name).es("join", lab["m1"].es("join-token", "-q", "worker"))
@@ -96,10 +112,11 @@ def main():
     begin(f"idle ({seconds} s watched)")
     # Each board has its own copy of the binary. Daemons that share the pages of one file would each
     # count only a part of them.
-    with Lab(own_binaries=True) as lab:
-        lab.form(MANAGERS, (), with_image=False)
+    with Lab(own_binaries=True) as lab, contextlib.closing(Webhooks(lab)) as hooks:
+        lab.form(MANAGERS, (), hooks.daemon_flags, with_image=False)
         row("size of the binary", os.path.getsize(lab.binary) / 1e6, "MB", 8, digits=2)
         three_managers(lab, seconds)
+        with_alerts(lab, hooks, seconds)
         workers(lab)
 
 

@@ -37,9 +37,9 @@ Result<std::vector<schema::AlertOverview>> fetch_alerts(EngineClient& engine) {
 Result<int> alert_add(Call& call) {
   schema::AlertRequest request;
   std::vector<std::string> names;
-  Syntax syntax(call, {"alert add team --site greenhouse --url https://chat.example.com/hooks/abc",
+  Syntax syntax(call, {"alert add team --site farm --url https://chat.example.com/hooks/a",
                        "alert add phone --url @url.txt --template '{{.Text}}'",
-                       "alert add alive --heartbeat 5m --url https://hc.example.com/ping/abc"});
+                       "alert add alive --heartbeat 5m --url https://example.com/ping/a"});
   syntax.text(request.url, "url", "URL|@FILE", "Where to post; it is kept secret");
   syntax.text(request.site, "site", "NAME",
               "What messages call this cluster (default: as in the other alerts, or the name of "

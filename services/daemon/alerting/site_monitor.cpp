@@ -104,15 +104,18 @@ void SiteMonitor::poll() {
     return poll_at(now + milliseconds(500));
   is_polling_ = true;
   polled_at_ = now;
-  node_.member.collect_readings(false, kPollTimeout,
-                                [this, now](Result<wire::ReadingsByNode> others) {
-                                  is_polling_ = false;
-                                  if (others.ok()) return on_readings(now, *others);
-                                  poll_at(now + kShortPollInterval);
-                                });
+  // The clocks of the others are compared with this reading, so it precedes theirs.
+  node_.member.collect_readings(
+      false, kPollTimeout,
+      [this, now, own = backends_.host.readings(false)](Result<wire::ReadingsByNode> others) {
+        is_polling_ = false;
+        if (others.ok()) return on_readings(now, own, *others);
+        poll_at(now + kShortPollInterval);
+      });
 }
 
-void SiteMonitor::on_readings(Instant asked_at, const wire::ReadingsByNode& others) {
+void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
+                              const wire::ReadingsByNode& others) {
   poll_at(asked_at + kIdlePollInterval);
   Session* const current = session();
   if (current == nullptr) return;
@@ -129,7 +132,7 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::ReadingsByNode& othe
   }
   schema::Overview overview = api::cluster_overview(backends_, false);
   if (!local.leads()) overview.stale_s = node_.member.time_without_leader().ms() / 1'000;
-  status::Readings readings{{self.to_string(), backends_.host.readings(false)}};
+  status::Readings readings{{self.to_string(), own}};
   for (const auto& [id, one] : others) readings.emplace(id.to_string(), one);
   status::add_readings(overview, readings);
   status::find_problems(overview);

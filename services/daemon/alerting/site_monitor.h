@@ -39,7 +39,8 @@ class SiteMonitor final : public api::MonitorBackend {
   Session* session();
   void on_notification(const api::Notification& notification);
   void poll();
-  void on_readings(Instant asked_at, const wire::ReadingsByNode& others);
+  void on_readings(Instant asked_at, const wire::NodeReadings& own,
+                   const wire::ReadingsByNode& others);
   void poll_at(Instant time);
 
   const Resources& node_;
