@@ -41,12 +41,15 @@ std::vector<BoardFile> board_files(const BoardSettings& board) {
   const bool is_static = !board.address.empty();
   std::string keys;
   for (const std::string& key : board.ssh_keys) keys += key + "\n";
+  std::string overlays;
+  for (const std::string& name : board.overlays) overlays += name + "\n";
   return {{"systemd/network/50-edgeswarm-wired.network", 0644,
            network_file("eth* en* usb*", 100, board, is_static && !has_wifi)},
           {"systemd/network/50-edgeswarm-wifi.network", 0644,
            network_file("wl*", 600, board, is_static && has_wifi)},
           {"edgeswarm-board/wpa_supplicant.conf", 0600, supplicant_file(board)},
-          {"edgeswarm-board/authorized_keys", 0644, keys}};
+          {"edgeswarm-board/authorized_keys", 0644, keys},
+          {"edgeswarm-board/overlays", 0644, overlays}};
 }
 
 }  // namespace es::config

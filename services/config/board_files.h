@@ -1,6 +1,6 @@
 #pragma once
-// The configuration files through which systemd-networkd, wpa_supplicant and sshd apply
-// BoardSettings.
+// The configuration files through which systemd-networkd, wpa_supplicant, sshd and
+// toolchains/image/provision apply BoardSettings.
 
 #include <string>
 #include <vector>

@@ -79,6 +79,14 @@ Status add_ssh_key(const std::string& text, Settings& to) {
                       to.board.ssh_keys);
 }
 
+// The name becomes a part of a path, and of a line for the firmware. The card knows which exist.
+Status add_overlay(const std::string& text, Settings& to) {
+  bool is_name = !text.empty();
+  for (const char c : text) is_name = is_name && (is_alphanumeric(c) || c == '-' || c == '_');
+  return add_if_valid(is_name, "must be one name, such as spi, 1-wire or pwm", text,
+                      to.board.overlays);
+}
+
 constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
 
 constexpr std::array kFileKeys{
@@ -112,6 +120,7 @@ constexpr std::array kFileKeys{
               return add_if_valid(is_numeric_ip(text), kIpRule, text, to.board.name_servers);
             }},
     Setting{"ssh-key", add_ssh_key},
+    Setting{"overlay", add_overlay},
 };
 
 }  // namespace

@@ -35,6 +35,7 @@ struct BoardSettings {
   std::string gateway;
   std::vector<std::string> name_servers;
   std::vector<std::string> ssh_keys;
+  std::vector<std::string> overlays = {};  // of the device tree: "spi"
 };
 
 struct Settings {

@@ -12,7 +12,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const es::config::BoardSettings& board = settings.board;
   for (const es::config::BoardFile& file : es::config::board_files(board)) {
     const auto lines = static_cast<size_t>(std::ranges::count(file.text, '\n'));
-    ES_ASSERT(lines <= 11 + board.name_servers.size() + board.ssh_keys.size());
+    ES_ASSERT(lines <=
+              11 + board.name_servers.size() + board.ssh_keys.size() + board.overlays.size());
     ES_ASSERT(file.text.find_first_of(std::string_view("\r\0", 2)) == std::string::npos);
   }
   return 0;

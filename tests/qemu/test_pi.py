@@ -1,4 +1,4 @@
-"""Flash and go: a Raspberry Pi 3 boots the card image, and joins a manager on this machine."""
+"""Flash and go: a Raspberry Pi 3 boots the card image through U-Boot, and joins a manager on this machine."""
 import select
 import socket
 import struct
@@ -7,7 +7,9 @@ import time
 
 import pytest
 
-from guests.raspberry import CARD_BYTES, RaspberryPi
+from guests import systems
+from guests.card import CARD_BYTES
+from guests.raspberry import RaspberryPi
 from guests.virt import image_for
 from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.outside import Outside
@@ -40,11 +42,14 @@ def lab(lab):
     pi = RaspberryPi(lab, "pi")
     with open(f"{lab.directory}/key.pub") as key:  # as an editor on Windows writes it
         settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
-    pi.write_boot_file("edgeswarm.conf", pi.read_boot_file("edgeswarm.conf") + settings.encode())
-    pi.write_boot_file("cmdline.txt", pi.read_boot_file("cmdline.txt").strip() + IMAGER_OPTIONS)
+    settings += "overlay = spi\r\noverlay = 1-wire\r\noverlay = pwm\r\n"
+    pi.card.write_boot_file("edgeswarm.conf", pi.card.read_boot_file("edgeswarm.conf") + settings.encode())
+    pi.card.write_boot_file("cmdline.txt", pi.card.read_boot_file("cmdline.txt").strip() + IMAGER_OPTIONS)
     dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
     lab.lan.machine.start("busybox", "udhcpd", "-f", dhcp, output=subprocess.DEVNULL)
     lab.lan.unplug(pi.port)
+    pi.power_on(wait=False)
+    wait_for("the reboot that applies the overlays", lambda: not pi.is_running, 120, interval=1)
     pi.power_on()
     return lab
 
@@ -78,13 +83,13 @@ def test_waits_for_network(lab):
     expect_started(pi)
     assert (pi.unit("ActiveState"), pi.sh("uname -n")) == ("active", "pi")
     assert len(lab["m1"].get("/nodes")) == 1
-    assert pi.card_contains(lab.token), "expected the token on the card"
+    assert pi.card.contains(lab.token), "expected the token on the card"
 
 
 def test_card(lab):
     """The data partition has grown, the root is read-only, and the journal is in memory."""
     pi = lab["pi"]
-    start, sectors = map(int, pi.sh("cd /sys/class/block/mmcblk?p3 && cat start size").split())
+    start, sectors = map(int, pi.sh("cd /sys/class/block/mmcblk?p4 && cat start size").split())
     assert (start + sectors) * 512 == CARD_BYTES
     size = int(pi.sh("df -B1 --output=size /var/lib/edgeswarm").split()[1])
     assert size > 0.9 * sectors * 512
@@ -94,6 +99,21 @@ def test_card(lab):
             == "Broadcom BCM2835 Watchdog timer\n15s")
     pi.sh("modprobe --dry-run --all vfat exfat ext4 usb-storage uas")  # for USB sticks
     assert int(pi.sh("date +%Y")) >= 2026, pi.sh("date")
+
+
+def test_describes_the_card(lab):
+    """The daemon learns its slot, and the boots have written no state."""
+    pi = lab["pi"]
+    device = "/dev/" + pi.sh("ls /sys/block | grep mmcblk")
+    assert pi.card_description() == {
+        "device": device, "slot2": f"{device}p2", "slot3": f"{device}p3", "slot": "2", "trial": "0",
+        "version": systems.version_of(systems.FLASHED), "card-layout": "1", "loader": "u-boot"}
+    assert pi.card.states() == [None, None]
+
+
+def test_overlays(lab):
+    """The kernel has drivers for the devices of the overlays in edgeswarm.conf."""
+    lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0")
 
 
 def test_saves_a_step_back(lab):
@@ -121,10 +141,10 @@ def test_joins(lab):
 def test_token_gone(lab):
     """The token is gone from the card, also from its raw bytes."""
     pi = lab["pi"]
-    wait_for("the file without the token", lambda: lab.token.encode() not in pi.read_boot_file("edgeswarm.conf"))
-    assert b"hostname = pi" in pi.read_boot_file("edgeswarm.conf")
+    wait_for("the file without the token", lambda: lab.token.encode() not in pi.card.read_boot_file("edgeswarm.conf"))
+    assert b"hostname = pi" in pi.card.read_boot_file("edgeswarm.conf")
     for at in range(len("ESWTKN-1-"), len(lab.token) - 20, 40):
-        assert not pi.card_contains(lab.token[at:at + 20]), ("no part of the token", f"the part at {at}")
+        assert not pi.card.contains(lab.token[at:at + 20]), ("no part of the token", f"the part at {at}")
 
 
 def test_login(lab):
@@ -177,12 +197,13 @@ def test_watchdog(lab):
 def test_faulty_line(lab):
     """A faulty line of edgeswarm.conf is reported in a file on the card."""
     pi = lab["pi"]
-    pi.sh("cp /etc/edgeswarm.conf /run/good; echo 'colour = blue' >>/etc/edgeswarm.conf")
+    pi.sh("cp /etc/edgeswarm.conf /run/good; printf 'colour = blue\\noverlay = spy\\n' >>/etc/edgeswarm.conf")
     pi.run("systemctl restart edgeswarm-provision")
-    report = pi.read_boot_file("edgeswarm-error.txt")
+    report = pi.card.read_boot_file("edgeswarm-error.txt")
     pi.sh("cat /run/good >/etc/edgeswarm.conf; systemctl restart edgeswarm-provision")
     assert b"colour" in (report or b"")
-    assert pi.read_boot_file("edgeswarm-error.txt") is None
+    assert b'unknown overlay "spy"; the card has: 1-wire pwm spi' in report
+    assert pi.card.read_boot_file("edgeswarm-error.txt") is None
 
 
 def test_bundle(lab):
@@ -197,11 +218,15 @@ def test_bundle(lab):
 
 
 def test_power_cut(lab):
-    """After a power cut, the board is back with its task, its keys, its saved time and its newer program."""
+    """After a power cut, the board is back with its task, its keys, its saved time and its newer program. It has them also in
+    the other slot."""
     pi = lab["pi"]
     pi.sh(f"touch -d @{LATER} /data/clock && sync -f /data")
     pi.power_off()
+    pi.card.write_slot(3, systems.FLASHED)
+    pi.card.write_state(good=3)
     pi.power_on()
+    assert pi.card_description()["slot"] == "3"
     pi.wait_processes(SERVER, 1)
     expect_started(pi)
     expect_response(lab)

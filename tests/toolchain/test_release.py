@@ -87,7 +87,7 @@ def test_refuses_a_dirty_tree(repository, name):
 
 
 def test_has_exactly_these_files_with_their_checksums(release):
-    expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.img.zst" for board in BOARDS)}
+    expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.{kind}.zst" for board in BOARDS for kind in ("img", "system"))}
     expected |= {f"edgeswarm-{VERSION}-client-{system}-{cpu}.tar.gz" for system in ("linux", "macos") for cpu in ("amd64", "arm64")}
     for architecture in EMULATORS:
         expected |= {f"edgeswarm_{VERSION}_{architecture}.deb", f"edgeswarm-{VERSION}-{architecture}.tar.gz",
@@ -127,13 +127,19 @@ def test_package_names_its_version_and_sources(release, architecture):
 
 @pytest.mark.parametrize("architecture", BOARDS)
 def test_image_has_a_kernel_the_product_and_the_listed_packages(release, scratch, architecture):
-    image = scratch / "card"
+    image, system = scratch / "card", scratch / "system"
     run("zstd", "-qd", release / f"edgeswarm-{VERSION}-{architecture}.img.zst", "-o", image)
-    boot, root, _ = (int(start) * 512 for start in run("sfdisk", "-ql", "-o", "Start", image).split()[1:])
-    assert {"::/vmlinuz", "::/initrd", "::/edgeswarm.conf"} <= set(run("mdir", "-b", "-i", f"{image}@@{boot}").split())
+    run("zstd", "-qd", release / f"edgeswarm-{VERSION}-{architecture}.system.zst", "-o", system)
+    boot, slot, _, _ = (int(start) * 512 for start in run("sfdisk", "-ql", "-o", "Start", image).split()[1:])
+    run("cmp", f"--bytes={system.stat().st_size}", system, image, "0", str(slot))
+    platform = {"arm64": "linux/arm64", "armhf": "linux/arm/v7"}[architecture]
+    assert run("head", "-n2", system) == f"edgeswarm system 1\nplatform={platform}\n"
+    files = set(run("mdir", "-b", "-i", f"{image}@@{boot}").split())
+    assert {"::/u-boot.bin", "::/boot.scr", "::/vmlinuz", "::/initrd", "::/edgeswarm.conf"} <= files
     assert f"arm_64bit={int(architecture == 'arm64')}" in run("mtype", "-i", f"{image}@@{boot}", "::config.txt")
     program, listing = "usr/bin/edgeswarm", "usr/share/doc/edgeswarm/debian-packages"
-    run("unsquashfs", "-offset", str(root), "-dest", scratch / "root", image, program, listing)
+    run("debugfs", "-R", "dump root.squashfs squashfs", system, cwd=scratch)
+    run("unsquashfs", "-dest", scratch / "root", scratch / "squashfs", program, listing)
     assert run(*EMULATORS[architecture], scratch / "root" / program, "--version") == f"edgeswarm {VERSION}\n"
     packages = {line.split()[0] for line in (scratch / "root" / listing).read_text().splitlines()}
     assert "systemd" in packages

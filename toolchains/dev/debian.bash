@@ -5,6 +5,8 @@ source "$ES_ROOT/toolchains/dev/third_party.bash"
 debian_cache=$EDGESWARM_CACHE/debian
 # shellcheck disable=SC2034 # for the scripts that source this one
 system_tools=(cpio e2fsprogs kmod squashfs-tools)
+# shellcheck disable=SC2034
+card_tools=(device-tree-compiler dosfstools fdisk mtools u-boot-tools)
 # Files get the time of the commit, so that two builds of it are equal.
 export TZ=UTC LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$ES_ROOT" log -1 --format=%ct 2>/dev/null || date +%s)}
 board_suite=trixie
@@ -94,6 +96,11 @@ make_initramfs() {
   find "$directory" -exec touch --date="@$SOURCE_DATE_EPOCH" {} +
   (cd "$directory" && find . | sort | cpio --quiet --create --format=newc --owner=0:0 --reproducible) >"$output"
   rm -rf "$directory"
+}
+
+make_card_initramfs() { # file, root directory of a system
+  # shellcheck disable=SC2046 # a list of words
+  make_initramfs "$1" "$2" "$ES_ROOT/toolchains/image/initramfs-init" $(words_of "$ES_ROOT/config/image/initramfs.list")
 }
 
 # Writes a read-only file system in which root owns every file. LZ4 is the quickest to make and to read.

@@ -3,6 +3,8 @@
 # Make build/images/edgeswarm-ARCH.img, an image for the SD card of a Raspberry Pi (default: arm64), from the product and
 # Debian's packages. This needs no root once the tools are installed. The packages are downloaded once; --update downloads
 # their newest versions. config/image defines its content, and docs/boards.md explains how to use the image.
+#
+# Also make build/images/edgeswarm-ARCH.system: the same system, for a bundle that updates cards in use.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
 architecture=arm64
@@ -16,8 +18,8 @@ while [[ $# != 0 ]]; do
   esac
   shift
 done
-./dev setup "${system_tools[@]}" dosfstools fdisk mtools >&2
+./dev setup "${system_tools[@]}" "${card_tools[@]}" >&2
 package=$(./dev package --arch "$architecture")
 if $update; then rm -rf "$debian_cache/$board_suite-$architecture"-*; fi
-toolchains/image/build "$architecture" "$package" "build/images/edgeswarm-$architecture.img"
+toolchains/image/build "$architecture" "$package" "build/images/edgeswarm-$architecture"
 say "build/images/edgeswarm-$architecture.img"

@@ -12,6 +12,7 @@
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
 #   pi              a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
+#   slots        U-Boot and the initramfs choose a slot of the card, and fall back; the overlays apply (both processors)
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail
 #   tasks        images from other nodes, exec, and volumes on NFS
@@ -54,6 +55,13 @@ case $test in
     prepare_guests armhf
     ;;
   devices | memory | time) prepare_guests arm64 ;;
+  slots) # needs no product
+    ./dev setup "${card_tools[@]}" >&2
+    for architecture in "${architectures[@]}"; do
+      system=$(board_system "$architecture")
+      export "ES_SYSTEM_$(preset_of "$architecture")=$system"
+    done
+    ;;
   pi)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
     [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2

@@ -17,6 +17,8 @@ QUICK_EMULATION = "norandmaps rodata=off mitigations=off"
 class Guest(Board):
     """It has the command line and the log of a Board, but this machine sees neither its processes
     nor its socket. A subclass describes the hardware in `qemu_command`."""
+    can_reboot = False  # otherwise a reboot ends QEMU
+
     def __init__(self, lab, name):
         super().__init__(lab, name, len(lab.boards) + 1)
         lab.boards[name] = self
@@ -33,7 +35,7 @@ class Guest(Board):
         line = os.path.join(self.directory, "shell")
         with open(self.log_path, "ab") as log:
             self._process = self.lab.lan.machine.start(
-                *self.qemu_command(), "-nodefaults", "-display", "none", "-no-reboot",
+                *self.qemu_command(), "-nodefaults", "-display", "none", *(() if self.can_reboot else ("-no-reboot",)),
                 "-qmp", f"unix:{self.directory}/qmp,server=on,wait=off",
                 "-chardev", f"socket,id=shell,path={line},server=on,wait=on",
                 "-netdev", f"tap,id=lan,ifname={self.port},script=no,downscript=no", output=log)

@@ -1,17 +1,14 @@
 """A RaspberryPi: QEMU's Raspberry Pi 3 with a card that has the image of `./dev image`."""
 import base64
 import json
-import mmap
 import os
-import subprocess
 
 from lib.lab import ROOT
 from lib.waiting import wait_for
 
+from .card import MODELS, Card
 from .guest import QUICK_EMULATION, Guest
 
-CARD_BYTES = 1 << 30
-BOOT_PARTITION = "@@4M"  # as mtools names it
 ADDED_OPTIONS = (
     # Our shell takes the serial console, so the kernel prints to the other line.
     "systemd.debug_shell=ttyS1 earlycon=pl011,0x3f201000 keep_bootcon",
@@ -28,36 +25,20 @@ ADDED_OPTIONS = (
 
 
 class RaspberryPi(Guest):
+    """QEMU ends when the board reboots, unless `can_reboot` is set. Then call wait_booted() for each boot that reaches systemd.
+    The firmware's part is done only by power_on()."""
     def __init__(self, lab, name):
         super().__init__(lab, name)
-        self.card = os.path.join(self.directory, "card")
-        subprocess.run(["cp", "--sparse=always", f"{ROOT}/build/images/edgeswarm-arm64.img", self.card], check=True)
-        os.truncate(self.card, CARD_BYTES)
-
-    def read_boot_file(self, name):
-        """As another computer would read the card. None: there is no such file."""
-        result = subprocess.run(["mtype", "-i", self.card + BOOT_PARTITION, f"::{name}"], capture_output=True, check=False)
-        return result.stdout if result.returncode == 0 else None
-
-    def write_boot_file(self, name, content):
-        """Pre: the board is off."""
-        subprocess.run(["mcopy", "-o", "-i", self.card + BOOT_PARTITION, "-", f"::{name}"], input=content, check=True)
-
-    def card_contains(self, text):
-        with open(self.card, "rb") as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as card:
-            return card.find(text.encode()) >= 0
+        self.card = Card(f"{ROOT}/build/images/edgeswarm-arm64.img", os.path.join(self.directory, "card"))
 
     def qemu_command(self):
-        """QEMU does not run the firmware, so this takes the files from the card in its place."""
-        def load(name):
-            return self.lab.write(f"{self.name}/{name}", self.read_boot_file(name))
-        options = self.read_boot_file("cmdline.txt").decode().replace("console=ttyS1,115200", "").split()
-        # One thread for the four processors leaves the rest of this machine to other tests.
-        return ["qemu-system-aarch64", "-M", "raspi3b", "-accel", "tcg,thread=single",
-                "-kernel", load("vmlinuz"), "-initrd", load("initrd"), "-dtb", load("bcm2837-rpi-3-b.dtb"),
-                "-append", " ".join([*options, *ADDED_OPTIONS]), "-serial", "stdio", "-serial", "chardev:shell",
-                "-drive", f"file={self.card},if=sd,format=raw,cache=unsafe",
-                "-device", json.dumps(self._network_device())]
+        options = self.card.read_boot_file("cmdline.txt").decode().replace("console=ttyS1,115200", "").split()
+        return [*self.card.qemu_command(MODELS["arm64"], " ".join([*options, *ADDED_OPTIONS])),
+                "-serial", "stdio", "-serial", "chardev:shell", "-device", json.dumps(self._network_device())]
+
+    def card_description(self):
+        """What the running system tells the daemon."""
+        return dict(line.split("=", 1) for line in self.sh("cat /run/edgeswarm-card").splitlines())
 
     def _network_device(self):
         # Without a port, QEMU puts a hub in between, and the controller would not notice a replug.

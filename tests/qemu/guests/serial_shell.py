@@ -23,7 +23,9 @@ class SerialShell:
         wait_for(f"the serial line of {name}", lambda: self._socket.connect_ex(path) == 0)
 
     def wait_for_prompt(self):
-        self._read_until("# ", time.monotonic() + 120 * TIMEOUT_SCALE)
+        deadline = time.monotonic() + 120 * TIMEOUT_SCALE
+        while self._read_until("# ", deadline).endswith("#"):  # U-Boot begins lines with "## "
+            pass
         self._socket.sendall(f"printf '@%s.' ready; {AGENT}\n".encode())
         self._read_until("@ready.", time.monotonic() + 60 * TIMEOUT_SCALE)
         self.run("true")  # its output has the remains of the prompt

@@ -70,6 +70,9 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
            {"address = 10.0.0.2",
             "line 1: address: must be an IPv4 address with the length of its prefix, such as "
             "192.168.1.10/24"},
+           {"overlay = spi,1-wire",
+            "line 1: overlay: must be one name, such as spi, 1-wire or pwm"},
+           {"overlay = ../spi", "line 1: overlay: must be one name, such as spi, 1-wire or pwm"},
            {"ssh-key = ssh-rsa" + kSshKey.substr(11),
             "line 1: ssh-key: must be the line in a file such as ~/.ssh/id_ed25519.pub"}}) {
     Settings settings;
@@ -89,6 +92,13 @@ TEST_CASE("a used line becomes a comment of the same length") {
   const std::string comment = "#join-token used" + std::string(line.size() - 16, ' ');
   CHECK(os::read_small_file(file.path).value() ==
         "#join-token = example\r\n  " + comment + "\r\nhostname = a\r\n" + comment);
+}
+
+TEST_CASE("the names of overlays go to a file, one per line") {
+  Settings settings;
+  CHECK(board_files(settings.board).at(4).text.empty());
+  CHECK(apply_config("overlay = spi\noverlay = 1-wire\n", settings).empty());
+  CHECK(board_files(settings.board).at(4).text == "spi\n1-wire\n");
 }
 
 TEST_CASE("the static address is for Wi-Fi if there is one") {
