@@ -112,8 +112,8 @@ def test_describes_the_card(lab):
 
 
 def test_overlays(lab):
-    """The kernel has drivers for the devices of the overlays in edgeswarm.conf."""
-    lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0")
+    """The kernel has drivers for the devices of the overlays in edgeswarm.conf, and for those that need none."""
+    lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0 /dev/i2c-1 /dev/gpiochip0")
 
 
 def test_saves_a_step_back(lab):
@@ -121,9 +121,9 @@ def test_saves_a_step_back(lab):
     pi = lab["pi"]
     pi.sh("chronyc tracking")
     now = int(pi.sh("date +%s"))
-    for time in (now + 10**8, now):
-        pi.sh(f"date -s @{time}")
-        wait_for("the saved time", lambda: 0 <= int(pi.sh("stat -c %Y /data/clock")) - time < 600, interval=1)
+    for step in (now + 10**8, now):
+        pi.sh(f"date -s @{step}")
+        wait_for("the saved time", lambda: 0 <= int(pi.sh("stat -c %Y /data/clock")) - step < 600, interval=1)
 
 
 def test_joins(lab):

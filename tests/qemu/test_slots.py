@@ -19,15 +19,15 @@ from lib.lab import ROOT
 from lib.waiting import wait_for
 
 STARTED = "Starting kernel"
-TRIAL_TIMEOUT_S = 20  # an emulated kernel needs some seconds from the start of the guard to the commit
+TRIAL_TIMEOUT_S = 60  # on a busy machine, an emulated kernel needs half of this from the start of the guard to the commit
 # The stand-in for a system. If the test has left a state in /commit, it commits as the daemon would.
-INIT = f"""#!/bin/busybox sh
+INIT = """#!/bin/busybox sh
 trap 'echo "stand-in: asked to reboot"' INT
 mount -t tmpfs run /run
-[ ! -e /commit ] || {{ dd if=/commit of=${{system%p?}} bs=1M seek=1 conv=fsync && touch /run/edgeswarm-committed; }}
-echo "stand-in: slot ${{system##*p}}, trial=$trial, loader=$loader."
-for _ in $(seq {TRIAL_TIMEOUT_S}); do sleep 1; done
-echo "stand-in: still running"
+[ ! -e /commit ] || { dd if=/commit of=${system%p?} bs=1M seek=1 conv=fsync && touch /run/edgeswarm-committed; }
+echo "stand-in: slot ${system##*p}, trial=$trial, loader=$loader."
+has_guard() { ps | grep -q ' [/]busybox sh /init'; }
+has_guard && { while has_guard; do sleep 2; done; echo "stand-in: the guard has ended"; }
 while :; do sleep 1; done
 """
 
@@ -224,7 +224,7 @@ def test_commit(bench, card):
     card.write_slot(3, systems.with_files(bench.linux, bench.directory / "commits", {"root.squashfs": root}))
     card.write_state(2, 3, 2)
     with bench.powered(card, trial_timeout_s=TRIAL_TIMEOUT_S) as wait:
-        console = wait("still running")
+        console = wait("the guard has ended")
     assert "stand-in: slot 3, trial=1, loader=u-boot." in console and "asked to reboot" not in console
     assert choices(console) == [(3, True)]
     with expect_no_write(card), bench.powered(card) as wait:

@@ -87,7 +87,7 @@ def test_refuses_a_dirty_tree(repository, name):
 
 
 def test_has_exactly_these_files_with_their_checksums(release):
-    expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.{kind}.zst" for board in BOARDS for kind in ("img", "system"))}
+    expected = {"components.tsv", *(f"edgeswarm-{VERSION}-{board}.{kind}" for board in BOARDS for kind in ("img.zst", "system"))}
     expected |= {f"edgeswarm-{VERSION}-client-{system}-{cpu}.tar.gz" for system in ("linux", "macos") for cpu in ("amd64", "arm64")}
     for architecture in EMULATORS:
         expected |= {f"edgeswarm_{VERSION}_{architecture}.deb", f"edgeswarm-{VERSION}-{architecture}.tar.gz",
@@ -127,9 +127,8 @@ def test_package_names_its_version_and_sources(release, architecture):
 
 @pytest.mark.parametrize("architecture", BOARDS)
 def test_image_has_a_kernel_the_product_and_the_listed_packages(release, scratch, architecture):
-    image, system = scratch / "card", scratch / "system"
+    image, system = scratch / "card", release / f"edgeswarm-{VERSION}-{architecture}.system"
     run("zstd", "-qd", release / f"edgeswarm-{VERSION}-{architecture}.img.zst", "-o", image)
-    run("zstd", "-qd", release / f"edgeswarm-{VERSION}-{architecture}.system.zst", "-o", system)
     boot, slot, _, _ = (int(start) * 512 for start in run("sfdisk", "-ql", "-o", "Start", image).split()[1:])
     run("cmp", f"--bytes={system.stat().st_size}", system, image, "0", str(slot))
     platform = {"arm64": "linux/arm64", "armhf": "linux/arm/v7"}[architecture]

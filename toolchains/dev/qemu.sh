@@ -11,7 +11,7 @@
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
-#   pi              a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
+#   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   slots        U-Boot and the initramfs choose a slot of the card, and fall back; the overlays apply (both processors)
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail

@@ -7,7 +7,7 @@
 #   edgeswarm-X.Y.Z-ARCH-debug.tar.gz  the debug symbols; unpack them in the same place
 #   edgeswarm_X.Y.Z_ARCH.deb           the Debian package
 #   edgeswarm-X.Y.Z-ARCH.img.zst       the card image (not for amd64)
-#   edgeswarm-X.Y.Z-ARCH.system.zst    its system, for a bundle that updates cards; unpack it first
+#   edgeswarm-X.Y.Z-ARCH.system        its system, for a bundle that updates cards
 #   edgeswarm-X.Y.Z-client-OS-CPU.tar.gz  the command line for laptops: linux or macos, amd64 or arm64
 #   components.tsv                      the Debian source package and version of everything that these contain
 #   SHA256SUMS                         the checksums of all other files
@@ -37,7 +37,7 @@ add_architecture() {
   else
     image=$(./dev image --arch "$architecture") # also makes the package
     zstd --quiet --threads="$ES_JOBS" "$image" -o "$out/$name.img.zst"
-    zstd --quiet --threads="$ES_JOBS" "${image%.img}.system" -o "$out/$name.system.zst"
+    cp "${image%.img}.system" "$out/$name.system"
   fi
   built=$(dpkg-deb --field "$package" Version)
   [[ $built == "$version" ]] || die "the product has the version $built, not $version; did the sources change during the build?"
