@@ -104,7 +104,8 @@ Status check_description(const NodeDescription& description) {
   ES_CHECK(check_hostname(description.hostname));
   const Platform& platform = description.platform;
   if (!is_short_text(platform.architecture) || !is_short_text(platform.os) ||
-      !is_short_text(platform.variant) || !is_short_text(description.engine_version)) {
+      !is_short_text(platform.variant) || !is_short_text(description.engine_version) ||
+      !is_short_text(description.system.version)) {
     return invalid("the node reports an invalid platform or version");
   }
   if (!description.tunnel_key.empty() && description.tunnel_key.size() != kTunnelKeyBytes)

@@ -89,6 +89,7 @@ struct NodeDescription {
   PathReport paths = {};  // set by the node's core, not by its host
   UpgradeReport upgrade = {};
   WallTime commit_time = {};  // of the program; it tells builds of one version apart
+  SystemDescription system = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Hostname", &NodeDescription::hostname),
@@ -111,7 +112,8 @@ struct NodeDescription {
                       field(18, "Board", &NodeDescription::board),
                       field(19, "DataPaths", &NodeDescription::paths),
                       field(20, "Upgrade", &NodeDescription::upgrade),
-                      field(21, "CommitTime", &NodeDescription::commit_time, since(10)));
+                      field(21, "CommitTime", &NodeDescription::commit_time, since(10)),
+                      field(22, "System", &NodeDescription::system, since(10)));
   }
   bool operator==(const NodeDescription&) const = default;
 };

@@ -17,6 +17,22 @@ namespace es {
 // long as systemd's WatchdogSec.
 constexpr Duration kMaxTrialSilence = seconds(30);
 
+// How long a board may be down for the trial of a new system: two attempts, which the card image
+// ends after 10 minutes each, and the boot of the old system.
+constexpr Duration kMaxSystemTrialTime = minutes(30);
+
+// The system of the card image that a node runs (docs/decisions/0073-system-updates.md).
+struct SystemDescription {
+  std::string version;       // empty: the node does not run the card image
+  uint32_t card_layout = 0;  // of its boot partition; 0: its system cannot be updated
+
+  static constexpr auto fields() {
+    using S = SystemDescription;
+    return field_list(field(1, "Version", &S::version), field(2, "CardLayout", &S::card_layout));
+  }
+  bool operator==(const SystemDescription&) const = default;
+};
+
 // What each node is asked to do.
 struct UpgradeOrder {
   uint64_t id = 0;     // random, and new for each roll-out; 0: there is none
@@ -76,18 +92,22 @@ struct Upgrade {
   bool operator==(const Upgrade&) const = default;
 };
 
-// The outcome of the last order to a node. The state is kRunning while a new program is on trial,
-// also one from `bundle apply`.
+// The outcome of the last order to a node. The state is kRunning while a new program or system is
+// on trial, also one from `bundle apply`.
 struct UpgradeReport {
   uint64_t order = 0;  // UpgradeOrder::id; 0: none
   UpgradeState state = UpgradeState::kCompleted;
   std::string error;   // why it has failed: one line of at most identity::kMaxStatusBytes
   std::string bundle;  // the digest of the bundle that the node can pass on; may be empty
+  bool bundle_has_system = false;
+  bool is_rebooting = false;  // the trial is that of a system, so the board is down for a while
 
   static constexpr auto fields() {
     using R = UpgradeReport;
     return field_list(field(1, "Order", &R::order), field(2, "State", &R::state),
-                      field(3, "Error", &R::error), field(4, "Bundle", &R::bundle));
+                      field(3, "Error", &R::error), field(4, "Bundle", &R::bundle),
+                      field(5, "BundleHasSystem", &R::bundle_has_system, since(10)),
+                      field(6, "Rebooting", &R::is_rebooting, since(10)));
   }
   bool operator==(const UpgradeReport&) const = default;
 };

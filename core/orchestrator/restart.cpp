@@ -62,8 +62,12 @@ Instant blocks_until(const Round& round, const Task& old, Instant since) {
   const NodeState state = round.liveness.of(old.node_id);
   // It may still write to its data, and its node may only be rebooting.
   const bool has_data = old.connectivity != Connectivity::kFenced && is_stateful(old);
-  if (state == NodeState::kDown)
-    return has_data ? round.down_since(old.node_id) + round.policy.stateful_delay : since;
+  if (state == NodeState::kDown) {
+    const bool is_rebooting = round.draft.node(old.node_id)->description.upgrade.is_rebooting;
+    const Duration delay =
+        std::max(round.policy.stateful_delay, is_rebooting ? kMaxSystemTrialTime : Duration());
+    return has_data ? round.down_since(old.node_id) + delay : since;
+  }
   if (state != NodeState::kReady && old.may_resume()) return has_data ? kNever : since;
   const Duration grace = old.spec->container.stop_grace_period.value_or(Duration{});
   return since + kOldTaskTimeout + (has_data ? grace : Duration{});

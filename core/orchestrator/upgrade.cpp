@@ -13,18 +13,6 @@ constexpr size_t kMaxUpgradeNameBytes = 128;
 // With fewer than three managers, any restart loses the quorum.
 constexpr size_t kMinManagersForQuorum = 3;
 
-bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node) {
-  if (liveness.of(node.id) != NodeState::kReady) return false;
-  if (!node.manager) return true;
-  const auto managers = draft.managers();
-  size_t others = 0;
-  // A manager that is being demoted may leave the Raft group during the restart.
-  for (const auto& one : managers)
-    others += one->id != node.id && one->spec.role == NodeRole::kManager &&
-              liveness.of(one->id) == NodeState::kReady;
-  return managers.size() < kMinManagersForQuorum || others > managers.size() / 2;
-}
-
 // Only managers count: nodes accept orders from no one else.
 bool can_send(const Node& manager, const UpgradeOrder& order) {
   return order.is_rollback || manager.description.upgrade.bundle == order.bundle;
@@ -112,6 +100,18 @@ Status check_nodes_for_upgrade(const state::Draft& draft, const state::Liveness&
 bool is_upgraded(const Node& node, const UpgradeOrder& order) {
   const UpgradeReport& report = node.description.upgrade;
   return report.order == order.id && report.state == UpgradeState::kCompleted;
+}
+
+bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node) {
+  if (liveness.of(node.id) != NodeState::kReady) return false;
+  if (!node.manager) return true;
+  const auto managers = draft.managers();
+  size_t others = 0;
+  // A manager that is being demoted may leave the Raft group during the restart.
+  for (const auto& one : managers)
+    others += one->id != node.id && one->spec.role == NodeRole::kManager &&
+              liveness.of(one->id) == NodeState::kReady;
+  return managers.size() < kMinManagersForQuorum || others > managers.size() / 2;
 }
 
 Status start_upgrade(const StartUpgrade& command, state::Draft& draft,

@@ -15,6 +15,9 @@ namespace es::orchestrator {
 // True if the node has done what the roll-out asks.
 bool is_upgraded(const Node& node, const UpgradeOrder& order);
 
+// True if the node is ready, and the cluster keeps its quorum without it, or cannot keep it anyway.
+bool may_restart(const state::Draft& draft, const state::Liveness& liveness, const Node& node);
+
 // Replaces the last roll-out. Errors: kInvalid; kPrecondition if a node is too old for it, if the
 // quorum could not be kept, or if there is no way back; kUnavailable until a manager has reported
 // the bundle.

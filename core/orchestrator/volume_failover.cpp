@@ -68,9 +68,14 @@ std::string obstacle_of(const Round& round, const Ref<VolumeCopy>& copy,
 }
 
 bool is_owner_gone(Round& round, const VolumeCopy& copy) {
-  if (copy.is_absent || !round.draft.node(copy.node_id)) return true;
+  const Ref<Node> owner = round.draft.node(copy.node_id);
+  if (!owner) return true;
+  // A system on trial may lack the disk or the network, and then the old one returns.
+  const bool is_rebooting = owner->description.upgrade.is_rebooting;
+  if (copy.is_absent && !is_rebooting) return true;
   if (round.liveness.of(copy.node_id) != NodeState::kDown) return false;
-  const Instant due = round.down_since(copy.node_id) + kMinOwnerDownTime;
+  const Instant due =
+      round.down_since(copy.node_id) + (is_rebooting ? kMaxSystemTrialTime : kMinOwnerDownTime);
   if (round.now < due) round.wake_at(due);
   return round.now >= due;
 }

@@ -24,6 +24,8 @@ bool Manifest::is_delta() const {
   return std::ranges::any_of(parts, [](const Part& part) { return !part.base_layers.empty(); });
 }
 
+bool Manifest::has(PartKind kind) const { return std::ranges::count(parts, kind, &Part::kind) > 0; }
+
 Status check_bundle_name(std::string_view name) {
   const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
   if (!name.empty() && name.size() <= kMaxBundleNameBytes && std::ranges::all_of(name, is_allowed))

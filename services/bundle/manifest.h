@@ -20,10 +20,11 @@ namespace es::bundle {
 constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
-enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun };
+enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem };
 constexpr auto enum_names(PartKind) {
   return std::array{EnumName{PartKind::kImages, "images"}, EnumName{PartKind::kStack, "stack"},
-                    EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"}};
+                    EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"},
+                    EnumName{PartKind::kSystem, "system"}};
 }
 
 struct Part {
@@ -35,13 +36,16 @@ struct Part {
   WallTime commit_time;             // of a program; 0: unknown
   // Not empty if the part is a delta archive: the diff IDs of the layers that a node must have.
   std::vector<std::string> base_layers = {};
+  std::string version = {};  // of a system
+  uint32_t card_layout = 0;  // the least one that a system needs
 
   static constexpr auto fields() {
-    return field_list(field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
-                      field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
-                      field(5, "Platforms", &Part::platforms),
-                      field(6, "CommitTime", &Part::commit_time),
-                      field(7, "BaseLayers", &Part::base_layers));
+    return field_list(
+        field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
+        field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
+        field(5, "Platforms", &Part::platforms), field(6, "CommitTime", &Part::commit_time),
+        field(7, "BaseLayers", &Part::base_layers), field(8, "Version", &Part::version),
+        field(9, "CardLayout", &Part::card_layout));
   }
   bool operator==(const Part&) const = default;
 };
@@ -54,6 +58,7 @@ struct Manifest {
   std::string base = {};    // of a delta bundle, for messages: "NAME (sequence N)"
 
   bool is_delta() const;
+  bool has(PartKind kind) const;
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 

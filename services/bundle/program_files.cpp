@@ -53,16 +53,21 @@ bool succeeds(const std::vector<std::string>& command, const os::Cancellation& c
   return status == 0;
 }
 
-// Writes the part to the path `command[0]`, and runs the command.
+// Writes the program to the path `command[0]`, and runs the command.
+Status stage_bytes(const std::string& bytes, const std::string& title,
+                   const std::vector<std::string>& command, const os::Cancellation& cancellation) {
+  ES_CHECK(os::write_file_atomically(command.front(), bytes, 0755));
+  if (succeeds(command, cancellation)) return {};
+  if (!cancellation.check().ok()) return unavailable("the daemon is stopping");
+  return invalid(title + " does not run on this board, so it was not installed");
+}
+
 Status stage_part(const BundleFile& bundle, const Part& part,
                   const std::vector<std::string>& command, const os::Cancellation& cancellation) {
   ES_TRY(const auto source, bundle.read(part));
   ES_TRY(const std::string bytes, layers::read_all(*source, kMaxProgramBytes));
-  ES_CHECK(os::write_file_atomically(command.front(), bytes, 0755));
-  if (succeeds(command, cancellation)) return {};
-  if (!cancellation.check().ok()) return unavailable("the daemon is stopping");
-  return invalid("the bundle's " + std::string(to_string(part.kind)) +
-                 " does not run on this board, so it was not installed");
+  return stage_bytes(bytes, "the bundle's " + std::string(to_string(part.kind)), command,
+                     cancellation);
 }
 
 // An empty file stands for one that does not exist.
@@ -106,6 +111,11 @@ Result<os::FileHandle> lock_installation(const std::string& data_dir, bool waits
   return lock_directory(data_dir, waits ? LOCK_EX : LOCK_EX | LOCK_NB);
 }
 
+Status pin_program(const std::string& installed, const std::string& shipped) {
+  if (installed != shipped || os::exists(kWritableProgram)) return {};
+  return link_or_copy(installed, kWritableProgram);
+}
+
 ProgramFiles::ProgramFiles(std::string data_dir) : data_dir_(std::move(data_dir)) {
   const std::string bytes = os::read_small_file(directory() + "/record").value_or("");
   record_ = wire::decode<ProgramRecord>(bytes).value_or({});
@@ -120,6 +130,17 @@ Status ProgramFiles::save() const {
 
 Status ProgramFiles::set_report(const UpgradeReport& report) {
   return std::exchange(record_.report, report) == report ? Status() : save();
+}
+
+void ProgramFiles::note_outcome(uint64_t order, const std::string& error) {
+  record_.report.order = order;
+  record_.report.state = error.empty() ? UpgradeState::kCompleted : UpgradeState::kFailed;
+  record_.report.error = error;
+}
+
+Status ProgramFiles::set_outcome(uint64_t order, const std::string& error) {
+  note_outcome(order, error);
+  return save();
 }
 
 Result<os::FileHandle> ProgramFiles::lock_trial() const {
@@ -204,6 +225,36 @@ Result<bool> ProgramFiles::stage_previous(const std::string& bundle, const std::
   return true;
 }
 
+Result<bool> ProgramFiles::stage_shipped(const std::string& shipped, const std::string& bundle,
+                                         const std::string& installed, uint64_t order,
+                                         const os::Cancellation& cancellation) {
+  const auto installed_at = commit_time_of(os::read_file(installed, kMaxProgramBytes).value_or(""));
+  const std::string program = os::read_file(shipped, kMaxProgramBytes).value_or("");
+  if (commit_time_of(program) <= installed_at) return false;
+  ES_TRY(ProgramChange change, begin_change(installed, order));
+  change.bundle = bundle;
+  change.program = layers::digest_of(program);
+  const auto crun = os::read_file(runtime::crun_path_for(shipped), kMaxProgramBytes);
+  change.has_crun = crun.ok();
+  Status staged = stage_bytes(program, "the edgeswarm of the new system",
+                              {change.target + kNext, "daemon", "--help"}, cancellation);
+  if (staged.ok() && change.has_crun)
+    staged =
+        stage_bytes(*crun, "the crun of the new system",
+                    {runtime::crun_path_for(change.target) + kNext, "--version"}, cancellation);
+  if (!staged.ok()) {
+    ES_CHECK(remove_staged(change.target));
+    return staged.error();
+  }
+  ES_CHECK(save_staged(std::move(change)));
+  return true;
+}
+
+Status ProgramFiles::mark_partial() {
+  record_.change->is_partial = true;
+  return save();
+}
+
 Status ProgramFiles::request_trial(bool needs_leader) {
   record_.change->phase = TrialPhase::kRequested;
   record_.change->needs_leader = needs_leader;
@@ -268,10 +319,8 @@ Status ProgramFiles::go_back(const std::string& reason) {
 }
 
 Status ProgramFiles::end_change(const std::string& error) {
-  if (const uint64_t order = record_.change->order; order != 0) {
-    record_.report = {order, error.empty() ? UpgradeState::kCompleted : UpgradeState::kFailed,
-                      error, record_.report.bundle};
-  }
+  const ProgramChange& change = *record_.change;
+  if (change.order != 0 && !(change.is_partial && error.empty())) note_outcome(change.order, error);
   record_.error = error;
   record_.change.reset();
   return save();

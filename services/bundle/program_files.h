@@ -16,6 +16,10 @@ namespace es::bundle {
 // the sequence. Errors: kUnavailable if it is taken and `waits` is not set; kNotFound, kIo.
 Result<os::FileHandle> lock_installation(const std::string& data_dir, bool waits);
 
+// If the program `installed` is `shipped`, the one of the card image's system, this copies it to the
+// data partition, where it has precedence. So the same program runs whichever slot boots.
+Status pin_program(const std::string& installed, const std::string& shipped);
+
 class ProgramFiles {
  public:
   // A record that is missing or damaged counts as empty.
@@ -28,11 +32,14 @@ class ProgramFiles {
   // Writes nothing if the record has this report.
   Status set_report(const UpgradeReport& report);
 
+  // Records that an order has ended; `error` is empty for a success.
+  Status set_outcome(uint64_t order, const std::string& error);
+
   // The supervisor of a trial holds this lock. Errors: kUnavailable if it is taken; kNotFound.
   Result<os::FileHandle> lock_trial() const;
   bool is_supervised() const;
 
-  // Both begin a change of the program at the path `installed`, in place of one that has not come
+  // These begin a change of the program at the path `installed`, in place of one that has not come
   // to its trial. `order`: as in ProgramChange. Pre: the caller holds lock_installation(). Errors:
   // kUnavailable during a trial; kInvalid if the program does not run; kCorrupt.
   Status stage(const BundleFile& bundle, const Programs& programs, const std::string& installed,
@@ -41,7 +48,14 @@ class ProgramFiles {
   Result<bool> stage_previous(const std::string& bundle, const std::string& installed,
                               uint64_t order);
 
+  // Stages the program at the path `shipped`, which has come with the system of the bundle with
+  // this digest. Returns false, and does nothing, unless it is from a later commit.
+  Result<bool> stage_shipped(const std::string& shipped, const std::string& bundle,
+                             const std::string& installed, uint64_t order,
+                             const os::Cancellation& cancellation);
+
   // The rest needs a change in progress, and follows its phases.
+  Status mark_partial();  // see ProgramChange::is_partial
   Status request_trial(bool needs_leader);
   // Replaces the old program now. For a board on which it does not run, and so cannot supervise.
   Status request_trial_in_place();
@@ -55,6 +69,7 @@ class ProgramFiles {
   std::string directory() const { return data_dir_ + "/upgrade"; }
   Result<ProgramChange> begin_change(const std::string& installed, uint64_t order);
   Status save_staged(ProgramChange change);
+  void note_outcome(uint64_t order, const std::string& error);
   Status put_in_place() const;
   Status end_change(const std::string& error);
   Status save() const;

@@ -39,16 +39,18 @@ struct ProgramChange {
   // For write_series_record() after the trial; empty: nothing is recorded.
   std::string series;
   std::string series_record;
+  bool is_partial = false;  // the order also changes the system, so a success does not complete it
 
   static constexpr auto fields() {
     using C = ProgramChange;
-    return field_list(
-        field(1, "Phase", &C::phase), field(2, "Installed", &C::installed),
-        field(3, "Target", &C::target), field(4, "HasCrun", &C::has_crun),
-        field(5, "InPlace", &C::is_in_place), field(6, "NeedsLeader", &C::needs_leader),
-        field(7, "FeatureLevel", &C::feature_level), field(8, "Order", &C::order),
-        field(9, "Bundle", &C::bundle), field(10, "Program", &C::program),
-        field(11, "Series", &C::series), field(12, "SeriesRecord", &C::series_record));
+    return field_list(field(1, "Phase", &C::phase), field(2, "Installed", &C::installed),
+                      field(3, "Target", &C::target), field(4, "HasCrun", &C::has_crun),
+                      field(5, "InPlace", &C::is_in_place),
+                      field(6, "NeedsLeader", &C::needs_leader),
+                      field(7, "FeatureLevel", &C::feature_level), field(8, "Order", &C::order),
+                      field(9, "Bundle", &C::bundle), field(10, "Program", &C::program),
+                      field(11, "Series", &C::series), field(12, "SeriesRecord", &C::series_record),
+                      field(13, "Partial", &C::is_partial));
   }
 };
 

@@ -14,9 +14,7 @@
 
 namespace es::bundle {
 
-namespace {
-
-// Null if there is none. A 32-bit program would turn a 64-bit node into a 32-bit one.
+// A 32-bit program would turn a 64-bit node into a 32-bit one.
 const Part* best_part(const Manifest& manifest, PartKind kind, const Platform& node) {
   const Part* best = nullptr;
   std::optional<int> best_fit;
@@ -30,8 +28,6 @@ const Part* best_part(const Manifest& manifest, PartKind kind, const Platform& n
   }
   return best;
 }
-
-}  // namespace
 
 // The executable contains the marker twice: before the time, and as this function's constant.
 std::optional<WallTime> commit_time_of(std::string_view program) {
@@ -71,16 +67,17 @@ Result<Programs> programs_for(const Manifest& manifest, const Platform& node) {
                  joined_with(others, ", "));
 }
 
-Status check_only_programs(const Manifest& manifest) {
+Status check_is_upgrade(const Manifest& manifest) {
   bool has_program = false;
   for (const Part& part : manifest.parts) {
     if (part.kind == PartKind::kImages || part.kind == PartKind::kStack)
       return invalid(
           "has images or stacks, which only `edgeswarm bundle apply` installs; make a bundle "
-          "with --program alone");
+          "with only --program or --system");
     has_program = has_program || (part.kind == PartKind::kProgram && !part.platforms.empty());
   }
-  return has_program ? Status() : invalid("has no program; make a bundle with --program");
+  if (has_program || manifest.has(PartKind::kSystem)) return {};
+  return invalid("has no program; make a bundle with --program or --system");
 }
 
 ProgramAge compare_programs(const Programs& programs, const std::string& installed) {

@@ -19,6 +19,9 @@ std::optional<WallTime> commit_time_of(std::string_view program);
 // Returns the feature level of an edgeswarm executable; nothing if it does not state one.
 std::optional<uint32_t> feature_level_of_program(std::string_view program);
 
+// Returns the part of this kind that suits the node best; null if none runs natively on it.
+const Part* best_part(const Manifest& manifest, PartKind kind, const Platform& node);
+
 // Both point into the manifest; null: it has none.
 struct Programs {
   const Part* edgeswarm = nullptr;
@@ -29,8 +32,9 @@ struct Programs {
 // of the bundle before the message.
 Result<Programs> programs_for(const Manifest& manifest, const Platform& node);
 
-// Checks that the bundle has edgeswarm, and neither images nor stacks. Errors: kInvalid, as above.
-Status check_only_programs(const Manifest& manifest);
+// Checks that the bundle has edgeswarm or a system, and neither images nor stacks. Errors: kInvalid,
+// as above.
+Status check_is_upgrade(const Manifest& manifest);
 
 enum class ProgramAge { kOlder, kSame, kNewer };
 // Compares `programs` with the edgeswarm at the path `installed`, and its crun. Another build of the

@@ -5,6 +5,7 @@
 // they fail with kUnavailable.
 
 #include <string>
+#include <vector>
 
 #include "platform/linux/os/blocking_socket.h"
 #include "services/bundle/bundle_file.h"
@@ -23,18 +24,20 @@ class Transfer {
   // The receiver calls these in this order, and may skip the first two. The header is not verified.
   Result<std::string> receive_header() const;
   // Writes the whole bundle to `path`, once it has verified it. `header` is parsed from `text`.
-  // Errors: kCorrupt, kIo.
-  Status receive_parts(const Header& header, const std::string& text,
-                       const std::string& path) const;
+  // `only`, unless it is null, points into `header`: the other parts are not sent, and are holes in
+  // the file. Errors: kCorrupt, kIo.
+  Status receive_parts(const Header& header, const std::string& text, const std::string& path,
+                       const std::vector<const Part*>* only = nullptr) const;
   void send_outcome(const Status& outcome) const;
 
  private:
   Result<std::string> read_some(size_t max_bytes) const;
   Result<std::string> read_lines(size_t count, size_t max_bytes) const;
   Status write(std::string_view bytes) const;
-  // Returns true if the receiver wants the parts.
-  Result<bool> read_reply() const;
-  Status write_copy(const Header& header, const std::string& text, const std::string& path) const;
+  // Returns the line without its end. Errors: the receiver's refusal.
+  Result<std::string> read_reply() const;
+  Status write_copy(const Header& header, const std::string& text, const std::string& path,
+                    const std::vector<const Part*>* only) const;
 
   const os::BlockingSocket socket_;
 };

@@ -25,8 +25,8 @@ client_library(platform platform/linux
   os/atomic_file os/blocking_socket os/cancellation os/directory os/file os/open_inside os/wall_clock os/write_pacer)
 client_library(services services
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
-  bundle/bundle_file bundle/manifest bundle/programs bundle/transfer)
-client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|firewall_remedy|cli/shutdown|provision|installer|program_update|directory_source|scheduled_run")
+  bundle/bundle_file bundle/manifest bundle/programs bundle/systems bundle/transfer)
+client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|firewall_remedy|cli/shutdown|provision|installer|program_update|system_update|directory_source|scheduled_run")
 
 add_subdirectory(../version version)
 add_subdirectory(../cli/dashboard dashboard)

@@ -131,6 +131,12 @@ void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
   if (upgrade.state == UpgradeState::kRunning)
     cluster.warn("upgrade-running", what + " is not complete" + with_colon(upgrade.activity),
                  "edgeswarm node ls");
+  for (const std::string& name : upgrade.pending_reboots)
+    Findings(all, "node", name)
+        .warn("reboot-pending",
+              std::string(upgrade.is_rollback ? "it may" : "it will") +
+                  " reboot after it returns, for the system in " + what,
+              "edgeswarm node ls");
 }
 
 void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {

@@ -57,12 +57,12 @@ class Builds:
         return path
 
     def bundle(self, program, *flags, key=None, sequence=None):
-        """The path of a signed bundle. `flags`: more flags of `bundle create`."""
+        """The path of a signed bundle. `program` may be None. `flags`: more flags of `bundle create`."""
         self._sequence += 1
         path = os.path.join(self.lab.directory, f"builds/{self._sequence}.bundle")
         os.makedirs(os.path.dirname(path), exist_ok=True)
         self._run("create", "-k", key or self.key, "--name", "edgeswarm", "--sequence", str(sequence or self._sequence),
-                  "-p", program, *flags, path)
+                  *(("-p", program) if program else ()), *flags, path)
         return path
 
 

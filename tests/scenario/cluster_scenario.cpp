@@ -70,6 +70,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"copy", &ClusterScenario::copy},
       Handler{"force-new-cluster", &ClusterScenario::force_new_cluster},
       Handler{"upgrade", &ClusterScenario::upgrade},
+      Handler{"announce-reboot", &ClusterScenario::announce_reboot},
       Handler{"backup", &ClusterScenario::backup},
       Handler{"restore", &ClusterScenario::restore},
       Handler{"kill", &ClusterScenario::kill},

@@ -66,6 +66,7 @@ class ClusterScenario {
   Status copy(Line& line);
   Status force_new_cluster(Line& line);
   Status upgrade(Line& line);
+  Status announce_reboot(Line& line);
   Status backup(Line& line);
   Status restore(Line& line);
   Status kill(Line& line);

@@ -38,6 +38,17 @@ Status ClusterScenario::upgrade(Line& line) {
   return submit_command(line, [&] { return orchestrator::Command(command); });
 }
 
+Status ClusterScenario::announce_reboot(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_CHECK(line.finish());
+  UpgradeReport report = board->description().upgrade;
+  report.state = UpgradeState::kRunning;
+  report.is_rebooting = true;
+  board->report_upgrade(report);
+  return {};
+}
+
 Status ClusterScenario::backup(Line& line) {
   ES_CHECK(line.finish());
   ES_CHECK(world_.tables());

@@ -24,6 +24,7 @@ Json description_document(const NodeDescription& description, const Json& tls_in
                              {"OS", description.platform.os}}},
            {"Resources", json::write(description.resources)},
            {"Engine", std::move(engine)}};
+  if (!description.system.version.empty()) out["SystemVersion"] = description.system.version;
   if (!tls_info.is_null()) out["TLSInfo"] = tls_info;
   return out;
 }

@@ -20,10 +20,33 @@ UpgradeStep upgrade_step(const Backends& call, const Upgrade& upgrade, const Nod
   using enum UpgradeStep;
   if (orchestrator::is_upgraded(node, upgrade.order)) return kDone;
   if (report.order == upgrade.order.id && report.state == UpgradeState::kFailed) return kFailed;
+  if (report.is_rebooting) return kReboot;
   if (report.state == UpgradeState::kRunning) return is_down ? kLost : kTrial;
   if (is_down) return kDown;
   if (node.id != upgrade.node) return kQueued;
   return upgrade.source.empty() ? kWaiting : kTransfer;
+}
+
+// True if the node will get a system from the roll-out, unless it has that version already.
+bool gets_system(const state::Tables& tables, const Upgrade& upgrade, const Node& node) {
+  if (node.description.system.card_layout == 0 || upgrade.state == UpgradeState::kFailed)
+    return false;
+  for (const auto& [id, holder] : tables.rows<Node>()) {
+    const UpgradeReport& report = holder->description.upgrade;
+    if (holder->manager && report.bundle == upgrade.order.bundle) return report.bundle_has_system;
+  }
+  return false;
+}
+
+std::vector<std::string> pending_reboots(const Backends& call, const Upgrade& upgrade) {
+  const state::Tables& tables = *call.cluster.tables();
+  std::vector<std::string> names;
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    if (upgrade_step(call, upgrade, *node) == UpgradeStep::kDown &&
+        gets_system(tables, upgrade, *node))
+      names.push_back(node->description.hostname);
+  }
+  return names;
 }
 
 std::string upgrade_activity(const Backends& call, const Upgrade& upgrade) {
@@ -34,7 +57,11 @@ std::string upgrade_activity(const Backends& call, const Upgrade& upgrade) {
   if (step == UpgradeStep::kLost)
     return name + " went down during its trial, and the others wait for it";
   if (step == UpgradeStep::kWaiting) return name + " waits until it and the managers are ready";
-  return "it is the turn of " + name;
+  if (step == UpgradeStep::kReboot)
+    return name + " reboots to try a system, and the others wait for it";
+  const bool reboots = !upgrade.order.is_rollback && step == UpgradeStep::kTransfer &&
+                       gets_system(*call.cluster.tables(), upgrade, *node);
+  return "it is the turn of " + name + (reboots ? ", which will reboot" : "");
 }
 
 void show_upgrade(const CallPtr& call) {
@@ -44,7 +71,8 @@ void show_upgrade(const CallPtr& call) {
     const NodeDescription& one = node->description;
     out.nodes.push_back({one.hostname, one.engine_version, one.platform.architecture,
                          one.platform.variant, node->manager.has_value(), one.upgrade.bundle,
-                         upgrade_step(*call, tables.cluster()->upgrade, *node), one.commit_time});
+                         upgrade_step(*call, tables.cluster()->upgrade, *node), one.commit_time,
+                         one.system.version, one.system.card_layout});
   }
   call->reply(json::write(out));
 }
@@ -88,7 +116,8 @@ schema::UpgradeOverview upgrade_overview(const Backends& call) {
           upgrade.error,
           upgrade_activity(call, upgrade),
           cluster ? cluster->feature_level : 0,
-          {}};
+          {},
+          pending_reboots(call, upgrade)};
 }
 
 std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }

@@ -15,6 +15,7 @@
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
 #include "services/cli/bundle/series_reports.h"
+#include "services/cli/bundle/system_update.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/built_images.h"
@@ -210,6 +211,7 @@ Status Installer::run() {
          os::exists(data) ? lock_installation(data, true) : os::FileHandle());
   ES_TRY(const std::string last_record, read_series_record(data, manifest_.name));
   ES_TRY(const bool node_needs_apply, needs_apply(last_record, "this node"));
+  ES_TRY(const Part* const system, choose_system(console_, engine_, bundle_, platform_));
   ES_CHECK(bundle_.verify());
 
   // First, because the rest may fail for the very reason that the program is meant to remove. Also
@@ -221,10 +223,12 @@ Status Installer::run() {
                             data));
   }
   ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
+  // Last, because it ends with a reboot. Like the program, it may have failed its trial before.
+  if (system != nullptr) ES_CHECK(update_system(console_, engine_, bundle_, *system, data));
   if (node_needs_apply && lock) ES_CHECK(write_series_record(data, manifest_.name, record()));
   if (options_.is_claimed) return {};
   const std::string title = manifest_.title();
-  console_.out(node_needs_apply || outcome == Outcome::kDeployed
+  console_.out(node_needs_apply || system != nullptr || outcome == Outcome::kDeployed
                    ? "Applied bundle " + title + ".\n"
                    : "Bundle " + title + " is already applied.\n");
   if (outcome == Outcome::kDeployed)

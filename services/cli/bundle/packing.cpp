@@ -12,6 +12,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/bundle/programs.h"
+#include "services/bundle/systems.h"
 #include "services/cli/client/archive_upload.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/bind_sources.h"
@@ -128,6 +129,23 @@ Result<Content> pack_program(const std::string& path) {
   content.part.platforms = {*platform};
   content.part.commit_time = *commit_time;
   return content;
+}
+
+Result<Content> pack_system(const std::string& path) {
+  ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
+  ES_TRY(const std::string header, os::read_rest(file.get(), path, kSystemHeaderBytes));
+  std::optional<Part> part = parse_system_header(header);
+  if (!part || lseek(file.get(), 0, SEEK_SET) != 0)
+    return invalid(path + " is not a system of the card image; use a release's file *.system");
+  layers::FilePart bytes{os::FileHandle(dup(file.get()))};
+  layers::HashedSource hashed(bytes);
+  ES_CHECK(layers::skip_all(hashed));
+  if (hashed.bytes() % kSystemBlockBytes != 0 || hashed.bytes() > kMaxSystemBytes)
+    return invalid(path + " does not have the size of a system; copy it again");
+  part->name = file_name(path);
+  part->size_bytes = hashed.bytes();
+  part->digest = hashed.digest();
+  return Content{std::move(*part), std::move(file), {}};
 }
 
 Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents) {

@@ -31,6 +31,8 @@ struct Content {
 Result<Content> pack_images(const std::string& path);
 // Packs an edgeswarm executable for any supported architecture.
 Result<Content> pack_program(const std::string& path);
+// Packs a system file of the card image.
+Result<Content> pack_system(const std::string& path);
 // Packs crun. Errors: kInvalid unless `contents` has an edgeswarm for the same architecture.
 Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents);
 // Packs the compose files of a stack. Resolves variables and reads configs now, so that a board

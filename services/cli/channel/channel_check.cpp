@@ -43,12 +43,12 @@ Result<es::bundle::Header> ChannelCheck::accepted_header(const std::string& clus
   if (series_record(header) == cluster_record && !options_.install.reapply) return header;
   ES_TRY(const std::string own_record, es::bundle::read_series_record(node_.data_dir, name_));
   ES_CHECK(check_sequence(header, own_record, remote_.title(), "this node"));
-  if (!node_.id.empty() && !check_only_programs(manifest).ok() &&
-      std::ranges::count(manifest.parts, es::bundle::PartKind::kProgram, &es::bundle::Part::kind) >
-          0)
-    return invalid(remote_.title() +
-                   " has edgeswarm beside images or stacks, so only one node would get it; put it "
-                   "into a bundle of its own");
+  if (!node_.id.empty() && !check_is_upgrade(manifest).ok() &&
+      (manifest.has(es::bundle::PartKind::kProgram) || manifest.has(es::bundle::PartKind::kSystem)))
+    return invalid(remote_.title() + " has " +
+                   (manifest.has(es::bundle::PartKind::kProgram) ? "edgeswarm" : "a system") +
+                   " beside images or stacks, so only one node would get it; put it into a bundle "
+                   "of its own");
   return header;
 }
 

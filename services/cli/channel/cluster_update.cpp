@@ -45,18 +45,18 @@ Status ClusterUpdate::check_managers() {
 Status ClusterUpdate::upgrade(const es::bundle::BundleFile& file) {
   ES_TRY(const Json cluster, engine_.get("/swarm"));
   if (flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
-    return invalid("with autolock, a new edgeswarm needs the unlock key; use `edgeswarm upgrade`");
+    return invalid("with autolock, an upgrade needs the unlock key; use `edgeswarm upgrade`");
   ES_TRY(const auto state, fetch_upgrade(engine_));
-  ES_CHECK(bundle::check_bundle_fits(file, state.nodes));
+  ES_CHECK(bundle::check_bundle_fits(console_, engine_, file, state.nodes));
   ES_CHECK(bundle::start_upgrade(engine_, file));
-  console_.out("The nodes take the new edgeswarm one at a time; see `edgeswarm status`.\n");
+  console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
   return {};
 }
 
 ClusterUpdate::Verdict ClusterUpdate::apply(const es::bundle::BundleFile& file,
                                             bundle::InstallOptions options) {
   if (claim_.deploy_count >= kMaxDeployCount) return resume();
-  const bool is_upgrade = es::bundle::check_only_programs(file.header().manifest).ok();
+  const bool is_upgrade = es::bundle::check_is_upgrade(file.header().manifest).ok();
   if (is_upgrade) ES_CHECK(check_managers());
   for (const es::bundle::Part& part : file.parts()) {
     if (part.kind != es::bundle::PartKind::kStack || claim_.releases.contains(part.name)) continue;

@@ -63,13 +63,27 @@ Status add_programs(const std::vector<std::string>& programs, const std::vector<
   return {};
 }
 
+Status add_systems(const std::vector<std::string>& paths, std::vector<bundle::Content>& contents) {
+  for (const std::string& path : paths) {
+    ES_TRY(bundle::Content system, bundle::pack_system(path));
+    for (const bundle::Content& other : contents) {
+      if (other.part.kind == system.part.kind && other.part.platforms == system.part.platforms)
+        return invalid(path + " is for the same processor as " + other.part.name +
+                       "; give only one of them");
+    }
+    contents.push_back(std::move(system));
+  }
+  return {};
+}
+
 std::string bundle_text(const bundle::Header& header, size_t columns) {
   Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
   for (const bundle::Part& part : header.manifest.parts) {
     std::vector<std::string> platforms;
     for (const Platform& platform : part.platforms) platforms.push_back(platform_text(platform));
-    table.rows.push_back({std::string(to_string(part.kind)), part.name, human_size(part.size_bytes),
-                          joined_with(platforms, ", ")});
+    table.rows.push_back({std::string(to_string(part.kind)),
+                          part.version.empty() ? part.name : part.version,
+                          human_size(part.size_bytes), joined_with(platforms, ", ")});
   }
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
   return pretty_line(
@@ -142,8 +156,7 @@ Result<int> bundle_create(Call& call) {
   std::string base_file;
   bool replaces_files = false;
   std::vector<std::string> archives;
-  std::vector<std::string> programs;
-  std::vector<std::string> cruns;
+  std::vector<std::string> programs, cruns, systems;
   std::map<std::string, std::vector<std::string>> stacks;
   std::vector<std::string> paths;
   Syntax syntax(call, {"bundle create -k field.key -i app.tar -s shop=compose.yaml a.bundle",
@@ -155,6 +168,8 @@ Result<int> bundle_create(Call& call) {
                "Add an edgeswarm executable; repeat for each architecture");
   syntax.texts(cruns, "crun", "FILE",
                "Add this crun, instead of those beside the executables; can be repeated");
+  syntax.texts(systems, "system", "FILE",
+               "Add a system for the card image; repeat for each architecture");
   syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
                [&stacks](const std::string& text) -> Status {
                  const KeyValue stack = split_key_value(text);
@@ -178,8 +193,9 @@ Result<int> bundle_create(Call& call) {
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
-  if (archives.empty() && programs.empty() && stacks.empty())
-    return syntax.usage_error("the bundle would be empty; use --images, --stack or --program");
+  if (archives.empty() && programs.empty() && stacks.empty() && systems.empty())
+    return syntax.usage_error(
+        "the bundle would be empty; use --images, --stack, --program or --system");
   if (!base_file.empty() && archives.empty() && stacks.empty())
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
@@ -188,6 +204,7 @@ Result<int> bundle_create(Call& call) {
   for (const auto& [name, files] : stacks)
     ES_CHECK(bundle::pack_stack(call.console, name, files, replaces_files, contents));
   ES_CHECK(add_programs(programs, cruns, contents));
+  ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
   }

@@ -1,5 +1,7 @@
 // The commands that show and change the nodes of a cluster.
 
+#include <algorithm>
+
 #include "core/base/printable.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
@@ -61,6 +63,8 @@ std::string pretty(const Json& node) {
       human_memory(static_cast<uint64_t>(number_at(node, "/Description/Resources/MemoryBytes"))));
   out += board_lines(value_at(node, "/Description/Board"));
   out += device_lines(value_at(node, "/Description/Devices"));
+  if (const std::string system = text_at(node, "/Description/SystemVersion"); !system.empty())
+    out += pretty_line(0, "System Version", system);
   out += pretty_line(0, "Engine Version", text_at(node, "/Description/Engine/EngineVersion"));
   return out + titled_labels("Engine Labels", value_at(node, "/Description/Engine/Labels"));
 }
@@ -131,6 +135,7 @@ Result<int> node_ls(Call& call) {
                      {"ManagerStatus", "MANAGER STATUS"},
                      {"EngineVersion", "ENGINE VERSION"},
                      {"Self", "SELF", false}};
+  std::vector<std::string> systems;
   std::string warnings;
   const std::string target = "/nodes" + query({{"filters", filters_document(options.filters)}});
   ES_CHECK(engine.for_each(target, [&](const Json& node) -> Status {
@@ -145,6 +150,7 @@ Result<int> node_ls(Call& call) {
          capitalized(text_at(node, "/Status/State")) + remark,
          capitalized(text_at(node, "/Spec/Availability")), manager_status(node),
          text_at(node, "/Description/Engine/EngineVersion"), id == self ? "true" : "false"});
+    systems.push_back(text_at(node, "/Description/SystemVersion"));
     const std::string message =
         text_at(node, "/Status/State") == "ready" ? data_path : text_at(node, "/Status/Message");
     if (!message.empty())
@@ -152,6 +158,12 @@ Result<int> node_ls(Call& call) {
           one_line("WARNING: " + text_at(node, "/Description/Hostname") + ": " + message) + "\n";
     return {};
   }));
+  // Without a board that runs the card image, the table and its JSON are those of Docker.
+  if (std::ranges::any_of(systems, [](const std::string& one) { return !one.empty(); }) ||
+      options.format.find(".System") != options.format.npos) {
+    listing.columns.push_back({"System", "SYSTEM", true, 8});
+    for (size_t row = 0; row < systems.size(); ++row) listing.rows[row].push_back(systems[row]);
+  }
   listing.sort_by("Hostname");
   if (options.quiet)
     call.console.out(listing.ids());

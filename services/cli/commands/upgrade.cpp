@@ -50,7 +50,8 @@ Result<int> upgrade_cluster(Call& call) {
   std::vector<std::string> paths;
   Syntax syntax(call, {"upgrade edgeswarm-1.2.bundle",
                        "upgrade edgeswarm-1.2.bundle < unlock-key.txt", "upgrade --rollback"});
-  syntax.flag(is_rollback, "rollback", "Go back to the programs from before the last upgrade");
+  syntax.flag(is_rollback, "rollback",
+              "Go back to the programs and systems from before the last upgrade");
   syntax.flag(detaches, "d,detach", "Do not wait for the nodes; `edgeswarm status` shows the rest");
   syntax.arguments(paths, 0, 1);
   if (const auto code = syntax.parse()) return *code;
@@ -60,21 +61,26 @@ Result<int> upgrade_cluster(Call& call) {
   EngineClient engine(call.endpoint);
   ES_TRY(const auto before, fetch_upgrade(engine));
   std::string id;
+  bool reboots = false;
   if (is_rollback) {
+    reboots = std::ranges::any_of(before.nodes, &schema::UpgradeNode::card_layout);
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_TRY(const Json started,
            engine.post(kUpgradePath, json::write(schema::UpgradeRequest{"", "", true})));
     id = text_at(started, "/ID");
   } else {
     ES_TRY(const auto file, es::bundle::BundleFile::open(paths[0]));
-    ES_CHECK(bundle::check_bundle_fits(file, before.nodes));
+    ES_TRY(reboots, bundle::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_TRY(id, bundle::start_upgrade(engine, file));
   }
   const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
-  call.console.out("One node at a time; tasks keep running. It goes on if you end this command.\n");
+  call.console.out(std::string("One node at a time; ") +
+                   (reboots ? "one whose system changes reboots" : "tasks keep running") +
+                   ". It goes on if you end this command.\n");
   if (managers < 3)
-    call.console.out("With fewer than three managers, commands pause briefly when one restarts.\n");
+    call.console.out(std::string("With fewer than three managers, commands pause ") +
+                     (reboots ? "while one reboots.\n" : "briefly when one restarts.\n"));
   if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, id));
   if (!detaches && is_rollback) ES_CHECK(check_one_version(engine));
   return kExitSuccess;

@@ -1,5 +1,6 @@
 #include "services/cli/progress/upgrade_progress.h"
 
+#include <algorithm>
 #include <map>
 
 #include "core/base/printable.h"
@@ -22,12 +23,15 @@ std::string upgrade_step_text(const schema::UpgradeNode& node, bool is_rollback)
   if (node.step == UpgradeStep::kWaiting) return "waiting until it and the managers are ready";
   if (node.step == UpgradeStep::kTrial)
     return is_rollback ? "trying the previous program" : "trying the new program";
-  if (node.step == UpgradeStep::kDone) return "done, version " + node.version;
+  if (node.step == UpgradeStep::kReboot)
+    return is_rollback ? "rebooting to try the previous system" : "rebooting to try the new system";
+  if (node.step == UpgradeStep::kDone)
+    return "done, version " + node.version + (node.system.empty() ? "" : ", system " + node.system);
   return node.step == UpgradeStep::kDown ? "down; it catches up when it returns" : "";
 }
 
-Result<schema::UpgradeOverview> await_upgrade_state(EngineClient& engine) {
-  const Instant deadline = os::steady_now() + kUpgradeSilenceTimeout;
+Result<schema::UpgradeOverview> await_upgrade_state(EngineClient& engine, Duration timeout) {
+  const Instant deadline = os::steady_now() + timeout;
   for (;;) {
     sleep_for(milliseconds(300));
     auto upgrade = fetch_upgrade(engine);
@@ -42,8 +46,13 @@ Result<schema::UpgradeOverview> fetch_upgrade(EngineClient& engine) {
 }
 
 Status follow_upgrade(const Console& console, EngineClient& engine, const std::string& id) {
+  Instant changed_at = os::steady_now();
+  bool is_rebooting = false;  // it may be the manager behind `engine`, or one that the quorum needs
   for (std::map<std::string, std::string> shown;;) {
-    ES_TRY(const auto upgrade, await_upgrade_state(engine));
+    ES_TRY(const auto upgrade, await_upgrade_state(engine, is_rebooting ? kMaxSystemTrialTime
+                                                                        : kUpgradeSilenceTimeout));
+    is_rebooting =
+        std::ranges::count(upgrade.nodes, UpgradeStep::kReboot, &schema::UpgradeNode::step) > 0;
     if (upgrade.id != id)
       return Error{Errc::kPrecondition, "another `edgeswarm upgrade` has replaced this one"};
     const std::string what = upgrade.is_rollback ? "rollback" : "upgrade";
@@ -53,12 +62,16 @@ Status follow_upgrade(const Console& console, EngineClient& engine, const std::s
       for (const schema::UpgradeNode& node : upgrade.nodes) {
         if ((node.step == UpgradeStep::kDone) != is_done) continue;
         done += is_done;
-        if (node.step == UpgradeStep::kLost && upgrade.state == UpgradeState::kRunning)
+        const std::string text = upgrade_step_text(node, upgrade.is_rollback);
+        const bool is_overdue = node.step == UpgradeStep::kReboot && shown[node.name] == text &&
+                                os::steady_now() > changed_at + kMaxSystemTrialTime;
+        if ((node.step == UpgradeStep::kLost || is_overdue) &&
+            upgrade.state == UpgradeState::kRunning)
           return Error{Errc::kPrecondition, "the " + what + " has paused: " + upgrade.activity +
                                                 "; see `edgeswarm status`"};
-        const std::string text = upgrade_step_text(node, upgrade.is_rollback);
-        if (!text.empty() && std::exchange(shown[node.name], text) != text)
-          console.out(one_line(node.name + ": " + text) + "\n");
+        if (text.empty() || std::exchange(shown[node.name], text) == text) continue;
+        console.out(one_line(node.name + ": " + text) + "\n");
+        changed_at = os::steady_now();
       }
     }
     if (upgrade.state == UpgradeState::kFailed)

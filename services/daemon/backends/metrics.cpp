@@ -82,6 +82,9 @@ void add_board_metrics(HostMonitor& host, api::MetricList& all) {
              {"core", board.core},
              {"card", board.card.name},
              {"watchdog", std::string(to_string(board.watchdog))}});
+  if (const std::string& system = host.description().system.version; !system.empty())
+    all.gauge("edgeswarm_system_info", "The system of the card image that this node runs", 1,
+              {{"version", system}});
   all.gauge("edgeswarm_board_page_bytes", "Size of a page of memory",
             unless_zero(board.page_bytes));
   if (const auto temperature = readings.temperature_millicelsius)

@@ -1,9 +1,12 @@
 #include "services/daemon/upgrade/upgrader.h"
 
 #include "core/identity/node_validation.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/socket_pair.h"
 #include "services/bundle/program_files.h"
 #include "services/daemon/upgrade/successor.h"
+#include "services/daemon/upgrade/system_trial.h"
 #include "services/daemon/upgrade/upgrade_receiver.h"
 
 namespace es::daemon {
@@ -27,11 +30,28 @@ UpgradeReport report_at_start(const bundle::ProgramRecord& record) {
   return report;
 }
 
+// A power cut may have left hundreds of megabytes that nobody will read.
+void remove_unused_bundles(const bundle::ProgramFiles& files) {
+  const auto remove = [](const std::string& path) {
+    if (os::exists(path)) static_cast<void>(os::remove_file(path).ok());
+  };
+  remove(files.bundle_path() + ".new");
+  if (files.record().report.bundle.empty()) remove(files.bundle_path());
+}
+
 }  // namespace
 
 Upgrader::Upgrader(Ports ports) : ports_(std::move(ports)) {
-  set_report(report_at_start(bundle::ProgramFiles(ports_.settings.data_dir).record()));
+  const bundle::ProgramFiles files(ports_.settings.data_dir);
+  remove_unused_bundles(files);
+  set_report(report_at_start(files.record()));
+  if (auto card = bundle::BootCard::find())
+    system_ = std::make_unique<SystemTrial>(
+        ports_, std::move(*card), [this](UpgradeReport report) { set_report(std::move(report)); },
+        [this](uint64_t order, bool needs_leader) { announce_trial(order, needs_leader); });
 }
+
+Upgrader::~Upgrader() = default;
 
 void Upgrader::set_report(UpgradeReport report) {
   identity::sanitize_text(report.error);
@@ -51,7 +71,8 @@ std::string_view Upgrader::unlock_key() const {
 }
 
 Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
-  if (is_busy()) return unavailable("it is installing another program; try again in a minute");
+  if (is_busy())
+    return unavailable("it is installing another program or system; try again in a minute");
   if (order.id != 0 && order.id == ports_.host.description().upgrade.order)
     return unavailable("it has carried out this order");
   // Right after a rotation of the key, the next daemon could not open the disk.
@@ -59,11 +80,12 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
   const auto received = std::make_shared<ReceivedUpgrade>();
+  const ReceivingNode node{ports_.host.info().platform, ports_.member.tables() != nullptr,
+                           !unlock_key().empty()};
   jobs_.start(
-      [&settings = ports_.settings, platform = ports_.host.info().platform, order, socket,
-       received](const loop::Job& job) -> Status {
+      [&settings = ports_.settings, node, order, socket, received](const loop::Job& job) -> Status {
         const bundle::Transfer transfer(*socket, job.cancellation());
-        auto outcome = receive_upgrade(settings, platform, order, transfer, job.cancellation());
+        auto outcome = receive_upgrade(settings, node, order, transfer, job.cancellation());
         transfer.send_outcome(outcome.ok() ? Status() : outcome.error());
         ES_TRY(*received, std::move(outcome));
         return {};
@@ -71,10 +93,12 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
       [this, order, received](const Status& status) {
         if (!status.ok())
           return ports_.log.warn("bundle not received", {{"error", status.error()}});
-        if (order.id != 0 && !received->is_staged && !received->report.error.empty())
+        if (order.id != 0 && received->staged == Staged::kNothing &&
+            !received->report.error.empty())
           ports_.log.error("upgrade refused", {{"reason", received->report.error}});
         set_report(received->report);
-        if (received->is_staged) announce_trial(order.id, true);
+        if (received->staged == Staged::kProgram) announce_trial(order.id, true);
+        if (received->staged == Staged::kSystem) system_->announce(order.id, true);
       });
   return std::move(pair.far);
 }
@@ -82,18 +106,24 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
 // A manager may still believe in a leader that has lost its quorum, so it asks.
 Status Upgrader::begin_trial() {
   const auto change = bundle::ProgramFiles(ports_.settings.data_dir).record().change;
-  if (is_busy() || !change || change->phase != bundle::TrialPhase::kStaged)
-    return Error{Errc::kPrecondition, "no new program waits for its trial"};
+  const bool has_program = change && change->phase == bundle::TrialPhase::kStaged;
+  if (is_busy() || !(has_program || (system_ && system_->is_staged())))
+    return Error{Errc::kPrecondition, "no new program or system waits for its trial"};
+  if (!has_program) ES_CHECK(system_->check_reboot());
+  const auto announce = [this, has_program](bool needs_leader) {
+    has_program ? announce_trial(0, needs_leader) : system_->announce(0, needs_leader);
+  };
   if (ports_.member.tables() == nullptr)
-    announce_trial(0, ports_.member.has_leader());
+    announce(ports_.member.has_leader());
   else
-    ports_.member.barrier([this](const Status& current) { announce_trial(0, current.ok()); });
+    ports_.member.barrier([announce](const Status& current) { announce(current.ok()); });
   return {};
 }
 
 void Upgrader::announce_trial(uint64_t order, bool needs_leader) {
   UpgradeReport report = ports_.host.description().upgrade;
-  if (order != 0) report = {order, {}, "", report.bundle};
+  if (order != 0) report = {order, {}, "", report.bundle, report.bundle_has_system};
+  report.is_rebooting = false;
   report.state = UpgradeState::kRunning;
   needs_leader_ = needs_leader;
   // Not here: this may be a callback of the node's core.

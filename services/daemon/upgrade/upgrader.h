@@ -1,14 +1,17 @@
 #pragma once
 // Upgrader: this node's part in an upgrade. It accepts orders and bundles, reports the outcome in the
-// node's description, and asks for the restart that begins a trial (trial.h).
+// node's description, and asks for the restart that begins a trial (trial.h, system_trial.h).
 
 #include <functional>
+#include <memory>
 #include <string_view>
 
 #include "services/daemon/host/host_monitor.h"
 #include "services/daemon/member/current_member.h"
 
 namespace es::daemon {
+
+class SystemTrial;
 
 class Upgrader {
  public:
@@ -27,6 +30,7 @@ class Upgrader {
 
   // Sets the report in the description of the host.
   explicit Upgrader(Ports ports);
+  ~Upgrader();
 
   // Returns the socket for a stream with this order. Errors: kUnavailable if the node is busy with
   // another; kIo.
@@ -44,6 +48,7 @@ class Upgrader {
   const Ports ports_;
   bool needs_leader_ = false;  // of the trial that is announced
   loop::Timer announcement_timer_{ports_.loop, [this] { request_trial(); }};
+  std::unique_ptr<SystemTrial> system_;  // null unless the board runs the card image
   loop::Jobs jobs_{ports_.post, 1};
 };
 

@@ -1,0 +1,244 @@
+#include "services/daemon/upgrade/system_trial.h"
+
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "core/node/leader/write_limit.h"
+#include "core/orchestrator/upgrade.h"
+#include "platform/linux/os/process.h"
+#include "platform/linux/runtime/child_process.h"
+#include "services/bundle/program_files.h"
+#include "services/bundle/systems.h"
+#include "services/daemon/membership/network_address.h"
+
+namespace es::daemon {
+
+namespace {
+
+// Between the report of a trial and the reboot. Without the report, the leader would take the board
+// for one that is off, and go on with the next. It may hold a report back for one interval.
+constexpr Duration kRebootDelay = node::kNodeWriteInterval + seconds(1);
+// How long a board with a staged system waits for the managers to be ready again.
+constexpr Duration kMaxRebootDelay = minutes(10);
+constexpr Duration kSystemPollInterval = seconds(1);
+// With the boot, these two must stay below the 10 minutes after which the card image reboots.
+constexpr Duration kMaxSystemTrialPeriod = minutes(5);
+constexpr Duration kMaxNetworkDelay = minutes(2);
+constexpr Duration kMinNetworkDelay = seconds(30);
+
+// Returns the first thing that the board had, but lacks now; null if there is none.
+const char* lost_reach(const bundle::NetworkReach& before, const bundle::NetworkReach& now) {
+  if (before.has_link && !now.has_link) return "network link";
+  if (before.has_address && !now.has_address) return "address";
+  if (before.has_peer && !now.has_peer) return "contact with another node";
+  return before.has_leader && !now.has_leader ? "leader" : nullptr;
+}
+
+// Through systemd, so that edgeswarm-shutdown.service stops the tasks in order. The shutdown may
+// kill the command, or stop this daemon first; neither is a failure.
+Status reboot_board(const os::Cancellation& cancellation) {
+  ES_TRY(const int child, runtime::spawn_child("/usr/bin/env", {"env", "systemctl", "reboot"}, {}));
+  int status = 0;
+  while (waitpid(child, &status, WNOHANG) == 0 && cancellation.sleep(milliseconds(50)).ok()) {
+  }
+  if (!WIFEXITED(status) || WEXITSTATUS(status) == 0) return {};
+  return Error{Errc::kIo,
+               "`systemctl reboot` exited with code " + std::to_string(WEXITSTATUS(status))};
+}
+
+// Returns true if a program is staged. The change ends last, so the next start repeats all of this.
+Result<bool> end_system_change(const std::string& data_dir, const bundle::BootCard& card,
+                               std::string error, const os::Cancellation& cancellation) {
+  ES_TRY(const os::FileHandle lock, bundle::lock_installation(data_dir, true));
+  bundle::SystemSlots slots(data_dir, card);
+  bundle::ProgramFiles files(data_dir);
+  if (!slots.record().change) return false;
+  const bundle::SystemChange change = *slots.record().change;
+  if (error.empty()) ES_CHECK(slots.commit());
+  Result<bool> is_staged = false;
+  if (error.empty() && !change.bundle.empty())
+    is_staged = files.stage_shipped(card.shipped_program(), change.bundle, os::program_path(),
+                                    change.order, cancellation);
+  ES_CHECK(cancellation.check());
+  if (!is_staged.ok()) error = is_staged.error().message;
+  const bool has_program = is_staged.ok() && *is_staged;
+  if (change.order != 0 && !has_program) ES_CHECK(files.set_outcome(change.order, error));
+  ES_CHECK(slots.end_change(error));
+  return has_program;
+}
+
+}  // namespace
+
+SystemTrial::SystemTrial(const Upgrader::Ports& ports, bundle::BootCard card, Report report,
+                         OnProgram on_program)
+    : ports_(ports),
+      card_(std::move(card)),
+      report_(std::move(report)),
+      on_program_(std::move(on_program)) {
+  const bundle::SystemRecord record = slots().record();
+  if (!record.error.empty()) ports_.host.warn("the last `bundle apply` failed: " + record.error);
+  if (!record.change) return;
+  change_ = *record.change;
+  report_trial();
+  poll_after({}, &SystemTrial::resume);
+}
+
+void SystemTrial::poll_after(Duration delay, void (SystemTrial::*step)()) {
+  step_ = step;
+  timer_.after(delay);
+}
+
+void SystemTrial::report_trial() const {
+  UpgradeReport report = ports_.host.description().upgrade;
+  if (change_.order != 0) {
+    report.order = change_.order;
+    report.error.clear();
+  }
+  report.state = UpgradeState::kRunning;
+  report.is_rebooting = true;
+  report_(std::move(report));
+}
+
+bundle::NetworkReach SystemTrial::reach() const {
+  const Member* const member = ports_.member.get();
+  return {has_link(member == nullptr ? "" : member->node().membership().address.ip, {}),
+          !other_addresses({}).empty(),
+          member != nullptr && member->node().gossip().live_members() > 1,
+          ports_.member.has_leader()};
+}
+
+bool SystemTrial::is_staged() const {
+  const auto change = slots().record().change;
+  return change && !change->before;
+}
+
+Status SystemTrial::check_reboot() const {
+  if (!ports_.vault.has_lock("")) return Error{Errc::kPrecondition, bundle::kAutolockForbidsReboot};
+  const state::Tables* const tables = ports_.member.tables();
+  if (tables == nullptr || !ports_.member.has_leader()) return {};
+  state::Liveness liveness;
+  for (const auto& [id, one] : tables->rows<Node>()) liveness.set(id, ports_.member.liveness(id));
+  const auto self = tables->node(ports_.member.get()->node().membership().node);
+  if (!self || orchestrator::may_restart(state::Draft(*tables), liveness, *self)) return {};
+  return Error{Errc::kPrecondition,
+               "the cluster would lose its quorum while this manager reboots; start or replace the "
+               "managers that are not ready"};
+}
+
+void SystemTrial::announce(uint64_t order, bool needs_leader) {
+  change_ = {};
+  change_.order = order;
+  needs_leader_ = needs_leader;
+  is_waiting_ = false;
+  began_at_ = ports_.loop.now();
+  // Not here: this may be a callback of the node's core.
+  ports_.post([this] { report_trial(); });
+  poll_after(kRebootDelay, &SystemTrial::request_when_safe);
+}
+
+// Writing the slot has taken minutes, in which another manager may have failed.
+void SystemTrial::request_when_safe() {
+  Status safe = check_reboot();
+  if (safe.ok() && needs_leader_ && !ports_.member.has_leader())
+    safe = unavailable("it has lost its leader before the reboot");
+  if (!safe.ok()) {
+    if (ports_.loop.now() - began_at_ > kMaxRebootDelay) return end(safe.error().message);
+    if (!std::exchange(is_waiting_, true))
+      ports_.log.warn("waiting to reboot", {{"reason", safe.error()}});
+    return poll_after(kSystemPollInterval, &SystemTrial::request_when_safe);
+  }
+  bundle::NetworkReach before = reach();
+  before.has_leader = needs_leader_;
+  ports_.log.info("rebooting to try another system", {{"slot", card_.idle_slot()}});
+  jobs_.start(
+      [this, before](const loop::Job& job) -> Status {
+        ES_TRY(const os::FileHandle lock,
+               bundle::lock_installation(ports_.settings.data_dir, true));
+        bundle::SystemSlots staged = slots();
+        if (!staged.record().change) return not_found("the new system is gone");
+        ES_CHECK(bundle::pin_program(os::program_path(), card_.shipped_program()));
+        ES_CHECK(staged.request_trial(before));
+        return reboot_board(job.cancellation());
+      },
+      [this](const Status& requested) {
+        if (!requested.ok()) end(requested.error().message);
+      });
+}
+
+void SystemTrial::resume() {
+  jobs_.start<bundle::BootState>(
+      [this](const loop::Job&) { return card_.read_state(); },
+      [this](const Result<bundle::BootState>& read) {
+        const bundle::BootState state = read.ok() ? *read : bundle::BootState{0, 0, 0};
+        if (card_.running_slot() != change_.slot) {
+          if (!change_.error.empty()) return end(change_.error + ", so the old one was restored");
+          return end(state.trial_slot == change_.slot && state.attempts_left == 0
+                         ? "the new system did not start, did not keep its daemon running, or "
+                           "lost power twice, so the old one was restored"
+                         : "the new system was not tried: the power failed, the daemon "
+                           "restarted, or U-Boot could not load it");
+        }
+        // Without a trial boot, U-Boot could not load the old system, so there is no way back.
+        if (state.good_slot == change_.slot || !card_.is_trial_boot()) return end("");
+        if (!change_.error.empty()) return give_up(change_.error);
+        ports_.log.info("trying a new system", {{"version", card_.description().version}});
+        began_at_ = ports_.loop.now();
+        watch();
+      });
+}
+
+// Wi-Fi, DHCP and an election may take longer than the period.
+void SystemTrial::watch() {
+  const Duration period = std::min(ports_.settings.upgrade_trial, kMaxSystemTrialPeriod);
+  const Duration limit = period + std::clamp(period * 2, kMinNetworkDelay, kMaxNetworkDelay);
+  const Duration elapsed = ports_.loop.now() - began_at_;
+  const char* const lost = lost_reach(change_.before.value_or(bundle::NetworkReach()), reach());
+  if (lost == nullptr && elapsed >= period) return end("");
+  if (elapsed < limit) return poll_after(kSystemPollInterval, &SystemTrial::watch);
+  give_up("the new system had no " + std::string(lost) + " after " +
+          std::to_string(limit.ms() / 1'000) + " s");
+}
+
+// Even without the boot state, reboots use up the attempts. Without the reboot, the image's follows.
+void SystemTrial::give_up(const std::string& reason) {
+  ports_.log.error("going back to the previous system", {{"reason", reason}});
+  jobs_.start(
+      [this, reason](const loop::Job& job) -> Status {
+        const Status recorded = slots().give_up(reason);
+        ES_CHECK(reboot_board(job.cancellation()));
+        return recorded;
+      },
+      [this](const Status& status) {
+        if (!status.ok()) ports_.log.error("cannot change the system", {{"error", status.error()}});
+      });
+}
+
+void SystemTrial::end(const std::string& error) {
+  if (error.empty())
+    ports_.log.info("keeping the new system", {{"reason", "it has passed its trial"}});
+  else
+    ports_.log.error("keeping the previous system", {{"reason", error}});
+  jobs_.start<bool>(
+      [this, error](const loop::Job& job) {
+        return end_system_change(ports_.settings.data_dir, card_, error, job.cancellation());
+      },
+      [this](const Result<bool>& has_program) {
+        if (has_program.ok() && *has_program)
+          return on_program_(change_.order, change_.before && change_.before->has_leader);
+        UpgradeReport report = bundle::ProgramFiles(ports_.settings.data_dir).record().report;
+        const std::string failure =
+            has_program.ok() ? slots().record().error : has_program.error().message;
+        if (!failure.empty() && change_.order == 0) {
+          ports_.host.warn("the last `bundle apply` failed: " + failure);
+        } else if (!failure.empty()) {
+          report.order = change_.order;
+          report.state = UpgradeState::kFailed;
+          report.error = failure;
+        }
+        report_(std::move(report));
+      });
+}
+
+}  // namespace es::daemon
