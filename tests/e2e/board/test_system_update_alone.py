@@ -1,5 +1,6 @@
 """The system update of a single manager: what it refuses, power cuts at each step, and which edgeswarm runs."""
 import pathlib
+import subprocess
 
 import pytest
 
@@ -51,10 +52,11 @@ def test_refused_bundles(lab):
         board.expect_refusal(reason, "upgrade", bundle)
         result = board.apply(bundle)
         assert result.returncode == 1 and reason in result.stderr, result
-    create = "bundle", "create", "-k", systems.key, f"{lab.directory}/unused.bundle", "--system"
-    board.expect_refusal("is not a system", *create, lab.binary)
-    board.expect_refusal("the same processor", *create, systems.system(), "--system", systems.system())
-    board.expect_refusal("size of a system", *create, systems.system(size=5000))
+    for reason, files in (("is not a system", [lab.binary]), ("the same processor", [systems.system(), systems.system()]),
+                          ("size of a system", [systems.system(size=5000)])):
+        with pytest.raises(subprocess.CalledProcessError) as refusal:
+            systems.system_bundle(*files)
+        assert reason in refusal.value.stderr
 
     bundle = systems.system_bundle(systems.system())
     board.es("swarm", "update", "--autolock=true")
