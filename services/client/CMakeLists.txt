@@ -18,7 +18,8 @@ client_library(core core base/* text_template/* model/* wire/* state/* identity/
   identity/node_validation)
 client_library(platform platform/linux
   board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
-  crypto/aead crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
+  crypto/aead crypto/ca crypto/calendar crypto/certificate
+  crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
@@ -26,7 +27,7 @@ client_library(platform platform/linux
 client_library(services services
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/manifest bundle/programs bundle/transfer)
-client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|firewall_remedy|cli/shutdown|provision|installer|program_update|directory_source|scheduled_run")
+client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|firewall_remedy|cli/shutdown|provision|installer|program_update|directory_source|scheduled_run|site_apply|bundle_finder")
 
 add_subdirectory(../version version)
 add_subdirectory(../cli/dashboard dashboard)

@@ -41,6 +41,8 @@ std::string os::program_path() {
 
 Result<int> cli::provision(Call&) { return needs_board("provision"); }
 
+Result<int> cli::site_apply(Call&) { return needs_board("site apply"); }
+
 Result<int> cli::check_this_board(Call&, const std::string&, bool) { return needs_ssh("doctor"); }
 
 Result<int> cli::shut_down_this_board(Call&, const std::string&, bool) {

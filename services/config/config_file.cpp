@@ -25,10 +25,14 @@ struct ConfigLine {
   std::string_view key() const { return trimmed(cut_at(text, '=').first); }
 };
 
+std::string_view without_byte_order_mark(std::string_view text) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  return text.substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+}
+
 // Without comments and empty lines.
 std::vector<ConfigLine> config_lines(std::string_view text) {
-  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text = without_byte_order_mark(text);
   std::vector<ConfigLine> lines;
   for (int number = 1; !text.empty(); ++number) {
     const auto [line, rest] = cut_at(text, '\n');
@@ -106,18 +110,33 @@ Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Sett
   return apply_config(text, to);
 }
 
+// A line may span several sectors. After a power cut between them, it must be a comment, and not
+// half a token. So the first step changes only one byte.
 Status erase_setting(const std::string& path, std::string_view key) {
   ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
   for (const ConfigLine& line : config_lines(text)) {
     if (line.key() != key) continue;
     ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
-    std::string comment = "#" + std::string(key) + " used";
-    if (comment.size() > line.text.size()) comment = "#used";
-    comment.resize(line.text.size(), ' ');
-    // The line may span two sectors. After a power cut between them, it must be a comment, and not
-    // half a token.
     ES_CHECK(overwrite(file.get(), path, "#", line.text.data() - text.data()));
-    ES_CHECK(overwrite(file.get(), path, comment, line.text.data() - text.data()));
+  }
+  return resume_erasing(path, key);
+}
+
+// The key with '#' for its first letter marks the line until all of its value is gone.
+Status resume_erasing(const std::string& path, std::string_view key) {
+  ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
+  const std::string mark = "#" + std::string(key.substr(1));
+  for (const std::string_view whole : split_nonempty(without_byte_order_mark(text), '\n')) {
+    const std::string_view line = trimmed(whole);
+    if (!line.starts_with(mark)) continue;
+    ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
+    std::string blanked = mark;
+    blanked.resize(line.size(), ' ');
+    ES_CHECK(overwrite(file.get(), path, blanked, line.data() - text.data()));
+    std::string comment = "#" + std::string(key) + " used";
+    if (comment.size() > line.size()) comment = "#used";
+    comment.resize(std::max(comment.size(), mark.size()), ' ');
+    ES_CHECK(overwrite(file.get(), path, comment, line.data() - text.data()));
   }
   return {};
 }

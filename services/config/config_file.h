@@ -29,5 +29,8 @@ Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Sett
 // Turns each line with this key into a comment without its value, durably. Overwrites the bytes in
 // place: a new file would leave the old one on the card. Errors: kNotFound, kIo, kLimit.
 Status erase_setting(const std::string& path, std::string_view key);
+// Completes an erase_setting() of this key that a power cut has interrupted, and otherwise writes
+// nothing. Errors: the same.
+Status resume_erasing(const std::string& path, std::string_view key);
 
 }  // namespace es::config

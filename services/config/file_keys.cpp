@@ -9,9 +9,12 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
+#include "core/identity/node_validation.h"
+#include "core/model/floating_address.h"
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
 #include "services/config/settings.h"
+#include "services/config/site_secret.h"
 
 namespace es::config {
 
@@ -93,11 +96,55 @@ Status add_bundle_url(const std::string& text, Settings& to) {
   return {};
 }
 
+Status set_site_boards(const std::string& text, Settings& to) {
+  std::vector<std::string> names;
+  for (const std::string_view name : split_nonempty(text, ' ')) {
+    ES_CHECK(identity::check_hostname(name));
+    names.emplace_back(name);
+  }
+  if (names.empty() || names.size() > kMaxSiteBoards)
+    return invalid("must be 1 to " + std::to_string(kMaxSiteBoards) + " host names");
+  to.site.boards = std::move(names);
+  return {};
+}
+
 constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
 
 constexpr std::array kFileKeys{
     Setting{kJoinTokenKey, set_join_token},
     Setting{kFirstBoardKey, set_first_board},
+    Setting{kSiteSecretKey,
+            [](const std::string& text, Settings& to) -> Status {
+              ES_CHECK(SiteSecret::parse(text));
+              to.site.secret = text;
+              return {};
+            }},
+    Setting{"site-boards", set_site_boards},
+    Setting{"site-managers",
+            [](const std::string& text, Settings& to) -> Status {
+              ES_TRY(to.site.manager_count, parse_manager_count(text));
+              return {};
+            }},
+    Setting{"site-floating-addr",
+            [](const std::string& text, Settings& to) -> Status {
+              ES_CHECK(parse_floating_address(text));
+              to.site.floating_address = text;
+              return {};
+            }},
+    Setting{kSiteBundleKey,
+            [](const std::string& text, Settings& to) {
+              return set_if_valid(!text.empty() && text.find('/') == text.npos,
+                                  "must be the name of a file, without a directory", text,
+                                  to.site.bundle);
+            }},
+    Setting{"site-wait",
+            [](const std::string& text, Settings& to) -> Status {
+              const Duration timeout = parse_duration(text).value_or({});
+              if (timeout < seconds(1) || timeout > hours(720))
+                return invalid("must be a time from 1s to 720h");
+              to.site.wait_timeout = timeout;
+              return {};
+            }},
     Setting{"advertise-addr",
             [](const std::string& text, Settings& to) {
               return set_if_valid(!text.empty(), "must be an address or the name of an interface",
@@ -136,11 +183,28 @@ constexpr std::array kFileKeys{
 
 }  // namespace
 
+Result<size_t> parse_manager_count(const std::string& text) {
+  if (text != "1" && text != "3" && text != "5" && text != "7")
+    return invalid("must be 1, 3, 5 or 7");
+  return static_cast<size_t>(text.front() - '0');
+}
+
 std::span<const Setting> file_keys() { return kFileKeys; }
 
 std::vector<const char*> drop_conflicting_settings(Settings& settings) {
   std::vector<const char*> messages;
   BoardSettings& board = settings.board;
+  SiteSettings& site = settings.site;
+  if (!site.secret.empty() && (settings.is_first_board || !settings.join_token.empty())) {
+    messages.push_back("site-secret excludes join-token and first-board; keep only one of them");
+    site.secret.clear();
+    settings.is_first_board = false;
+    settings.join_token.clear();
+  }
+  if (site.boards.empty() && !(site.secret.empty() && site.bundle.empty())) {
+    messages.push_back("site-secret and site-bundle need site-boards");
+    site = {};
+  }
   if (settings.is_first_board && !settings.join_token.empty()) {
     messages.push_back("a board cannot have both join-token and first-board; remove one of them");
     settings.is_first_board = false;

@@ -38,6 +38,23 @@ struct BoardSettings {
   std::vector<std::string> ssh_keys;
 };
 
+// A search of the LAN finds 32 boards, which with the first one must be a majority.
+constexpr size_t kMaxSiteBoards = 64;
+// The name of a site's bundle. It is the default of `bundle create`, so later bundles replace it.
+constexpr const char* kSiteSeries = "default";
+
+// What `edgeswarm site create` writes for the first board (docs/decisions/0074).
+struct SiteSettings {
+  std::string secret;               // a valid SiteSecret; empty: used, or no site
+  std::vector<std::string> boards;  // all host names; not empty with `secret` or `bundle`
+  size_t manager_count = 1;
+  std::string floating_address;
+  std::string bundle;  // the name of a file; empty: applied, or none
+  // For the last boards, before the bundle is applied without them. Above the time that it takes to
+  // plug in a few boards, and for their first boot.
+  Duration wait_timeout = minutes(10);
+};
+
 struct Settings {
   std::string config_file;  // that these settings came from; empty: none
   std::string data_dir = "/var/lib/edgeswarm";
@@ -71,9 +88,10 @@ struct Settings {
   int64_t share_bytes_per_second = 0;
   uint32_t store_alignment_bytes = 4096;  // a file system block (docs/decisions/0002-storage.md)
 
-  // Enrollment of a node that is in no cluster. At most one of the first two is set.
+  // Enrollment of a node that is in no cluster. At most one of the first two and site.secret is set.
   std::string join_token;
   bool is_first_board = false;
+  SiteSettings site;
   std::string advertise_address;
 
   std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
@@ -94,6 +112,11 @@ struct Setting {
 
 constexpr std::string_view kJoinTokenKey = "join-token";
 constexpr std::string_view kFirstBoardKey = "first-board";
+constexpr std::string_view kSiteSecretKey = "site-secret";
+constexpr std::string_view kSiteBundleKey = "site-bundle";
+
+// Errors: kInvalid unless it is 1, 3, 5 or 7.
+Result<size_t> parse_manager_count(const std::string& text);
 
 // Settings that are both flags of `edgeswarm daemon` and keys of the file.
 std::span<const Setting> daemon_flags();

@@ -13,18 +13,19 @@ constexpr const char* kBundleLabelPrefix = "edgeswarm.bundle.";
 // that manager's problem with the channel.
 constexpr const char* kBundleFailureSuffix = "failure";
 
-enum class BundleFault : uint8_t { kFailed, kRefused, kUnreachable };
+enum class BundleFault : uint8_t { kFailed, kRefused, kUnreachable, kPending };
 constexpr auto enum_names(BundleFault) {
   using enum BundleFault;
   return std::array{EnumName{kFailed, "failed"}, EnumName{kRefused, "refused"},
-                    EnumName{kUnreachable, "unreachable"}};
+                    EnumName{kUnreachable, "unreachable"}, EnumName{kPending, "pending"}};
 }
 
 // Why the cluster does not run the bundle of a channel.
 struct BundleReport {
   std::string name;  // of the series
   // `failed`: the cluster has tried the bundle. `refused`: a manager does not accept the file.
-  // `unreachable`: many attempts in a row have not come to an end.
+  // `unreachable`: many attempts in a row have not come to an end. `pending`: the first board of a
+  // site has not applied its bundle yet.
   BundleFault fault = BundleFault::kFailed;
   std::string cause;
   std::string node;  // the host name of the manager that reports it

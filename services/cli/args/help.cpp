@@ -24,7 +24,7 @@ struct Topic {
 // The overview must fit one screen. It lists a command that is missing here under "Other".
 constexpr Topic kTopics[] = {
     {"Cluster", "status dashboard events alert", "See whether all is well, and what happens"},
-    {"", "init join join-token leave", "Create a cluster, and add boards to it"},
+    {"", "init join join-token leave site", "Create a cluster, and add boards to it"},
     {"", "node device", "List and manage nodes; list their devices"},
     {"", "time", "Show and set the clocks of the boards"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
@@ -53,6 +53,7 @@ constexpr std::pair<std::string_view, std::string_view> kNouns[] = {
     {"node", "A node is a board in the cluster: a manager or a worker."},
     {"secret", "A secret is a file that the cluster stores encrypted, and gives to tasks."},
     {"service", "A service keeps a number of tasks running, all from one image."},
+    {"site", "A site is a cluster that comes from a stack of cards, with no command typed."},
     {"stack", "A stack is what a compose file describes: services, and what they use."},
     {"swarm", "The swarm is the cluster as a whole."},
     {"volume", "A volume keeps data on one node. The tasks that mount it run there."},

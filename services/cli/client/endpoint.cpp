@@ -85,7 +85,8 @@ Result<os::FileHandle> connect_endpoint(const std::string& endpoint) {
   }
 }
 
-Result<PendingConnection> PendingConnection::start(const std::string& endpoint, bool may_prompt) {
+Result<PendingConnection> PendingConnection::start(const std::string& endpoint, bool may_prompt,
+                                                   bool accepts_new_host) {
   PendingConnection pending;
   pending.endpoint_ = endpoint;
   if (is_ssh_endpoint(endpoint)) {
@@ -94,10 +95,11 @@ Result<PendingConnection> PendingConnection::start(const std::string& endpoint, 
     pending.socket_ = std::move(pair.near);
     const std::string command = "edgeswarm system dial-stdio" +
                                 (url.socket.empty() ? "" : " -H " + endpoint_url(url.socket));
-    ES_TRY(SshProcess ssh,
-           SshProcess::start(
-               url, command,
-               {.input = pair.far.get(), .output = pair.far.get(), .may_prompt = may_prompt}));
+    ES_TRY(SshProcess ssh, SshProcess::start(url, command,
+                                             {.input = pair.far.get(),
+                                              .output = pair.far.get(),
+                                              .may_prompt = may_prompt,
+                                              .accepts_new_host = accepts_new_host}));
     pending.ssh_.emplace(std::move(ssh));
   } else {
     ES_TRY(pending.socket_, connect_local(endpoint));

@@ -41,8 +41,9 @@ struct BoardIdentity {
 // the network, so a caller can try several boards at once.
 class PendingConnection {
  public:
-  // `may_prompt`: see SshOptions. Errors: as connect_endpoint().
-  static Result<PendingConnection> start(const std::string& endpoint, bool may_prompt);
+  // For the flags, see SshOptions. Errors: as connect_endpoint().
+  static Result<PendingConnection> start(const std::string& endpoint, bool may_prompt,
+                                         bool accepts_new_host = false);
 
   int descriptor() const { return socket_.get(); }
   // Call it when descriptor() is readable. Returns true when the answer is complete. Errors:

@@ -75,6 +75,7 @@ Result<SshProcess> SshProcess::start(const SshUrl& url, const std::string& comma
       "-oClearAllForwardings=yes", "-oForwardAgent=no", "-oForwardX11=no", "-oRemoteCommand=none",
       "-oPermitLocalCommand=no"};
   if (!options.may_prompt) words.emplace_back("-oBatchMode=yes");
+  if (options.accepts_new_host) words.emplace_back("-oStrictHostKeyChecking=accept-new");
   words = ssh_arguments(url, std::move(words));
   words.push_back(command);
 

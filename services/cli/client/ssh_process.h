@@ -21,6 +21,8 @@ struct SshOptions {
   bool shows_errors = false;  // passes standard error on, instead of keeping it for failure()
   bool has_terminal = false;  // the command gets a pseudo-terminal
   bool may_prompt = true;     // ssh may ask at the terminal for a password, or about a host key
+  bool accepts_new_host =
+      false;  // ssh stores the key of an unknown host; a changed one still fails
 };
 
 class SshProcess {

@@ -110,6 +110,8 @@ Result<int> system_events(Call& call);
 Result<int> system_dial_stdio(Call& call);
 Result<int> doctor(Call& call);
 Result<int> provision(Call& call);
+Result<int> site_create(Call& call);
+Result<int> site_apply(Call& call);
 
 Result<int> bundle_key(Call& call);
 Result<int> bundle_create(Call& call);

@@ -33,8 +33,9 @@ void check_settings(Report& report, const std::string& path) {
   }
   for (const config::ConfigError& problem : *problems)
     errors.push_back(path + ": " + problem.message);
-  const bool has_secret =
-      !report.settings.join_token.empty() || !report.settings.board.wifi_password.empty();
+  const bool has_secret = !report.settings.join_token.empty() ||
+                          !report.settings.site.secret.empty() ||
+                          !report.settings.board.wifi_password.empty();
   const bool is_exposed = has_secret && is_world_readable(path);
   if (is_exposed)
     errors.push_back("all users can read the secrets in " + path + "; run `chmod 600` on it");

@@ -107,7 +107,8 @@ int64_t ManagerSearch::next_start_ms() const {
 
 void ManagerSearch::start_next() {
   const std::string& endpoint = endpoints_[started_count_++];
-  auto connection = PendingConnection::start(endpoint, endpoints_.size() == 1);
+  auto connection = PendingConnection::start(endpoint, endpoints_.size() == 1,
+                                             pin_.has_new_boards && !pin_.nodes.contains(endpoint));
   if (connection.ok())
     attempts_.push_back({endpoint, monotonic_ms(), std::move(*connection)});
   else if (std::ranges::count(reasons_, connection.error().message) == 0)

@@ -14,6 +14,9 @@ struct ClusterPin {
   std::string cluster;                       // its ID; empty: no manager has answered yet
   std::map<std::string, std::string> nodes;  // by endpoint: the ID that it had at the first contact
   std::vector<std::string> managers;         // their IDs, according to the last one that answered
+  // The context is from `site create`. Its boards make their host keys at their first boot, so ssh
+  // takes the key of each at the first contact.
+  bool has_new_boards = false;
 
   // Takes the answer of a board. Returns true if it may get the commands for the cluster.
   bool admit(const std::string& endpoint, const BoardIdentity& board);

@@ -18,14 +18,6 @@ namespace {
 constexpr size_t kMaxContextNameBytes = 64;
 constexpr const char* kContextsFile = "/contexts.json";
 
-// Empty without a home directory, as in a unit of systemd.
-std::string contexts_directory() {
-  const char* const config = std::getenv("XDG_CONFIG_HOME");
-  if (config != nullptr && config[0] == '/') return std::string(config) + "/edgeswarm";
-  const char* const home = std::getenv("HOME");
-  return home != nullptr && home[0] == '/' ? std::string(home) + "/.config/edgeswarm" : "";
-}
-
 Result<Contexts> parse_contexts(const std::string& text) {
   ES_TRY(const Json document, json::parse(text));
   Contexts contexts;
@@ -39,6 +31,7 @@ Result<Contexts> parse_contexts(const std::string& text) {
     ClusterPin& pin = contexts.pins[name];
     ES_TRY(pin.cluster, json::text_member(*one, "Cluster"));
     ES_TRY(pin.managers, json::texts_member(*one, "Managers"));
+    pin.has_new_boards = flag_at(*one, "/NewBoards");
     for (std::string& url : urls) {
       const std::string node = text_of(json::member(json::member(*one, "Nodes"), url.c_str()));
       ES_TRY(url, parse_endpoint(url));
@@ -52,8 +45,15 @@ Result<Contexts> parse_contexts(const std::string& text) {
 
 }  // namespace
 
+std::string user_config_directory() {
+  const char* const config = std::getenv("XDG_CONFIG_HOME");
+  if (config != nullptr && config[0] == '/') return std::string(config) + "/edgeswarm";
+  const char* const home = std::getenv("HOME");
+  return home != nullptr && home[0] == '/' ? std::string(home) + "/.config/edgeswarm" : "";
+}
+
 Result<Contexts> Contexts::load() {
-  const std::string directory = contexts_directory();
+  const std::string directory = user_config_directory();
   const std::string path = directory + kContextsFile;
   if (directory.empty() || !os::exists(path)) return Contexts();
   ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
@@ -63,7 +63,7 @@ Result<Contexts> Contexts::load() {
 }
 
 Status Contexts::save() const {
-  const std::string directory = contexts_directory();
+  const std::string directory = user_config_directory();
   if (directory.empty()) return invalid("cannot store contexts, because $HOME is not set");
   Json document;
   document["Current"] = current;
@@ -73,6 +73,7 @@ Status Contexts::save() const {
     for (const std::string& endpoint : all) one["Endpoints"].push_back(endpoint_url(endpoint));
     if (const auto pin = pins.find(name); pin != pins.end()) {
       if (!pin->second.cluster.empty()) one["Cluster"] = pin->second.cluster;
+      if (pin->second.has_new_boards) one["NewBoards"] = true;
       for (const std::string& id : pin->second.managers) one["Managers"].push_back(id);
       for (const auto& [endpoint, id] : pin->second.nodes)
         one["Nodes"][endpoint_url(endpoint)] = id;

@@ -32,6 +32,10 @@ struct Contexts {
   Result<std::vector<std::string>> endpoints_of(const std::string& name) const;
 };
 
+// Returns ~/.config/edgeswarm, which may not exist. Empty without a home directory, as in a unit of
+// systemd.
+std::string user_config_directory();
+
 // Checks the name of a context that is to be stored. Errors: kInvalid.
 Status check_context_name(const std::string& name);
 

@@ -7,6 +7,8 @@
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/transport/interfaces.h"
 #include "services/config/config_file.h"
+#include "services/config/site_secret.h"
+#include "services/daemon/membership/network_address.h"
 
 namespace es::daemon {
 
@@ -21,17 +23,34 @@ constexpr Duration kMaxEnrollBackoff = seconds(15);
 // time.
 constexpr Duration kMaxEnrollErrorBackoff = hours(24);
 
+// In a site with one manager, a copy of the first card must not become a second one.
+std::optional<identity::JoinToken> enrollment_token(const config::Settings& settings) {
+  if (const auto site = config::SiteSecret::parse(settings.site.secret); site.ok())
+    return site->token(settings.site.manager_count > 1 ? NodeRole::kManager : NodeRole::kWorker);
+  const auto token = identity::JoinToken::parse(settings.join_token);
+  return token.ok() ? std::optional(*token) : std::nullopt;
+}
+
 }  // namespace
 
 Enrollment::Enrollment(loop::Loop& loop, const config::Settings& settings,
                        const CurrentMember& member, MembershipController& membership, Logger log)
-    : settings_(settings),
+    : loop_(loop),
+      settings_(settings),
       member_(member),
       membership_(membership),
       log_(std::move(log)),
+      token_(enrollment_token(settings)),
+      is_joining_(!settings.join_token.empty()),
       backoff_(kMinEnrollBackoff, kMaxEnrollErrorBackoff),
       timer_(loop, [this] { attempt(); }) {
-  if (settings.is_first_board || !settings.join_token.empty()) timer_.after({});
+  if (settings.is_first_board || token_) timer_.after({});
+  if (settings.config_file.empty()) return;
+  for (const std::string_view key : {config::kJoinTokenKey, config::kSiteSecretKey}) {
+    if (const Status erased = config::resume_erasing(settings.config_file, key); !erased.ok())
+      log_.warn("cannot remove the setting; remove the line by hand",
+                {{"key", std::string(key)}, {"error", erased.error()}});
+  }
 }
 
 void Enrollment::attempt() {
@@ -39,10 +58,55 @@ void Enrollment::attempt() {
   const api::SwarmState state = membership_.status().state;
   if (state == api::SwarmState::kLocked || state == api::SwarmState::kPending)
     return timer_.after(kMaxEnrollBackoff);
-  if (!settings_.is_first_board) {
-    return membership_.join({{}, settings_.advertise_address, {}, settings_.join_token},
-                            [this](const Status& joined) { on_attempt_done(joined); });
+  if (!token_) return create();
+  if (const Status answers = answer_searches(); !answers.ok())
+    log_.warn("the first board of a site cannot find this one", {{"error", answers.error()}});
+  if (settings_.site.secret.empty()) return join();
+  if (const Status started = search_site(); !started.ok()) {
+    search_.reset();
+    on_attempt_done(started);
   }
+}
+
+std::vector<SocketAddress> Enrollment::address_while_waiting() const {
+  const auto address = advertised_address(settings_.advertise_address, settings_.listen);
+  if (member_.get() != nullptr || !address.ok()) return {};
+  return {*address};
+}
+
+Status Enrollment::answer_searches() {
+  if (responder_) return {};
+  ES_TRY(responder_, answer_site_searches(loop_, *crypto::digest_from(token_->ca_digest),
+                                          !settings_.site.secret.empty(),
+                                          [this] { return address_while_waiting(); }));
+  return {};
+}
+
+Status Enrollment::search_site() {
+  is_joining_ = false;
+  ES_TRY(SocketAddress self, advertised_address(settings_.advertise_address, settings_.listen));
+  search_ =
+      std::make_unique<SiteSearch>(loop_, std::move(self), [this](membership::RollCall heard) {
+        search_.reset();
+        const auto founding = membership::decide_founding(heard, settings_.site.boards.size());
+        if (!founding.ok()) return on_attempt_done(founding.error());
+        if (*founding == membership::Founding::kCreate) {
+          log_.info("creating the site's cluster", {{"reason", "most of its boards are in none"}});
+          return create();
+        }
+        log_.info("joining the site's cluster", {{"reason", "a manager of it answers"}});
+        join();
+      });
+  return search_->start(*crypto::digest_from(token_->ca_digest));
+}
+
+void Enrollment::join() {
+  is_joining_ = true;
+  membership_.join({{}, settings_.advertise_address, {}, token_->to_string()},
+                   [this](const Status& joined) { on_attempt_done(joined); });
+}
+
+void Enrollment::create() {
   // No other board could join a cluster at the loopback address.
   if (settings_.advertise_address.empty() && !transport::has_lan())
     return on_attempt_done(unavailable("this board has no network address"));
@@ -54,8 +118,7 @@ void Enrollment::attempt() {
 
 void Enrollment::on_attempt_done(const Status& outcome) {
   if (member_.get() != nullptr || outcome.ok()) return finish();
-  const std::string reason = std::string("waiting to ") +
-                             (settings_.is_first_board ? "create" : "join") +
+  const std::string reason = std::string("waiting to ") + (is_joining_ ? "join" : "create") +
                              " the cluster: " + outcome.error().message;
   if (membership_.status().error != reason) log_.warn("enrollment failed", {{"reason", reason}});
   membership_.set_enrollment_status(reason);
@@ -69,13 +132,16 @@ void Enrollment::on_attempt_done(const Status& outcome) {
 
 // Also runs at a later start, if the power failed before the line was removed.
 void Enrollment::finish() {
+  responder_.reset();
   if (!is_in_wanted_cluster()) {
     return log_.warn(
         "the join token is for another cluster; to use it, run `edgeswarm leave` and restart the "
         "daemon",
         {{"path", settings_.config_file}});
   }
-  const std::string key(settings_.is_first_board ? config::kFirstBoardKey : config::kJoinTokenKey);
+  const std::string key(settings_.is_first_board        ? config::kFirstBoardKey
+                        : settings_.site.secret.empty() ? config::kJoinTokenKey
+                                                        : config::kSiteSecretKey);
   const Status removed = config::erase_setting(settings_.config_file, key);
   if (removed.ok())
     log_.info("removed the setting", {{"key", key}, {"path", settings_.config_file}});
@@ -85,11 +151,10 @@ void Enrollment::finish() {
 }
 
 bool Enrollment::is_in_wanted_cluster() const {
-  const auto token = identity::JoinToken::parse(settings_.join_token);
-  if (!token.ok() || member_.get() == nullptr) return true;
+  if (!token_ || member_.get() == nullptr) return true;
   return std::ranges::any_of(
       member_.get()->identity().ca_certificates_der(),
-      [&](const std::string& ca) { return crypto::view(crypto::sha256(ca)) == token->ca_digest; });
+      [&](const std::string& ca) { return crypto::view(crypto::sha256(ca)) == token_->ca_digest; });
 }
 
 }  // namespace es::daemon

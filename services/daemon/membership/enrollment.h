@@ -2,31 +2,47 @@
 // Enrollment: brings a new board into a cluster without an operator, as edgeswarm.conf says. It
 // tries until it succeeds, because the network or the managers may come days later. Then it removes
 // the line from the file, so that the card holds no token, and a board that leaves does not join
-// again.
+// again. The first board of a site searches the LAN, and then creates the cluster, joins, or waits.
+
+#include <memory>
+#include <optional>
+#include <vector>
 
 #include "core/base/backoff.h"
+#include "core/identity/join_token.h"
 #include "services/config/settings.h"
 #include "services/daemon/membership/membership_controller.h"
+#include "services/daemon/membership/site_search.h"
 
 namespace es::daemon {
 
 class Enrollment {
  public:
-  // Does nothing if the settings ask for nothing. The references outlive this object. Do not run
+  // Enters no cluster if the settings ask for none. The references outlive this object. Do not run
   // the loop between its destruction and that of `membership`, which may hold a call to it.
   Enrollment(loop::Loop& loop, const config::Settings& settings, const CurrentMember& member,
              MembershipController& membership, Logger log);
 
  private:
   void attempt();
+  std::vector<SocketAddress> address_while_waiting() const;
+  Status answer_searches();
+  Status search_site();
+  void create();
+  void join();
   void on_attempt_done(const Status& outcome);
   void finish();
   bool is_in_wanted_cluster() const;
 
+  loop::Loop& loop_;
   const config::Settings& settings_;
   const CurrentMember& member_;
   MembershipController& membership_;
   Logger log_;
+  std::optional<identity::JoinToken> token_;  // of the wanted cluster; empty with first-board
+  bool is_joining_ = false;                   // in the last attempt
+  std::unique_ptr<transport::DiscoveryResponder> responder_;
+  std::unique_ptr<SiteSearch> search_;
   Backoff backoff_;
   loop::Timer timer_;
 };

@@ -3,11 +3,15 @@
 #include <utility>
 
 #include "core/identity/certificate_policy.h"
+#include "core/model/floating_address.h"
+#include "core/model/manager_policy.h"
 #include "core/node/local_node.h"
 #include "core/node/restore/restored_cluster.h"
 #include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/wall_clock.h"
+#include "services/config/config_file.h"
+#include "services/config/site_secret.h"
 #include "services/daemon/membership/network_address.h"
 
 namespace es::daemon {
@@ -53,6 +57,23 @@ Result<crypto::NodeIdentity> manager_identity(const Cluster& cluster, NodeId nod
   return crypto::NodeIdentity::parse(certificate.der(), std::move(key), cluster.ca_certificates());
 }
 
+// Reads the file anew: once the secret is erased, a later cluster must get a CA of its own.
+Status set_secrets_and_site(const config::Settings& settings, Cluster& cluster) {
+  config::Settings now;
+  if (!settings.site.secret.empty()) ES_CHECK(config::apply_config_file(settings.config_file, now));
+  const config::SiteSettings& site = now.site;
+  ES_TRY(const config::SiteSecret secret, site.secret.empty()
+                                              ? config::SiteSecret::generate(os::wall_now())
+                                              : config::SiteSecret::parse(site.secret));
+  cluster.join_secrets = {secret.worker_secret, secret.manager_secret};
+  cluster.root_ca = {secret.ca_certificate, secret.ca_key};
+  if (site.secret.empty()) return {};
+  Labels& labels = cluster.spec.labels;
+  if (site.manager_count > 1) labels.emplace(kManagersLabel, std::to_string(site.manager_count));
+  if (!site.floating_address.empty()) labels.emplace(kFloatingAddressLabel, site.floating_address);
+  return {};
+}
+
 }  // namespace
 
 Result<std::string> data_ip_of(const std::string& requested) {
@@ -73,7 +94,6 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
                          options.data_path));
 
   crypto::OsRandom random;
-  const crypto::Ca ca = crypto::Ca::create(os::wall_now());
   Cluster cluster;
   cluster.id = ClusterId::draw(random);
   cluster.spec = options.spec;
@@ -82,9 +102,7 @@ Result<NewMembership> create_cluster(const api::InitOptions& options,
   cluster.unlock_key = options.unlock_key;
   if (options.spec.auto_lock && cluster.unlock_key.empty())
     cluster.unlock_key = crypto::random_bytes(kUnlockKeyBytes);
-  cluster.join_secrets = {crypto::random_bytes(identity::kSecretBytes),
-                          crypto::random_bytes(identity::kSecretBytes)};
-  cluster.root_ca = {ca.certificate().der(), std::string(ca.key().to_pem().view())};
+  ES_CHECK(set_secrets_and_site(settings, cluster));
   cluster.gossip_keys = {crypto::random_bytes(node::kGossipKeyBytes)};
   cluster.gossip_key_since = os::wall_now();
   cluster.next_raft_id = 2;

@@ -18,7 +18,8 @@ struct NewMembership {
   std::string unlock_key;  // empty: no lock
 };
 
-// Creates a cluster with this node as its only manager. Errors: kInvalid.
+// Creates a cluster with this node as its only manager: that of the site, if edgeswarm.conf still has
+// its secret. Errors: kInvalid; those of reading that file.
 Result<NewMembership> create_cluster(const api::InitOptions& options,
                                      const config::Settings& settings,
                                      const NodeDescription& description);
