@@ -83,6 +83,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Bundles/0": {"Name": "shop", "Fault": "refused", "Node": "pi-2"}})", "bundle-refused",
        "pi-2 gets no updates", "on pi-2: sudo edgeswarm bundle apply --name shop"},
       {R"({"/Bundles/0": {"Fault": "unreachable"}})", "channel-failing"},
+      {R"({"/Bundles/0": {"Fault": "pending", "Node": "pi-1", "Cause": "waiting for pi-3"}})",
+       "site-pending", "waiting for pi-3", "on pi-1: journalctl -u edgeswarm-site"},
       {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
       {R"({"/FaultTolerance": "add two", "/FaultToleranceAdvice": "edgeswarm node promote NODE"})",
        "no-fault-tolerance", "", "edgeswarm node promote NODE"},

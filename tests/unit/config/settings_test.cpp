@@ -7,6 +7,7 @@
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
 #include "services/config/board_files.h"
+#include "services/config/site_secret.h"
 #include "tests/unit/config/config_file.h"
 
 namespace es::config::settings_test {
@@ -94,6 +95,41 @@ TEST_CASE("a used line becomes a comment of the same length") {
   const std::string comment = "#join-token used" + std::string(line.size() - 16, ' ');
   CHECK(os::read_small_file(file.path).value() ==
         "#join-token = example\r\n  " + comment + "\r\nhostname = a\r\n" + comment);
+}
+
+TEST_CASE("erasing goes on after a power cut") {
+  const std::string value = "=" + kToken;
+  const std::string half(value.size() / 2, ' ');
+  for (const std::string& rest :
+       {value, half + value.substr(half.size()), value.substr(0, value.size() - half.size()) + half,
+        std::string(value.size(), ' ')}) {
+    CAPTURE(rest);
+    const ConfigFile file("#oin-token" + rest + "\njoin-token = unused\n");
+    REQUIRE(resume_erasing(file.path, kJoinTokenKey).ok());
+    const std::string text = os::read_small_file(file.path).value();
+    const auto [erased, next] = cut_at(text, '\n');
+    CHECK((trimmed(erased) == "#join-token used" || trimmed(erased) == "#used"));
+    CHECK(next == "join-token = unused\n");
+  }
+}
+
+TEST_CASE("the secret of a site") {
+  const SiteSecret secret = SiteSecret::generate({});
+  const std::string text = secret.to_string();
+  CHECK(SiteSecret::parse(text).value().to_string() == text);
+  SiteSecret foreign = secret;
+  foreign.ca_key = SiteSecret::generate({}).ca_key;
+  const std::string boards = "\nsite-boards = a b";
+  for (const std::string& value :
+       {text, text + boards + "\nfirst-board = yes", text + boards + "\njoin-token = " + kToken,
+        text.substr(0, text.size() - 4) + boards, foreign.to_string() + boards}) {
+    Settings settings;
+    const auto errors = apply_config("site-secret = " + value, settings);
+    REQUIRE(errors.size() == 1);
+    CHECK(errors[0].message.find("ESW") == std::string::npos);
+    CHECK(
+        (settings.site.secret.empty() && settings.join_token.empty() && !settings.is_first_board));
+  }
 }
 
 TEST_CASE("the static address is for Wi-Fi if there is one") {
