@@ -153,7 +153,7 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
     found.error("bundle-failed", bundle.cause,
                 "publish a corrected bundle, or: edgeswarm bundle dismiss {}");
   else if (bundle.fault == BundleFault::kPending)
-    found.warn("site-pending", bundle.node + " has not deployed the site: " + bundle.cause,
+    found.warn("site-pending", bundle.node + " has not completed the site: " + bundle.cause,
                "on " + bundle.node + ": journalctl -u edgeswarm-site");
   else
     found.warn(bundle.fault == BundleFault::kRefused ? "bundle-refused" : "channel-failing",

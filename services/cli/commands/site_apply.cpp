@@ -82,6 +82,13 @@ Status FirstDeploy::deploy(EngineClient& engine) {
                          {false, false, true, endpoint_, settings_.data_dir});
 }
 
+// Only `swarm update` can refuse such an address, because the laptop did not see the site's network.
+Status check_site_address(const Json& floating) {
+  if (floating.is_null() || flag_at(floating, "/OnLAN")) return {};
+  return invalid("it is not in the network of the floating address " + text_at(floating, "/Addr") +
+                 "; choose another one with `edgeswarm swarm update --floating-addr`");
+}
+
 // A first card that was flashed again must not bring back its old stacks and images. It has joined
 // as a worker, or else finds that the cluster has had a bundle.
 Status FirstDeploy::attempt() {
@@ -89,21 +96,23 @@ Status FirstDeploy::attempt() {
   ES_TRY(const Json info, engine.get("/info"));
   if (text_at(info, "/Swarm/LocalNodeState") != "active")
     return unavailable("waiting for the cluster");
-  channel::SeriesLabels labels(engine, config::kSiteSeries);
-  const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
-  if (is_manager) ES_CHECK(labels.read());
-  if (!is_manager || !labels.at("").empty()) {
-    console_.out("The site was set up before, so its bundle is not applied.\n");
+  if (!flag_at(info, "/Swarm/ControlAvailable")) {
+    console_.out("This board has joined a cluster that exists, so it applies no bundle.\n");
     return {};
   }
-  if (labels.claim()) return unavailable("a manager is fetching a bundle from bundle-url");
-  const Status deployed = deploy(engine);
-  if (deployed.ok()) return {};
-  const schema::BundleReport report{
-      config::kSiteSeries, schema::BundleFault::kPending,
-      shortened(one_line(deployed.error().message), kMaxSiteCauseBytes), text_at(info, "/Name")};
-  ES_CHECK(labels.write({{text_at(info, "/Swarm/NodeID"), json::print(json::write(report))}}));
-  return deployed;
+  channel::SeriesLabels labels(engine, config::kSiteSeries);
+  ES_CHECK(labels.read());
+  if (labels.claim()) return unavailable("a manager is applying a bundle from bundle-url");
+  Status done = labels.at("").empty() ? deploy(engine) : Status();
+  if (done.ok()) done = check_site_address(value_at(info, "/Swarm/FloatingAddr"));
+  std::string report;
+  if (!done.ok())
+    report = json::print(json::write(schema::BundleReport{
+        config::kSiteSeries, schema::BundleFault::kPending,
+        shortened(one_line(done.error().message), kMaxSiteCauseBytes), text_at(info, "/Name")}));
+  ES_CHECK(labels.read());  // a deploy has changed them
+  ES_CHECK(labels.write({{text_at(info, "/Swarm/NodeID"), report}}));
+  return done;
 }
 
 void FirstDeploy::run() {

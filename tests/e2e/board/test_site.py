@@ -2,6 +2,7 @@
 import glob
 import os
 import pathlib
+import re
 import shutil
 import stat
 import subprocess
@@ -25,6 +26,7 @@ COMPOSE = """services:
 """
 PROVISION = "[Unit]\nBefore=edgeswarm.service ssh.service\n[Service]\nType=oneshot\nExecStart=/usr/bin/edgeswarm provision\n"
 WIFI = "wifi-ssid = Shop\nwifi-password = hush hush\n"
+SECRET = re.compile("ESWTKN|ESWSITE")
 
 
 class CardBoard(FreshBoard):
@@ -69,7 +71,7 @@ class CardBoard(FreshBoard):
     def wait_until_used(self):
         def is_used():
             text = self.settings.read_text()
-            assert "ESW" not in text and "\nsite-bundle" not in text, text
+            assert not SECRET.search(text) and "\nsite-bundle" not in text, text
             return True
         wait_for(f"no secret on the card of {self.name}", is_used, 90)
 
@@ -146,7 +148,7 @@ def test_files(lab, laptop):
     made = run(create)
     assert made.returncode == 0, made.stderr
     assert "waits until you create the secret tls" in made.stderr and "does not contain busybox" in made.stderr
-    assert "ESW" not in made.stdout and "hush" not in made.stdout
+    assert not SECRET.search(made.stdout) and "hush" not in made.stdout
     first = files()
     key = ".config/edgeswarm/shop.key"
     assert set(first) - set(before) == {key, ".config/edgeswarm/contexts.json", "shop-cards/a/edgeswarm.conf", "shop-cards/a/shop.bundle",
@@ -172,7 +174,7 @@ def test_first_card_last(lab, laptop):
     wait_serving(laptop, names)
     for board in boards:
         board.wait_until_used()
-        assert "ESW" not in board.log_tail(1000) and "hush" not in board.log_tail(1000)
+        assert not SECRET.search(board.log_tail(1000)) and "hush" not in board.log_tail(1000)
     wait_managers(laptop, names[:3])
     assert laptop.sh("edgeswarm node ls -q --filter node.label=edgeswarm.manager-candidate=true") == ""
     assert ("site-pending", "default") not in problems(boards[0])
@@ -226,11 +228,14 @@ def test_power_cuts(lab, laptop):
     _, boards = make_site(lab, laptop, "c", names)
     first = boards[0]
     originals = [board.settings.read_text() for board in boards]
-    for stage in ("creating the site's cluster", "key=site-secret", "Loaded image", "Creating "):
+    # A stage may be over before the power is gone. The card then shows that.
+    for stage, key in (("creating the site's cluster", "site-secret"), ("key=site-secret", "site-secret"), ("Loaded image", "site-bundle"),
+                       ("Creating ", "site-bundle")):
         since = first.log_size()
         for board in boards[::-1]:
             board.power_on()
-        first.wait_for_log(stage, since)
+        wait_for(stage, lambda stage=stage, key=key, since=since:
+                 stage in first.log_tail(1000, since) or f"\n{key}" not in first.settings.read_text(), 120, 0.002)
         for board in boards:
             board.power_off()
         if stage == "key=site-secret":
@@ -284,11 +289,15 @@ def test_usb_stick_and_a_dead_board(lab, laptop):
 
 
 def test_one_board(lab, laptop):
-    _, (board,) = make_site(lab, laptop, "f", ["f1"])
-    board.power_on()
+    """A floating address in another network is a problem. A later cluster of the board does not have the site's CA."""
+    _, (board,) = make_site(lab, laptop, "f", ["f1"], "--floating-addr 192.168.1.50/24")
+    board.power_on().wait_for_log("not in the network of the floating address")
+    assert "--floating-addr" in str(problems(board)["site-pending", "default"])
+    laptop.sh(f"edgeswarm swarm update --floating-addr {ADDRESS}/24")
     wait_serving(laptop, ["f1"])
     board.wait_until_used()
-    authority = laptop.sh("edgeswarm swarm ca")
+    assert ("site-pending", "default") not in problems(board)
+    authority =  laptop.sh("edgeswarm swarm ca")
     board.es("leave", "--force")
     board.es("init")
     assert board.es("swarm", "ca") != authority
