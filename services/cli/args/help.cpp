@@ -24,8 +24,8 @@ struct Topic {
 // The overview must fit one screen. It lists a command that is missing here under "Other".
 constexpr Topic kTopics[] = {
     {"Cluster", "status dashboard events alert", "See whether all is well, and what happens"},
-    {"", "init join join-token leave site", "Create a cluster, and add boards to it"},
-    {"", "node device", "List and manage nodes; list their devices"},
+    {"", "init join join-token leave", "Create a cluster, and add boards to it"},
+    {"", "node device site", "Manage nodes; list devices; prepare cards"},
     {"", "time", "Show and set the clocks of the boards"},
     {"", "swarm unlock", "Change settings and keys; unlock a manager"},
     {"", "backup restore upgrade", "Save and restore it; upgrade edgeswarm"},

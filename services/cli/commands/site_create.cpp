@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <map>
 
+#include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/model/floating_address.h"
 #include "platform/linux/os/atomic_file.h"
@@ -16,16 +17,16 @@
 #include "services/cli/bundle/packing.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/remote/contexts.h"
 #include "services/cli/site/cards.h"
 #include "services/config/config_file.h"
+#include "services/json/json.h"
 
 namespace es::cli {
 
 namespace {
 
-// Must stay below the free space in the boot partition of the card image (toolchains/image/build).
+// Must stay below the free space in the boot partition of the card image (toolchains/image).
 constexpr uint64_t kMaxCardBundleBytes = 48 << 20;
 // Leaves room for the lines of a card within the limit of edgeswarm.conf.
 constexpr size_t kMaxSharedSettingsBytes = 16 << 10;
@@ -104,7 +105,8 @@ Result<crypto::PrivateKey> site_signing_key(const std::string& path) {
 void warn_of_external_objects(const Console& console, const bundle::Content& stack) {
   for (const Json& object : json::parse(stack.bytes).value_or({})) {
     const std::string kind = text_at(object, "/Kind");
-    if (!value_at(object, "/Spec").is_null()) continue;
+    const bool is_predefined = kind == "network" && text_at(object, "/Name") == "host";
+    if (!value_at(object, "/Spec").is_null() || is_predefined) continue;
     console.err(one_line("WARNING: stack " + stack.part.name + " waits until you create the " +
                          kind + " " + text_at(object, "/Name") + " with `edgeswarm " + kind +
                          " create`") +
