@@ -16,13 +16,22 @@ using wire::Delivery;
 using wire::DeliveryState;
 using wire::ProblemRecord;
 
-// One fault goes through several kinds: a node is silent, then disconnected, then down.
+// A leader observes more often than this.
+constexpr Duration kMaxObservationGap = minutes(2);
+// Warnings leave half of the history to errors.
+constexpr size_t kMaxOpenWarnings = wire::kMaxProblemRecords / 2;
+
+// One fault goes through several kinds: a node is silent, then disconnected, then down. The failure of
+// the next bundle is another problem, although no time lies between them.
 std::string key_of(const ProblemRecord& record) {
   constexpr std::string_view kStages[] = {
       "node-silent", "node-disconnected", "node-down",  "manager-unreachable", "tasks-missing",
       "task-failed", "task-stranded",     "crash-loop", "task-pending",        "task-unhealthy"};
   const bool is_stage = std::ranges::count(kStages, record.kind) > 0;
-  return record.object + "/" + record.name + "/" + (is_stage ? "" : record.kind);
+  return record.object + "/" + (record.node ? record.node->to_string() : record.name) + "/" +
+         (is_stage                         ? ""
+          : record.kind == "bundle-failed" ? record.cause
+                                           : record.kind);
 }
 
 void copy_texts(const ProblemRecord& from, ProblemRecord& to) {
@@ -83,6 +92,11 @@ int rank_of(const ProblemRecord& record) {
 }  // namespace
 
 void ProblemTracker::observe(const Observation& observation, const AlertSettings& settings) {
+  if (!observation.has_quorum)
+    quorum_since_.reset();
+  else if (!quorum_since_ || observation.now - observed_at_ > kMaxObservationGap)
+    quorum_since_ = observation.wall;
+  observed_at_ = observation.now;
   for (auto& [id, sighting] : sightings_) sighting.is_present = false;
   std::map<std::string, Sighting> candidates;
   for (const ProblemRecord& problem : observation.problems)
@@ -90,9 +104,9 @@ void ProblemTracker::observe(const Observation& observation, const AlertSettings
   candidates_ = std::move(candidates);
   end_absent(observation);
   normalize();
-  if (settings.silence_left(observation.wall) > Duration{}) return;
+  const bool is_silenced = settings.silence_left(observation.wall) > Duration{};
   for (const AlertReceiver& receiver : settings.receivers) {
-    if (!receiver.is_heartbeat()) mark_due(receiver, observation.now);
+    if (receiver.is_heartbeat() || !is_silenced) mark_due(receiver, observation.now);
   }
 }
 
@@ -102,10 +116,11 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
   const std::string key = key_of(problem);
   bool is_recorded = false;
   for (ProblemRecord& record : history_.records) {
-    if (record.ended_at || record.name != problem.name || key_of(record) != key) continue;
+    if (record.ended_at || record.node != problem.node || key_of(record) != key) continue;
     Sighting& sighting = sightings_.at(record.id);
     const bool is_first = !std::exchange(sighting.is_present, true);
     sighting.absent_since = kNever;
+    if (is_first) sighting.level = problem.level;
     if (record.level < problem.level && !record.deliveries.empty()) continue;
     is_recorded = true;
     // The first texts of a fault say little, and the last ones describe the recovery.
@@ -114,7 +129,9 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
       copy_texts(problem, record);
     record.level = std::max(record.level, problem.level);
   }
-  if (is_recorded || sightings_.size() + candidates.size() >= wire::kMaxProblemRecords) return;
+  const size_t limit =
+      problem.level == wire::RecordLevel::kError ? wire::kMaxProblemRecords : kMaxOpenWarnings;
+  if (is_recorded || sightings_.size() + candidates.size() >= limit) return;
   const auto candidate = candidates_.find(key);
   if (candidate == candidates_.end()) {
     candidates.emplace(key, Sighting{observation.now, observation.wall, true});
@@ -131,7 +148,9 @@ Duration ProblemTracker::hold_down_of(const ProblemRecord& record) const {
   Duration time = kHoldDownTime;
   if (record.deliveries.empty()) return time;
   for (const ProblemRecord& other : history_.records) {
-    if (other.ended_at && !other.deliveries.empty() && key_of(other) == key_of(record) &&
+    // One that was refuted has no length.
+    if (other.ended_at > other.began_at && !other.deliveries.empty() &&
+        key_of(other) == key_of(record) && *other.ended_at <= record.began_at &&
         record.began_at - *other.ended_at < kFlapWindow)
       time = std::min(time * 4, kMaxHoldDownTime);
   }
@@ -146,7 +165,7 @@ void ProblemTracker::end_absent(const Observation& observation) {
     if (record.ended_at) continue;
     Sighting& sighting = sightings_.at(record.id);
     if (sighting.is_present) continue;
-    if (observation.is_hidden && observation.is_hidden(record)) {
+    if (!observation.has_quorum || (observation.is_hidden && observation.is_hidden(record))) {
       sighting.absent_since = kNever;
       continue;
     }
@@ -177,9 +196,12 @@ void ProblemTracker::mark_due(const AlertReceiver& receiver, Instant now) {
   Instant oldest = kNever;
   for (const ProblemRecord& record : history_.records) oldest = earlier(oldest, first_at(record));
   if (oldest > now - receiver.delay) return;
+  // A heartbeat repeats all that lasts, so it is owed nothing. Its mark outlasts this manager.
+  const DeliveryState state =
+      receiver.is_heartbeat() ? DeliveryState::kFinished : DeliveryState::kDue;
   for (ProblemRecord& record : history_.records) {
     if (first_at(record) <= std::max(oldest + kGroupWindow, now - receiver.delay))
-      raise_delivery(record, {receiver.id, DeliveryState::kDue});
+      raise_delivery(record, {receiver.id, state});
   }
 }
 
@@ -240,26 +262,45 @@ void ProblemTracker::set_error(uint64_t receiver, const std::string& error) {
   keep_newest_receivers(history_.receivers);
 }
 
-std::vector<ProblemRecord> ProblemTracker::lasting(const AlertReceiver& receiver,
-                                                   Instant now) const {
+std::vector<ProblemRecord> ProblemTracker::lasting(const AlertReceiver& receiver) const {
   std::vector<ProblemRecord> records;
   for (const ProblemRecord& record : history_.records) {
-    const Sighting* const sighting = sighting_for(receiver, record);
-    if (sighting != nullptr && sighting->first_at + receiver.delay <= now)
-      records.push_back(record);
+    if (record.ended_at || delivery_of(record, receiver.id) == nullptr) continue;
+    // A warning that has become an error has two records.
+    std::erase_if(records, [&](const ProblemRecord& one) { return key_of(one) == key_of(record); });
+    records.push_back(record);
+    records.back().level = std::min(record.level, sightings_.at(record.id).level);
   }
   return records;
 }
 
-void ProblemTracker::merge(const wire::ProblemHistory& other, Instant now, bool keeps_texts) {
+// A manager that is cut off takes the others for down, and the quorum for lost. The leader knows
+// better if it has had the quorum all the time, and has not seen that problem.
+bool ProblemTracker::is_refuted(const ProblemRecord& unknown, Instant now) const {
+  return unknown.level != wire::RecordLevel::kEvent && quorum_since_ &&
+         now - observed_at_ <= kMaxObservationGap &&
+         unknown.began_at + kHoldDownTime >= *quorum_since_ &&
+         std::ranges::none_of(history_.records, [&](const ProblemRecord& own) {
+           return !own.ended_at && key_of(own) == key_of(unknown);
+         });
+}
+
+void ProblemTracker::merge(const wire::ProblemHistory& other, Instant now, bool is_leader) {
   for (const ProblemRecord& theirs : other.records) {
     auto own = std::ranges::find(history_.records, theirs.id, &ProblemRecord::id);
     if (own == history_.records.end()) {
-      history_.records.push_back(theirs);
+      const bool is_false = is_leader && is_refuted(theirs, now);
+      ProblemRecord& added = history_.records.emplace_back(theirs);
       sightings_[theirs.id] = {now};
+      if (!is_false) continue;
+      // Only a receiver that has heard of it is told of its end.
+      added.ended_at = added.began_at;
+      for (Delivery& delivery : added.deliveries) {
+        if (delivery.state == DeliveryState::kDue) delivery.state = DeliveryState::kFinished;
+      }
       continue;
     }
-    if (!keeps_texts) copy_texts(theirs, *own);
+    if (!is_leader) copy_texts(theirs, *own);
     own->level = std::max(own->level, theirs.level);
     if (!own->ended_at) own->ended_at = theirs.ended_at;
     for (const Delivery& delivery : theirs.deliveries) raise_delivery(*own, delivery);

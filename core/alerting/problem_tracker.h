@@ -29,6 +29,7 @@ struct Observation {
   std::vector<wire::ProblemRecord> problems;  // errors first; only their level and texts count
   // True for a problem that could not have been seen, such as the full disk of a node that is down.
   std::function<bool(const wire::ProblemRecord&)> is_hidden = {};
+  bool has_quorum = true;  // without one, the tables cannot show that a problem has ended
 };
 
 class ProblemTracker {
@@ -51,11 +52,12 @@ class ProblemTracker {
   void confirm(uint64_t receiver, const std::vector<wire::ProblemRecord>& told);
   // Records the outcome of a request; `error` is empty after a success.
   void set_error(uint64_t receiver, const std::string& error);
-  // Returns the problems that are present, and have lasted for the receiver's delay.
-  std::vector<wire::ProblemRecord> lasting(const AlertReceiver& receiver, Instant now) const;
+  // Returns the problems that have lasted for the delay of a heartbeat, and have not ended, with the
+  // level that they have now.
+  std::vector<wire::ProblemRecord> lasting(const AlertReceiver& receiver) const;
 
-  // Adds what another manager knows. The sender `keeps_texts`, because its own are the newest.
-  void merge(const wire::ProblemHistory& other, Instant now, bool keeps_texts);
+  // Adds what another manager knows. The leader keeps its own texts, which are the newest.
+  void merge(const wire::ProblemHistory& other, Instant now, bool is_leader);
   const wire::ProblemHistory& history() const { return history_; }
   // Covers all but texts and times, which may differ between managers. With `only_alerts`, it
   // ignores what no receiver is told.
@@ -69,6 +71,7 @@ class ProblemTracker {
     bool is_present = false;        // in the last observation
     Instant absent_since = kNever;  // not while it is hidden
     WallTime absent_wall = {};
+    wire::RecordLevel level = wire::RecordLevel::kError;  // when it was last present
   };
 
   void see(const wire::ProblemRecord& problem, const Observation& observation,
@@ -79,10 +82,13 @@ class ProblemTracker {
   // Null if the record has ended, or is not present, or is about the receiver itself.
   const Sighting* sighting_for(const AlertReceiver& receiver,
                                const wire::ProblemRecord& record) const;
+  bool is_refuted(const wire::ProblemRecord& unknown, Instant now) const;
   // Sorts the history, joins the records of one problem, and applies the limits.
   void normalize();
 
   Prng prng_;
+  Instant observed_at_;
+  std::optional<WallTime> quorum_since_;  // each observation since then has had a quorum
   wire::ProblemHistory history_;
   std::map<uint64_t, Sighting> sightings_;      // by the ID of each record that has not ended
   std::map<std::string, Sighting> candidates_;  // by key: only the last observation had them

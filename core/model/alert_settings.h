@@ -1,6 +1,7 @@
 #pragma once
 // AlertSettings: where the cluster posts its problems (docs/decisions/0068).
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -43,12 +44,12 @@ struct AlertSettings {
   WallTime silenced_at;
   Duration silence;
 
-  // Returns how much of the silence is left. A clock that is set back ends it, because it could last
-  // for years otherwise. The clocks of managers may differ by a minute.
+  // Returns how much of the silence is left. A clock that is set far back ends it, because it could
+  // last for years otherwise. After a power cut, a clock is up to an hour behind.
   Duration silence_left(WallTime now) const {
     const Duration passed = now - silenced_at;
-    return silence == Duration{} || passed < minutes(-1) || passed > silence ? Duration{}
-                                                                             : silence - passed;
+    if (passed < hours(-2) || passed > silence) return {};
+    return silence - std::max(passed, Duration{});
   }
 
   static constexpr auto fields() {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "core/base/fields.h"
+#include "core/base/id.h"
 #include "core/base/time.h"
 
 namespace es::wire {
@@ -47,12 +48,13 @@ struct Delivery {
 struct ProblemRecord {
   uint64_t id = 0;  // random
   RecordLevel level = RecordLevel::kEvent;
-  // These five are those of a problem of `status`.
+  // These five and `node` are those of a problem of `status`.
   std::string kind;
   std::string object;
   std::string name;
   std::string cause;
   std::string command;
+  std::optional<NodeId> node = {};
   WallTime began_at = {};
   std::optional<WallTime> ended_at = {};  // of an event: `began_at`
   std::vector<Delivery> deliveries = {};  // by ascending receiver
@@ -63,7 +65,8 @@ struct ProblemRecord {
                       field(3, "Kind", &R::kind), field(4, "Object", &R::object),
                       field(5, "Name", &R::name), field(6, "Cause", &R::cause),
                       field(7, "Command", &R::command), field(8, "BeganAt", &R::began_at),
-                      field(9, "EndedAt", &R::ended_at), field(10, "Deliveries", &R::deliveries));
+                      field(9, "EndedAt", &R::ended_at), field(10, "Deliveries", &R::deliveries),
+                      field(11, "NodeID", &R::node));
   }
   bool operator==(const ProblemRecord&) const = default;
 };

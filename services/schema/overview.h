@@ -251,17 +251,19 @@ constexpr auto enum_names(Severity) {
 struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
-  std::string kind;     // a fixed word for scripts: "node-down"
-  std::string object;   // "cluster", "node", "service", "volume", "bundle" or "alert"
-  std::string name;     // of the object
-  std::string cause;    // a sentence without a full stop
-  std::string command;  // the advice: a command that shows more, or repairs the problem
+  std::string kind;                 // a fixed word for scripts: "node-down"
+  std::string object;               // "cluster", "node", "service", "volume", "bundle" or "alert"
+  std::string name;                 // of the object
+  std::string cause;                // a sentence without a full stop
+  std::string command;              // the advice: a command that shows more, or repairs the problem
+  std::optional<NodeId> node = {};  // the ID of the object, if that is a node; names may repeat
 
   static constexpr auto fields() {
     using P = Problem;
     return field_list(field(1, "Severity", &P::severity), field(2, "Kind", &P::kind),
                       field(3, "Object", &P::object), field(4, "Name", &P::name),
-                      field(5, "Cause", &P::cause), field(6, "Command", &P::command));
+                      field(5, "Cause", &P::cause), field(6, "Command", &P::command),
+                      field(7, "NodeID", &P::node));
   }
 };
 

@@ -27,8 +27,9 @@ constexpr int64_t kMaxJobDelaySeconds = 10;  // above the time in which a leader
 // Collects the problems of one object.
 class Findings {
  public:
-  Findings(std::vector<Problem>& all, const char* object, std::string name)
-      : all_(all), object_(object), name_(std::move(name)) {}
+  Findings(std::vector<Problem>& all, const char* object, std::string name,
+           std::optional<NodeId> node = {})
+      : all_(all), object_(object), name_(std::move(name)), node_(node) {}
 
   // Both functions ignore an empty `cause`. In `command`, "{}" stands for the name of the object.
   void error(const char* kind, std::string_view cause, std::string_view command) const {
@@ -44,12 +45,13 @@ class Findings {
     if (cause.empty()) return;
     std::string filled(command);
     if (const size_t at = filled.find("{}"); at != std::string::npos) filled.replace(at, 2, name_);
-    all_.push_back({severity, kind, object_, name_, std::string(cause), std::move(filled)});
+    all_.push_back({severity, kind, object_, name_, std::string(cause), std::move(filled), node_});
   }
 
   std::vector<Problem>& all_;
   const char* object_;
   std::string name_;
+  std::optional<NodeId> node_;
 };
 
 constexpr std::string_view kDoctor = "on {}: sudo edgeswarm doctor";
@@ -287,7 +289,7 @@ void check_clock(const Overview& overview, const NodeOverview& node, const Findi
 }
 
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
-  const Findings found(all, "node", node.name);
+  const Findings found(all, "node", node.name, node.id);
   if (!check_liveness(node, found)) return;
   const bool is_reported = node.id == overview.self.id && !overview.self.error.empty();
   if (node.readings && !is_reported) found.error("node-error", node.readings->error, kJournal);

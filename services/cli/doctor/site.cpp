@@ -61,16 +61,19 @@ void check_site_backup(Report& report, const schema::Overview& overview) {
 void check_site_alerts(Report& report, const schema::Overview& overview) {
   for (const bool wants_heartbeat : {false, true}) {
     std::vector<std::string> names;
+    std::vector<std::string> errors;
     for (const schema::AlertOverview& alert : overview.alerts) {
-      if ((alert.heartbeat_interval_s > 0) == wants_heartbeat && alert.error.empty())
-        names.push_back(alert.name + (alert.silence_s > 0 ? " (silenced)" : ""));
+      if ((alert.heartbeat_interval_s > 0) != wants_heartbeat) continue;
+      names.push_back(alert.name + (alert.silence_s > 0 ? " (silenced)" : ""));
+      if (!alert.error.empty())
+        errors.push_back("alert " + alert.name + " gets nothing: " + alert.error);
     }
     const char* const missing =
         wants_heartbeat ? "nobody would notice that the whole site is dead; run `edgeswarm alert "
                           "add NAME --heartbeat 5m --url URL`"
                         : "nobody is told of a problem; run `edgeswarm alert add NAME --url URL`";
-    report.add_result(wants_heartbeat ? "heartbeat" : "alerts", names.empty() ? missing : "",
-                      joined_with(names, ", "));
+    if (names.empty()) errors.emplace_back(missing);
+    report.add_results(wants_heartbeat ? "heartbeat" : "alerts", errors, joined_with(names, ", "));
   }
 }
 

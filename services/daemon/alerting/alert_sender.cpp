@@ -74,6 +74,7 @@ Instant AlertSender::send_due(const AlertSettings& settings, const std::string& 
   Instant next = kNever;
   for (const AlertReceiver& receiver : settings.receivers) {
     Channel& channel = channels_[receiver.id];
+    if (has_error(receiver)) channel.next_at = earlier(channel.next_at, now + kMaxRetryInterval);
     if (!channel.is_busy && now >= channel.next_at && receiver.is_heartbeat()) {
       channel.is_busy = true;
       channel.next_at = now + receiver.heartbeat_interval;
@@ -84,7 +85,9 @@ Instant AlertSender::send_due(const AlertSettings& settings, const std::string& 
         ended.next_at = earlier(ended.next_at, node_.loop.now() + ended.backoff.next());
       });
     } else if (!channel.is_busy && now >= channel.next_at) {
-      if (const auto records = replica_.tracker().pending(receiver); !records.empty())
+      // A test that has failed is repeated, so that the error lasts as long as its cause.
+      if (const auto records = replica_.tracker().pending(receiver);
+          !records.empty() || (has_error(receiver) && !replica_.tracker().is_changing()))
         send_alert(receiver, records);
     }
     if (channel.next_at > now) next = earlier(next, channel.next_at);
@@ -94,18 +97,22 @@ Instant AlertSender::send_due(const AlertSettings& settings, const std::string& 
 
 status::AlertPost AlertSender::heartbeat(const AlertReceiver& receiver,
                                          const std::string& versions) const {
-  return status::heartbeat_post(receiver,
-                                entries_of(replica_.tracker().lasting(receiver, node_.loop.now())),
+  return status::heartbeat_post(receiver, entries_of(replica_.tracker().lasting(receiver)),
                                 versions, is_silenced_);
+}
+
+bool AlertSender::has_error(const AlertReceiver& receiver) const {
+  return std::ranges::any_of(replica_.tracker().history().receivers, [&](const auto& one) {
+    return one.receiver == receiver.id && !one.error.empty();
+  });
 }
 
 void AlertSender::send_alert(const AlertReceiver& receiver,
                              const std::vector<wire::ProblemRecord>& records) {
-  const bool is_late = std::ranges::any_of(
-      replica_.tracker().history().receivers,
-      [&](const auto& one) { return one.receiver == receiver.id && !one.error.empty(); });
   channels_[receiver.id].is_busy = true;
-  post(receiver, status::alert_post(receiver, entries_of(records), is_late),
+  post(receiver,
+       records.empty() ? test_post(receiver)
+                       : status::alert_post(receiver, entries_of(records), has_error(receiver)),
        [this, id = receiver.id, records](const Status& sent) {
          Channel& channel = channels_[id];
          channel.is_busy = false;

@@ -26,13 +26,17 @@ class AlertSender {
   void test(const AlertReceiver& receiver, const std::string& versions, Done<void> done);
 
  private:
+  static constexpr Duration kMaxRetryInterval = minutes(1);
+
   struct Channel {
     bool is_busy = false;
     Instant next_at = {};
-    Backoff backoff{seconds(5), minutes(1)};
+    Backoff backoff{seconds(5), kMaxRetryInterval};
   };
 
   status::AlertPost heartbeat(const AlertReceiver& receiver, const std::string& versions) const;
+  bool has_error(const AlertReceiver& receiver) const;
+  // Without `records`, it sends a test.
   void send_alert(const AlertReceiver& receiver, const std::vector<wire::ProblemRecord>& records);
   // Records the outcome in the history, and calls `done` before it publishes that.
   void post(const AlertReceiver& receiver, Result<status::AlertPost> request, Done<void> done);

@@ -7,16 +7,32 @@
 
 namespace es::daemon {
 
+namespace {
+
+// The errors of tasks and the output of their health checks may quote secrets.
+Result<crypto::Aead> history_key(const Resources& node) {
+  ES_TRY(const crypto::Aead data_key, node.data.vault().data_key(false));
+  return data_key.derive("edgeswarm", "problem history");
+}
+
+}  // namespace
+
 HistoryReplica::HistoryReplica(const Resources& resources)
     : node_(resources),
       path_(node_.settings.data_dir + kHistoryFile),
       tracker_(crypto::OsRandom().next()) {
   // Without the file, the problems that last are posted once more.
-  if (const auto bytes = os::read_file(path_, 256 << 10); bytes.ok()) {
-    if (const auto saved = wire::decode<wire::ProblemHistory>(*bytes); saved.ok())
-      tracker_.merge(*saved, node_.loop.now(), false);
-  }
+  static_cast<void>(load().ok());
   saved_hash_ = tracker_.hash(true);
+}
+
+Status HistoryReplica::load() {
+  ES_TRY(const std::string sealed, os::read_file(path_, 256 << 10));
+  ES_TRY(const crypto::Aead key, history_key(node_));
+  ES_TRY(const std::string bytes, key.open(sealed, ""));
+  ES_TRY(const auto saved, wire::decode<wire::ProblemHistory>(bytes));
+  tracker_.merge(saved, node_.loop.now(), false);
+  return {};
 }
 
 void HistoryReplica::publish() {
@@ -51,8 +67,9 @@ void HistoryReplica::save() {
   const uint64_t hash = tracker_.hash(true);
   if (writer_.count() > 0 || std::exchange(saved_hash_, hash) == hash) return;
   writer_.start(
-      [path = path_, bytes = wire::encode(tracker_.history())](const loop::Job&) {
-        return os::write_file_atomically(path, bytes, 0600);
+      [this, bytes = wire::encode(tracker_.history())](const loop::Job&) -> Status {
+        ES_TRY(const crypto::Aead key, history_key(node_));
+        return os::write_file_atomically(path_, key.seal(bytes, ""), 0600);
       },
       [this](const Status& written) {
         if (!written.ok())

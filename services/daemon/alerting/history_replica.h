@@ -21,6 +21,7 @@ class HistoryReplica {
 
  private:
   void send(NodeId to, const wire::HistorySync& sync) const;
+  Status load();
   void save();
 
   const Resources& node_;

@@ -30,18 +30,21 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
   alerting::Observation observation{now, overview.self.time, {}};
   const std::string viewpoint = overview.stale_s ? "as " + overview.self.name + " sees it, " : "";
   for (const schema::Problem& one : *overview.problems) {
-    if (repeats_an_event(overview, one)) continue;
+    // Tables without a quorum may be weeks old, so only what the readings show counts.
+    const bool is_from_tables = one.object == "service" || one.object == "volume" ||
+                                one.object == "bundle" ||
+                                (one.object == "cluster" && one.kind != "no-quorum");
+    if (repeats_an_event(overview, one) || (overview.stale_s && is_from_tables)) continue;
     const bool is_error = one.severity == schema::Severity::kError;
     observation.problems.push_back(
         {0, is_error ? wire::RecordLevel::kError : wire::RecordLevel::kWarning, one.kind,
-         one.object, one.name, viewpoint + one.cause, one.command});
+         one.object, one.name, viewpoint + one.cause, one.command, one.node});
   }
-  // Without a quorum, the tables cannot show that a problem has ended.
+  observation.has_quorum = !overview.stale_s;
   observation.is_hidden = [&overview](const wire::ProblemRecord& record) {
-    return overview.stale_s ||
-           std::ranges::any_of(overview.nodes, [&](const schema::NodeOverview& node) {
-             return record.object == "node" && record.name == node.name && !node.readings;
-           });
+    return std::ranges::any_of(overview.nodes, [&](const schema::NodeOverview& node) {
+      return record.node == node.id && !node.readings;
+    });
   };
   return observation;
 }

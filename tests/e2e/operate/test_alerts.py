@@ -1,5 +1,6 @@
 """Alerts, heartbeats and the history of problems, judged by what receivers with HTTPS get."""
 import contextlib
+import os
 import shutil
 import time
 
@@ -97,8 +98,9 @@ def test_alert_outlasts_leader_and_site(lab, hooks):
     """Neither a new leader nor a power cut of the site repeats an alert, or loses its end."""
     since = wait_quiet(lab)
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
-    hooks.wait_for(TEAM, "ERROR service nowhere: ", since)
-    wait_for("the saved alert", lambda: all(lab[name].files_with("nowhere") for name in MANAGERS))
+    posted_at = time.time() - (time.monotonic() - hooks.wait_for(TEAM, "ERROR service nowhere: ", since).at)
+    wait_for("the saved alert", lambda: all(os.path.getmtime(f"{lab[name].data_dir}/problem-history") > posted_at - 0.01 for name in MANAGERS))
+    assert not any(lab[name].files_with("nowhere") for name in MANAGERS)
     leader = lab.leader()
     leader.stop_daemon()
     lab.leader(30)
@@ -124,6 +126,26 @@ def test_without_quorum(lab, hooks):
     for board in lost:
         board.power_on()
     hooks.wait_for(TEAM, f"RESOLVED as {last.name} sees it, no quorum", since, 120)
+
+
+def test_only_one_manager_returns(lab, hooks):
+    """After a power cut of the site, it knows its receivers without a quorum."""
+    since = wait_quiet(lab)
+    power_off_site(lab)
+    lab["m2"].power_on()
+    hooks.wait_for(TEAM, "ERROR as m2 sees it, no quorum", since)
+    for name in ("m1", "m3", "w1"):
+        lab[name].power_on()
+    hooks.wait_for(TEAM, "RESOLVED as m2 sees it, no quorum", since, 120)
+
+
+def test_failed_test_is_repeated(lab, hooks):
+    since = wait_quiet(lab)
+    with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
+        lab.leader().expect_refusal("has got nothing", "alert", "test", "team")
+        assert "alert team gets nothing" in lab.leader().call("doctor", "--site").stdout
+    hooks.wait_for(TEAM, "this is a test", since, 90)
+    wait_for("the end of the problem", lambda: ("alert-failed", "team") not in problems(lab["m1"]))
 
 
 def test_update_that_goes_back(lab, hooks):

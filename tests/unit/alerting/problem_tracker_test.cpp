@@ -45,14 +45,14 @@ struct Site {
       if (other == sender || isolated.contains(other) || isolated.contains(sender)) continue;
       managers[other].merge(managers[sender].history(), now(), false);
       managers[sender].merge(managers[other].history(), now(), true);
+      managers[other].merge(managers[sender].history(), now(), false);
       CHECK(managers[other].hash() == managers[sender].hash());
     }
   }
 
   void run(int64_t length_s, const std::string& problems) {
     for (const int64_t end_s = now_s + length_s; now_s < end_s; now_s += 5) {
-      Observation observation{
-          now(), kStart + seconds(now_s), {}, [&](auto&) { return !has_quorum; }};
+      Observation observation{now(), kStart + seconds(now_s), {}, {}, has_quorum};
       for (const std::string_view word : split_nonempty(problems, ' '))
         observation.problems.push_back(problem(word));
       ProblemTracker& tracker = managers[sender];
@@ -148,6 +148,75 @@ TEST_CASE("without a quorum, nothing ends; two sides of a partition join their r
   CHECK(site.managers[1].history().records.size() == 1);
 }
 
+TEST_CASE(
+    "what a manager has seen while it was cut off is posted only if that manager could post it") {
+  for (const bool has_uplink : {false, true}) {
+    Site site;
+    site.isolated = {1};
+    for (int turn = 0; turn < 40; ++turn) {
+      site.sender = turn % 2 == 0 ? 0 : 1;
+      site.has_quorum = site.sender == 0;
+      site.has_uplink = site.has_quorum || has_uplink;
+      site.run(5, site.has_quorum ? "" : "a");
+    }
+    site.isolated.clear();
+    site.sender = 0;
+    site.has_quorum = site.has_uplink = true;
+    site.run(60, "");
+    CHECK(site.sent() == (has_uplink ? "125 +a; 200 -a" : ""));
+  }
+}
+
+TEST_CASE(
+    "a heartbeat has what lasts: across short gaps and restarts, and with its current level") {
+  Site site;
+  site.settings.receivers[0].heartbeat_interval = minutes(1);
+  const auto levels = [&] {
+    std::string text;
+    for (const ProblemRecord& one : site.managers[0].lasting(site.settings.receivers[0]))
+      text += to_string(one.level);
+    return text;
+  };
+  for (const auto& [length_s, problems, expected] :
+       std::vector<std::tuple<int, const char*, const char*>>{{100, "a?", ""},
+                                                              {150, "a?", "warning"},
+                                                              {200, "a", "error"},
+                                                              {5, "", "error"},
+                                                              {5, "a", "error"},
+                                                              {5, "a?", "warning"},
+                                                              {20, "", ""}}) {
+    site.run(length_s, problems);
+    CHECK(levels() == expected);
+    site.managers[0] = ProblemTracker(static_cast<uint64_t>(site.now_s));
+    site.managers[0].merge(site.managers[1].history(), site.now(), false);
+    site.run(5, problems);
+    CHECK(levels() == expected);
+  }
+  CHECK(site.sent().empty());
+}
+
+TEST_CASE("warnings leave room for an error") {
+  Site site;
+  std::string warnings;
+  for (size_t i = 0; i < wire::kMaxProblemRecords; ++i) warnings += std::to_string(i) + "? ";
+  site.run(200, warnings);
+  site.run(200, "a " + warnings);
+  CHECK(site.messages.back() == "320 +a");
+}
+
+TEST_CASE("two nodes of one name, and two bundles that fail, are two problems each") {
+  ProblemRecord first = problem("a");
+  ProblemRecord second = first;
+  second.node = NodeId();
+  const ProblemRecord bundle{
+      0, RecordLevel::kError, "bundle-failed", "bundle", "b", "sequence 5 has failed", ""};
+  ProblemRecord next = bundle;
+  next.cause = "sequence 6 has failed";
+  ProblemTracker tracker(1);
+  for (int i = 0; i < 2; ++i) tracker.observe({{}, kStart, {first, second, bundle, next}}, {});
+  CHECK(tracker.history().records.size() == 4);
+}
+
 TEST_CASE("a silence holds back problems until it ends, and drops events") {
   Site site;
   site.settings.silenced_at = kStart;
@@ -160,7 +229,8 @@ TEST_CASE("a silence holds back problems until it ends, and drops events") {
                              site.settings, kStart + seconds(site.now_s));
   site.run(5, "b");
   CHECK(site.sent() == "600 +b; 700 -f");
-  CHECK(site.settings.silence_left(kStart + hours(-1)) == Duration{});  // the clock was set back
+  CHECK(site.settings.silence_left(kStart + hours(-1)) == minutes(10));  // after a power cut
+  CHECK(site.settings.silence_left(kStart + hours(-3)) == Duration{});   // the clock was set back
 }
 
 TEST_CASE("the history is bounded, and a flood does not displace what is still to be posted") {
@@ -176,6 +246,7 @@ TEST_CASE("the history is bounded, and a flood does not displace what is still t
   CHECK(largest.records.size() == wire::kMaxProblemRecords);
   for (ProblemRecord& record : largest.records) {
     record.cause.resize(wire::kMaxProblemTextBytes + 3, 'x');
+    record.node = NodeId();
     record.command.resize(wire::kMaxProblemTextBytes / 2 + 3, 'x');
     record.deliveries.resize(wire::kMaxDeliveries, {1'000, wire::DeliveryState::kFinished});
   }
