@@ -12,6 +12,7 @@
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
+#   system       that Pi is one of three managers, takes a system with another kernel, and undoes three broken ones
 #   slots        U-Boot and the initramfs choose a slot of the card, and fall back; the overlays apply (both processors)
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail
@@ -62,7 +63,7 @@ case $test in
       export "ES_SYSTEM_$(preset_of "$architecture")=$system"
     done
     ;;
-  pi)
+  pi | system)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
     [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2
     ./dev setup openssh-client >&2
