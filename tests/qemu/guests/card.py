@@ -125,7 +125,8 @@ class Card:
             # QEMU reports no clock for the first controller of the card, and this U-Boot divides by it. The other one works.
             for node, status in (("mmc@7e202000", "disabled"), ("mmc@7e300000", "okay")):
                 subprocess.run(["fdtput", "--type", "s", tree, f"/soc/{node}", "status", status], check=True)
-        # One thread for the four processors leaves the rest of this machine to other tests.
+        # One thread leaves the rest of this machine to other tests. On it, one processor is faster than four, with which
+        # the kernel for armhf also never ends its boot (QEMU 7.2).
         return [model.qemu, "-M", model.machine, "-accel", "tcg,thread=single", "-kernel", kernel,
-                "-initrd", self.extract(settings["initramfs"][-1].split()[0]), "-dtb", tree, "-append", options,
+                "-initrd", self.extract(settings["initramfs"][-1].split()[0]), "-dtb", tree, "-append", f"{options} nr_cpus=1",
                 "-drive", f"file={self.path},if=sd,format=raw,cache=unsafe"]
