@@ -63,11 +63,15 @@ Status SystemSlots::stage(const BundleFile& bundle, const Part& system, uint64_t
   return save();
 }
 
+Status SystemSlots::check_previous() const {
+  if (record_.has_previous) return {};
+  return not_found(
+      "a later upgrade has overwritten its previous system; upgrade to a corrected one instead");
+}
+
 Status SystemSlots::stage_previous(uint64_t order) {
   ES_CHECK(check_no_trial());
-  if (!record_.has_previous)
-    return not_found(
-        "a later upgrade has overwritten its previous system; upgrade to a corrected one instead");
+  ES_CHECK(check_previous());
   record_.change = SystemChange{card_.idle_slot(), order, {}, {}, {}, {}, {}};
   return save();
 }

@@ -18,11 +18,13 @@ struct NetworkReach {
   bool has_address = false;
   bool has_peer = false;
   bool has_leader = false;
+  bool has_ssh = false;  // without it, nobody could ask for a rollback
 
   static constexpr auto fields() {
     using N = NetworkReach;
     return field_list(field(1, "Link", &N::has_link), field(2, "Address", &N::has_address),
-                      field(3, "Peer", &N::has_peer), field(4, "Leader", &N::has_leader));
+                      field(3, "Peer", &N::has_peer), field(4, "Leader", &N::has_leader),
+                      field(5, "SSH", &N::has_ssh));
   }
 };
 
@@ -69,6 +71,9 @@ class SystemSlots {
   const SystemRecord& record() const { return record_; }
   // True if the running system is from the bundle with this digest.
   bool runs_system_of(const std::string& bundle) const;
+
+  // Errors: kNotFound if the other slot no longer has the system from before the last change.
+  Status check_previous() const;
 
   // Both begin a change, in place of one that has not come to its trial. Pre: the caller holds
   // lock_installation(). Errors: kUnavailable during a trial; those of BootCard::write_idle_slot().

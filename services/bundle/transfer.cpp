@@ -1,11 +1,13 @@
 #include "services/bundle/transfer.h"
 
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
@@ -92,6 +94,17 @@ Result<std::string> Transfer::receive_header() const {
   return read_lines(kHeaderLines, kMaxHeaderBytes);
 }
 
+Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes) {
+  constexpr uint64_t kReserveBytes = 64 << 20;
+  struct statvfs disk{};
+  if (statvfs(directory.c_str(), &disk) != 0) return os::os_error("cannot examine " + directory);
+  const uint64_t free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
+  if (free_bytes >= size_bytes + kReserveBytes) return {};
+  return Error{Errc::kIo, "the download needs " + human_size(size_bytes + kReserveBytes) + " in " +
+                              directory + ", but only " + human_size(free_bytes) +
+                              " are free; see `edgeswarm system df`"};
+}
+
 Status Transfer::write_copy(const Header& header, const std::string& text, const std::string& path,
                             const std::vector<const Part*>* only) const {
   const std::vector<Part>& parts = header.manifest.parts;
@@ -99,10 +112,16 @@ Status Transfer::write_copy(const Header& header, const std::string& text, const
     return only == nullptr || std::ranges::count(*only, &parts[index]) > 0;
   };
   std::string request(kMore);
-  for (size_t index = 0; only != nullptr && index < parts.size(); ++index) {
-    if (is_sent(index)) request += " " + std::to_string(index);
+  uint64_t size_bytes = 0;
+  for (size_t index = 0; index < parts.size(); ++index) {
+    if (!is_sent(index)) continue;
+    size_bytes += parts[index].size_bytes;
+    if (only != nullptr) request += " " + std::to_string(index);
   }
   ES_CHECK(os::remove_file(path));
+  // A program is small, and may be what repairs a full disk.
+  if (header.manifest.has(PartKind::kSystem))
+    ES_CHECK(check_space_for_bundle(path.substr(0, path.rfind('/')), size_bytes));
   ES_TRY(const os::FileHandle file, os::create_file(path, text, 0600));
   ES_CHECK(write(request + "\n"));
   os::WritePacer pacer;

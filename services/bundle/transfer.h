@@ -12,6 +12,10 @@
 
 namespace es::bundle {
 
+// Checks that `directory` can take a bundle of this size, and still leave room for the store and the
+// tasks. Errors: kIo.
+Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes);
+
 class Transfer {
  public:
   // Both outlive this object.

@@ -100,6 +100,7 @@ struct NodeOverview {
   NodeId id;
   std::string name;
   std::string version;  // of edgeswarm
+  std::string system;   // the version of the card image's system; empty if it cannot be updated
   BoardDescription board;
   std::vector<std::string> refused_ports;  // published, but used by another program
   bool has_memory_controller = true;
@@ -135,7 +136,8 @@ struct NodeOverview {
         field(15, "Message", &N::message), field(16, "DataPath", &N::data_path),
         field(17, "Allocatable", &N::allocatable), field(18, "Reserved", &N::reserved),
         field(19, "Tasks", &N::tasks), field(20, "Running", &N::running),
-        field(21, "Readings", &N::readings), field(22, "CPUUsed", &N::cpu_used));
+        field(21, "Readings", &N::readings), field(22, "CPUUsed", &N::cpu_used),
+        field(23, "System", &N::system));
   }
 };
 

@@ -141,6 +141,24 @@ void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
               "edgeswarm node ls");
 }
 
+// A board catches up only with the last bundle, which may have no system.
+void check_systems(const Overview& overview, std::vector<Problem>& all) {
+  if (overview.upgrade && (overview.upgrade->state != UpgradeState::kCompleted ||
+                           !overview.upgrade->pending_reboots.empty()))
+    return;
+  const auto date_of = [](const NodeOverview& node) {
+    return leading_number<uint64_t>(node.system);
+  };
+  const auto newest = std::ranges::max_element(overview.nodes, {}, date_of);
+  for (const NodeOverview& node : overview.nodes) {
+    if (node.system.empty() || date_of(node) == date_of(*newest)) continue;
+    Findings(all, "node", node.name, node.id)
+        .warn("system-outdated",
+              "its system " + node.system + " is older than that of " + newest->name,
+              "edgeswarm upgrade FILE, with a bundle that has the newer system");
+  }
+}
+
 void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const std::string what = "the backup to " + backup.directory + " on " + backup.node;
@@ -474,6 +492,7 @@ void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
+  check_systems(overview, all);
   if (overview.backup) check_backup(*overview.backup, all);
   for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);

@@ -29,6 +29,7 @@ schema::NodeOverview node_overview(NodeId id, const NodeDescription& description
   out.id = id;
   out.name = description.hostname;
   out.version = description.engine_version;
+  if (description.system.card_layout != 0) out.system = description.system.version;
   out.board = description.board;
   out.refused_ports = description.refused_ports;
   out.has_memory_controller = description.memory_controller;

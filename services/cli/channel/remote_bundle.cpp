@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +13,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/write_pacer.h"
+#include "services/bundle/transfer.h"
 #include "services/cli/format/human.h"
 
 namespace es::cli::channel {
@@ -22,8 +22,6 @@ namespace {
 
 using es::bundle::BundleFile, es::bundle::Header, es::bundle::kMaxHeaderBytes;
 
-// A download leaves this much free, so that the store and the tasks can still write.
-constexpr uint64_t kDiskReserveBytes = 64 << 20;
 // Of one download, as long as each brings new bytes. The next run goes on from there.
 constexpr int kMaxDownloadAttempts = 10;
 
@@ -134,14 +132,7 @@ Status RemoteBundle::check_space() const {
   if (stored == 0) discard();
   const std::string directory = parent_directory(path_);
   ES_CHECK(os::make_directories(directory, 0700));
-  struct statvfs disk{};
-  if (statvfs(directory.c_str(), &disk) != 0) return os::os_error("cannot examine " + directory);
-  const uint64_t free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-  const uint64_t needed_bytes = total_bytes() - stored + kDiskReserveBytes;
-  if (free_bytes >= needed_bytes) return {};
-  return Error{Errc::kIo, "the download needs " + human_size(needed_bytes) + " in " + directory +
-                              ", but only " + human_size(free_bytes) +
-                              " are free; see `edgeswarm system df`"};
+  return es::bundle::check_space_for_bundle(directory, total_bytes() - stored);
 }
 
 // If the server ignores the range, the bytes that are stored already are skipped, not written again.

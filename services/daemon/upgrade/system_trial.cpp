@@ -3,10 +3,13 @@
 #include <sys/wait.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/node/leader/write_limit.h"
 #include "core/orchestrator/upgrade.h"
+#include "platform/linux/dataplane/reserved_ports.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
 #include "services/bundle/program_files.h"
@@ -33,7 +36,17 @@ const char* lost_reach(const bundle::NetworkReach& before, const bundle::Network
   if (before.has_link && !now.has_link) return "network link";
   if (before.has_address && !now.has_address) return "address";
   if (before.has_peer && !now.has_peer) return "contact with another node";
+  if (before.has_ssh && !now.has_ssh) return "SSH server";
   return before.has_leader && !now.has_leader ? "leader" : nullptr;
+}
+
+bool has_ssh_server() {
+  return std::ranges::any_of(std::array{"/proc/net/tcp", "/proc/net/tcp6"}, [](const char* path) {
+    // A table begins with the sockets that listen.
+    const std::string table = os::read_small_file(path, 64 << 10).value_or("");
+    return dataplane::availability_in(table, {PortProtocol::kTcp, 22}) ==
+           dataplane::Availability::kTaken;
+  });
 }
 
 // Through systemd, so that edgeswarm-shutdown.service stops the tasks in order. The shutdown may
@@ -106,7 +119,7 @@ bundle::NetworkReach SystemTrial::reach() const {
   return {has_link(member == nullptr ? "" : member->node().membership().address.ip, {}),
           !other_addresses({}).empty(),
           member != nullptr && member->node().gossip().live_members() > 1,
-          ports_.member.has_leader()};
+          ports_.member.has_leader(), has_ssh_server()};
 }
 
 bool SystemTrial::is_staged() const {
@@ -119,8 +132,12 @@ Status SystemTrial::check_reboot() const {
   const state::Tables* const tables = ports_.member.tables();
   if (tables == nullptr || !ports_.member.has_leader()) return {};
   state::Liveness liveness;
-  for (const auto& [id, one] : tables->rows<Node>()) liveness.set(id, ports_.member.liveness(id));
   const auto self = tables->node(ports_.member.get()->node().membership().node);
+  // Another manager with a system on trial is about to reboot, or may do so at any time.
+  for (const auto& [id, one] : tables->rows<Node>())
+    liveness.set(id, self && id != self->id && one->description.upgrade.is_rebooting
+                         ? NodeState::kDown
+                         : ports_.member.liveness(id));
   if (!self || orchestrator::may_restart(state::Draft(*tables), liveness, *self)) return {};
   return Error{Errc::kPrecondition,
                "the cluster would lose its quorum while this manager reboots; start or replace the "

@@ -161,6 +161,7 @@ Result<Staged> UpgradeReceiver::roll_back() {
   const bool has_system = slots && slots->runs_system_of(order.bundle);
   if (has_system && node.has_autolock)
     return Error{Errc::kPrecondition, bundle::kAutolockForbidsReboot};
+  if (has_system) ES_CHECK(slots->check_previous());
   ES_TRY(const bool has_program, files.stage_previous(order.bundle, installed, order.id));
   if (!has_system) return has_program ? Staged::kProgram : Staged::kNothing;
   ES_CHECK(has_program ? files.mark_partial() : slots->stage_previous(order.id));

@@ -117,6 +117,14 @@ def test_power_cuts_in_both_attempts(lab):
     assert "lost power twice" in error and version == before
 
 
+def test_system_without_ssh(lab):
+    board = lab["m1"]
+    board.machine.start("busybox", "nc", "-ll", "-p", "22", "-e", "true", output=subprocess.DEVNULL)  # it ends with the reboot
+    before = begin(lab)
+    error, version = outcome(lab)
+    assert "had no SSH server" in error and version == before
+
+
 def test_reboot_is_refused(lab):
     board = lab["m1"]
     script = board.systemctl.read_text()

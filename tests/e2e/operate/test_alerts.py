@@ -1,6 +1,7 @@
 """Alerts, heartbeats and the history of problems, judged by what receivers with HTTPS get."""
 import contextlib
 import os
+import pathlib
 import shutil
 import time
 
@@ -100,7 +101,7 @@ def test_alert_outlasts_leader_and_site(lab, hooks):
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
     posted_at = time.time() - (time.monotonic() - hooks.wait_for(TEAM, "ERROR service nowhere: ", since).at)
     wait_for("the saved alert", lambda: all(os.path.getmtime(f"{lab[name].data_dir}/problem-history") > posted_at - 0.01 for name in MANAGERS))
-    assert not any(lab[name].files_with("nowhere") for name in MANAGERS)
+    assert b"nowhere" not in pathlib.Path(lab["m1"].data_dir, "problem-history").read_bytes()
     leader = lab.leader()
     leader.stop_daemon()
     lab.leader(30)

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 
 from lib.lab import ROOT
 
@@ -59,7 +60,8 @@ def squash(directory, output):
 def pack(architecture, debian, root, output):
     """`root`: a directory."""
     with tempfile.TemporaryDirectory(dir=os.path.dirname(output)) as directory:
-        run(f"{ROOT}/toolchains/image/build-system", architecture, debian, squash(root, f"{directory}/root"), output)
+        run(f"{ROOT}/toolchains/image/build-system", architecture, debian, squash(root, f"{directory}/root"), output,
+            env={**os.environ, "SOURCE_DATE_EPOCH": str(int(time.time()))})  # so that it is not older than the flashed one
     return output
 
 
