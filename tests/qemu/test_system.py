@@ -17,7 +17,7 @@ from lib.waiting import wait_for
 SERVER = "nc -ll -p 80 -e uname -r"
 WRITER = "sleep 1000d"
 STARTS = "/var/lib/edgeswarm/volumes/*/*/starts"
-UPDATE_S = 240  # before the scale: an emulated board receives, verifies, writes and reads 190 MB
+UPDATE_S = 240  # before the scale: an emulated board receives, verifies, writes and reads some 60 MB
 
 
 @pytest.fixture(scope="module")
@@ -42,6 +42,7 @@ def lab(lab):
     pi.sh("echo 'disk /media/usb tmpfs nofail,x-mount.mkdir 0 0' >/etc/fstab")
     wait_serving(lab)
     lab.identity = identity_of(pi)
+    lab.modules = pi.sh("cut -d' ' -f1 /proc/modules").split()
     return lab
 
 
@@ -113,7 +114,7 @@ def test_another_kernel(lab):
     debian = systems.older_debian()
     if debian is None:
         pytest.skip("Debian's mirror has only one kernel")
-    system = systems.with_kernel(lab.files / "other", debian)
+    system = systems.with_kernel(lab.files / "other", lab.modules, debian)
     with expect_answers(lab):
         upgrade_to(lab, system)
         assert outcome(lab) == ("", systems.release_of(debian))
@@ -135,7 +136,7 @@ def test_root_without_init(lab):
 def test_no_network(lab):
     before = lab["pi"].sh("uname -r")
     with expect_answers(lab):
-        upgrade_to(lab, systems.without_network(lab.files / "offline"))
+        upgrade_to(lab, systems.without_network(lab.files / "offline", lab.modules))
         fail_attempts(lab["pi"], 1)
         error, release = outcome(lab)
     assert "the new system had no network link" in error and release == before
@@ -145,7 +146,7 @@ def test_daemon_crashes(lab):
     """The guard of the initramfs ends each attempt, here after 2 minutes."""
     before, pi = lab["pi"].sh("uname -r"), lab["pi"]
     with expect_answers(lab):
-        upgrade_to(lab, systems.with_crashing_daemon(lab.files / "crashes"))
+        upgrade_to(lab, systems.with_crashing_daemon(lab.files / "crashes", lab.modules))
         pi.card.write_boot_file("cmdline.txt", pi.card.read_boot_file("cmdline.txt").strip() + b" trial_timeout=120")
         fail_attempts(pi, 2)
         error, release = outcome(lab)

@@ -144,7 +144,7 @@ def test_failed_test_is_repeated(lab, hooks):
     since = wait_quiet(lab)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab.leader().expect_refusal("has got nothing", "alert", "test", "team")
-        assert "alert team gets nothing" in lab.leader().call("doctor", "--site").stdout
+        assert "alert team gets nothing" in lab.leader().on_board("doctor", "--site").stdout
     hooks.wait_for(TEAM, "this is a test", since, 90)
     wait_for("the end of the problem", lambda: ("alert-failed", "team") not in problems(lab["m1"]))
 

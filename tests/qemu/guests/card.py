@@ -117,6 +117,8 @@ class Card:
         for name in settings["dtoverlay"]:
             subprocess.run(["fdtoverlay", "-i", tree, "-o", tree, self.extract(f"overlays/{name}.dtbo")], check=True)
         kernel = self.extract(settings["kernel"][-1])
+        if model.machine == "raspi2b":  # on one thread of QEMU 7.2, this kernel never ends its boot with four
+            options += " nr_cpus=1"
         if "u-boot" in settings["kernel"][-1] and model.machine == "raspi2b":
             # It runs only at the firmware's address, which QEMU takes from this header.
             subprocess.run(["mkimage", "-A", "arm", "-C", "none", "-a", "8000", "-d", kernel, f"{kernel}.img"], check=True,
@@ -125,8 +127,7 @@ class Card:
             # QEMU reports no clock for the first controller of the card, and this U-Boot divides by it. The other one works.
             for node, status in (("mmc@7e202000", "disabled"), ("mmc@7e300000", "okay")):
                 subprocess.run(["fdtput", "--type", "s", tree, f"/soc/{node}", "status", status], check=True)
-        # One thread leaves the rest of this machine to other tests. On it, one processor is faster than four, with which
-        # the kernel for armhf also never ends its boot (QEMU 7.2).
+        # One thread for the four processors leaves the rest of this machine to other tests.
         return [model.qemu, "-M", model.machine, "-accel", "tcg,thread=single", "-kernel", kernel,
-                "-initrd", self.extract(settings["initramfs"][-1].split()[0]), "-dtb", tree, "-append", f"{options} nr_cpus=1",
+                "-initrd", self.extract(settings["initramfs"][-1].split()[0]), "-dtb", tree, "-append", options,
                 "-drive", f"file={self.path},if=sd,format=raw,cache=unsafe"]

@@ -18,6 +18,7 @@ class Guest(Board):
     """It has the command line and the log of a Board, but this machine sees neither its processes
     nor its socket. A subclass describes the hardware in `qemu_command`."""
     can_reboot = False  # otherwise a reboot ends QEMU
+    loader_end = ""  # what a boot loader prints last on the line of the shell
 
     def __init__(self, lab, name):
         super().__init__(lab, name, len(lab.boards) + 1)
@@ -45,7 +46,7 @@ class Guest(Board):
         return self
 
     def wait_booted(self):
-        self._shell.wait_for_prompt()
+        self._shell.wait_for_prompt(self.loader_end)
         self.wait_for_api()
 
     def wait_for_api(self):

@@ -27,6 +27,8 @@ ADDED_OPTIONS = (
 class RaspberryPi(Guest):
     """QEMU ends when the board reboots, unless `can_reboot` is set. Then call wait_booted() for each boot that reaches systemd.
     The firmware's part is done only by power_on()."""
+    loader_end = "Starting kernel"
+
     def __init__(self, lab, name):
         super().__init__(lab, name)
         self.card = Card(f"{ROOT}/build/images/edgeswarm-arm64.img", os.path.join(self.directory, "card"))

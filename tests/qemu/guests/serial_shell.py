@@ -22,10 +22,12 @@ class SerialShell:
         self._number = 0
         wait_for(f"the serial line of {name}", lambda: self._socket.connect_ex(path) == 0)
 
-    def wait_for_prompt(self):
+    def wait_for_prompt(self, after=""):
+        """`after`: the last words of a boot loader, whose output has text that looks like a prompt."""
         deadline = time.monotonic() + 120 * TIMEOUT_SCALE
-        while self._read_until("# ", deadline).endswith("#"):  # U-Boot begins lines with "## "
-            pass
+        if after:
+            self._read_until(after, deadline)
+        self._read_until("# ", deadline)
         self._socket.sendall(f"printf '@%s.' ready; {AGENT}\n".encode())
         self._read_until("@ready.", time.monotonic() + 60 * TIMEOUT_SCALE)
         self.run("true")  # its output has the remains of the prompt

@@ -53,7 +53,7 @@ def u_boot_image(architecture, kind, name, content):
 
 
 def squash(directory, output):
-    run("mksquashfs", directory, output, "-noappend", "-all-root", "-no-xattrs", "-comp", "lz4", "-quiet", "-no-progress")
+    run("mksquashfs", directory, output, "-noappend", "-all-root", "-no-xattrs", "-comp", "zstd", "-Xcompression-level", "9", "-quiet", "-no-progress")
     return output
 
 
@@ -80,31 +80,36 @@ def with_files(system, output, files):
     return output
 
 
-def with_root(output, change, debian=None):
-    """The flashed system, after `change` has edited the directory of its root. `debian` has the kernel."""
+def with_root(output, modules, change, debian=None):
+    """The flashed system, after `change` has edited the directory of its root. `debian` has the kernel. The emulated link
+    carries only 10 MB a minute, so the system has no firmware, and only the `modules` with these names."""
     with tempfile.TemporaryDirectory(dir=os.path.dirname(output)) as directory:
         root = pathlib.Path(directory, "root")
         run("debugfs", "-R", f"dump root.squashfs {directory}/squashfs", FLASHED, stderr=subprocess.DEVNULL)
         run("unsquashfs", "-quiet", "-no-progress", "-dest", root, f"{directory}/squashfs")
         change(root)
+        shutil.rmtree(root / "usr/lib/firmware")
+        for path in root.glob("usr/lib/modules/**/*.ko*"):
+            if path.name.partition(".")[0].replace("-", "_") not in modules:
+                path.unlink()
         return pack("arm64", debian or debian_of("arm64"), root, output)
 
 
-def with_kernel(output, debian):
+def with_kernel(output, modules, debian):
     """`debian`: from older_debian()."""
     def replace_modules(root):
         shutil.rmtree(root / "usr/lib/modules")
         shutil.copytree(f"{debian}/lib/modules", root / "usr/lib/modules", symlinks=True)
-    return with_root(output, replace_modules, debian)
+    return with_root(output, modules, replace_modules, debian)
 
 
-def with_crashing_daemon(output):
-    return with_root(output, lambda root: (root / "etc/systemd/system/edgeswarm.service.d/zz-crash.conf").write_text(
+def with_crashing_daemon(output, modules):
+    return with_root(output, modules, lambda root: (root / "etc/systemd/system/edgeswarm.service.d/zz-crash.conf").write_text(
         "[Service]\nExecStart=\nExecStart=/usr/bin/false\n"))
 
 
-def without_network(output):
-    return with_root(output, lambda root: (root / "etc/modprobe.d/broken.conf").write_text("install usbnet /usr/bin/false\n"))
+def without_network(output, modules):
+    return with_root(output, modules, lambda root: (root / "etc/modprobe.d/broken.conf").write_text("install usbnet /usr/bin/false\n"))
 
 
 def with_panic(output, system=FLASHED, architecture="arm64"):
