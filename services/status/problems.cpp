@@ -4,6 +4,7 @@
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
+#include "core/model/upgrade.h"
 #include "platform/linux/board/health_conditions.h"
 #include "services/status/clocks.h"
 
@@ -193,6 +194,11 @@ bool check_liveness(const NodeOverview& node, const Findings& found) {
   if (node.state == NodeCondition::kDown && node.availability == NodeAvailability::kDrain) {
     found.warn("node-down", "drained, and down" + detail,
                "if it is gone for good: edgeswarm node rm {}");
+  } else if (node.state == NodeCondition::kDown && node.is_rebooting) {
+    found.error("node-down",
+                "down, to try a new system; leave its power on for up to " +
+                    age_text(kMaxSystemTrialTime) + ", and do not release its volumes",
+                "edgeswarm status --watch");
   } else if (node.state == NodeCondition::kDown) {
     found.error("node-down", "down" + (detail.empty() ? "; check its power and network" : detail),
                 detail.empty() ? "on {}, if it runs: journalctl -u edgeswarm" : kDoctor);
