@@ -48,8 +48,7 @@ def lab(lab):
     dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
     lab.lan.machine.start("busybox", "udhcpd", "-f", dhcp, output=subprocess.DEVNULL)
     lab.lan.unplug(pi.port)
-    pi.power_on(wait=False)
-    wait_for("the reboot that applies the overlays", lambda: not pi.is_running, 120, interval=1)
+    pi.run_until_reboot()  # which applies the overlays
     pi.power_on()
     return lab
 

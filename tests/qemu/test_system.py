@@ -91,8 +91,7 @@ def upgrade_to(lab, system):
 
 def fail_attempts(pi, count):
     for _ in range(count):
-        pi.power_on(wait=False)
-        wait_for("the end of the attempt", lambda: not pi.is_running, 120, interval=1)
+        pi.run_until_reboot()
 
 
 def outcome(lab):

@@ -38,6 +38,12 @@ class RaspberryPi(Guest):
         return [*self.card.qemu_command(MODELS["arm64"], " ".join([*options, *ADDED_OPTIONS])),
                 "-serial", "stdio", "-serial", "chardev:shell", "-device", json.dumps(self._network_device())]
 
+    def run_until_reboot(self):
+        """Switches the board on, and returns when it has rebooted by itself, which leaves it off."""
+        self.power_on(wait=False)
+        self._shell.wait_for_end(120)
+        wait_for("the end of QEMU", lambda: not self.is_running)
+
     def card_description(self):
         """What the running system tells the daemon."""
         return dict(line.split("=", 1) for line in self.sh("cat /run/edgeswarm-card").splitlines())

@@ -41,6 +41,14 @@ class SerialShell:
         output, errors, status = (self._read_until(f"@{self._number}.", deadline) for _ in range(3))
         return subprocess.CompletedProcess(script, int(status), output, errors)
 
+    def wait_for_end(self, timeout):
+        """Discards all until QEMU ends. A guest whose output nobody reads would block."""
+        deadline = time.monotonic() + timeout * TIMEOUT_SCALE
+        while True:
+            self._socket.settimeout(max(deadline - time.monotonic(), 0.001))
+            if not self._socket.recv(65536):
+                return
+
     def close(self):
         self._socket.close()
 
