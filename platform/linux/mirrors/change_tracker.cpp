@@ -124,6 +124,8 @@ Status ChangeTracker::open_monitor(int file) {
 std::optional<ChangeTracker::Changes> ChangeTracker::examine(int file, uint64_t size,
                                                              const Entry& entry) {
   if (size < kMinTrackedFileBytes) return std::nullopt;
+  // A new monitor would take all that is still in memory for a change, and have it read twice more.
+  if (!monitor_) static_cast<void>(write_back_for_mappings(file).ok());
   const Status monitored = open_monitor(file);
   const Status written = write_back_for_mappings(file);
   Result<std::vector<Mapping>> mappings =
