@@ -119,6 +119,18 @@ TEST_CASE("tracked passes miss no kind of write") { compare_passes(30); }
 
 TEST_CASE("slow: a thousand tracked passes miss no kind of write") { compare_passes(1'000); }
 
+TEST_CASE("a file that was still in memory at the first copy is not read again") {
+  MirroredTree tree;
+  Prng random(1);
+  write_at(tree.source + "/table", 0, noise(random, kTableBytes));
+  tree.settling_delay = {};
+  REQUIRE(tree.pass() == "ok");
+  if (!tree.sent.full_read_reason.empty()) return;  // TrackedTree reports it
+  const uint64_t before = bytes_read_by_this_thread();
+  REQUIRE(tree.pass() == "ok");
+  CHECK(bytes_read_by_this_thread() - before < kTableBytes / 10);
+}
+
 TEST_CASE("a pass reads what was written, also after a failed one, and no reserved space") {
   TrackedTree tree;
   if (!tree.is_tracked()) return;
