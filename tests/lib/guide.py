@@ -1,7 +1,8 @@
 """Runs the commands of a page of docs/guide on the boards of a lab, as its reader would.
 
 A block marked `console` has commands after a prompt, such as `pi-1$ `. The lines below a command are a part of its output; a
-command must fail if they begin with "edgeswarm: " or a number of problems, or have a WRONG of `doctor`, and otherwise succeed. A block marked `yaml` whose
+command must fail if they begin with "edgeswarm: " or a number of problems, or have a WRONG of `doctor`, and otherwise succeed.
+A block marked `yaml` whose
 first line is a comment with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command
 has printed. /media/usb is one directory on all machines.
 """

@@ -96,11 +96,13 @@ class SlotBoard(Board):
         shipped = self.home / "root/edgeswarm"
         shipped.unlink(missing_ok=True)
         os.link(system["program"] or self.lab.binary, shipped)
-        self.machine.run("sh", "-ec", f"mount --bind {self.home}/local /usr/local/bin; mount --bind -o ro {shipped.parent} {shipped.parent}")
+        self.machine.run("sh", "-ec",
+                         f"mount --bind {self.home}/local /usr/local/bin; mount --bind -o ro {shipped.parent} {shipped.parent}")
         self.binary = "/usr/local/bin/edgeswarm" if (self.home / "local/edgeswarm").exists() else str(shipped)
         self.card_file.parent.mkdir(exist_ok=True)
         self.card_file.write_text(f"device={self.home}/card\nslot2={self.home}/slot2\nslot3={self.home}/slot3\nslot={self.slot}\n"
-                                  f"trial={is_trial:d}\nversion={system['version']}\ncard-layout=1\nloader={self.loader}\nprogram={shipped}\n")
+                                  f"trial={is_trial:d}\nversion={system['version']}\ncard-layout=1\n"
+                                  f"loader={self.loader}\nprogram={shipped}\n")
         self.start_daemon()
         return self
 

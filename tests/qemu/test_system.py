@@ -51,7 +51,8 @@ def reachable_managers(lab):
 
 
 def identity_of(pi):
-    return pi.sh("cat /etc/machine-id; sha256sum /data/ssh_host_ed25519_key /etc/edgeswarm.conf; edgeswarm info --format '{{.Swarm.NodeID}}'")
+    return pi.sh("cat /etc/machine-id; sha256sum /data/ssh_host_ed25519_key /etc/edgeswarm.conf; "
+                 "edgeswarm info --format '{{.Swarm.NodeID}}'")
 
 
 def wait_serving(lab):

@@ -121,7 +121,8 @@ def service(version, works=True, **more):
 def cards(lab):
     """Changes with each commit, and each write to a manager's data directory outside the store."""
     return [({path: path.stat().st_mtime_ns for pattern in ("*", "*/*") for path in pathlib.Path(board.data_dir).glob(pattern)
-              if path.parent.name != "store"}, board.metric("edgeswarm_raft_commit_index")) for board in map(lab.boards.get, ("m1", "m2", "m3"))]
+              if path.parent.name != "store"}, board.metric("edgeswarm_raft_commit_index"))
+            for board in map(lab.boards.get, ("m1", "m2", "m3"))]
 
 
 def quiet_cards(lab):
@@ -349,7 +350,8 @@ def test_data_stays(lab, channel):
 
 def test_again(lab, channel):
     """The site lacks a secret."""
-    stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])}, "secrets": {"key": {"external": True}}}))
+    stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])},
+                                                 "secrets": {"key": {"external": True}}}))
     channel.publish(channel.create("-s", f"{channel.name}={stack}"))
     expect(channel.tick(), 1, "has no release to go back to")
     assert "secret create" in channel.problems()["bundle-failed"]

@@ -297,7 +297,7 @@ def test_one_board(lab, laptop):
     wait_serving(laptop, ["f1"])
     board.wait_until_used()
     assert ("site-pending", "default") not in problems(board)
-    authority =  laptop.sh("edgeswarm swarm ca")
+    authority = laptop.sh("edgeswarm swarm ca")
     board.es("leave", "--force")
     board.es("init")
     assert board.es("swarm", "ca") != authority

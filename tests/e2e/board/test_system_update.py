@@ -38,7 +38,8 @@ def status_of(manager):
 
 
 def received_bytes(board):
-    return int(next(line for line in pathlib.Path(f"/proc/{board.machine.pid}/net/dev").read_text().splitlines() if "eth0" in line).split()[1])
+    lines = pathlib.Path(f"/proc/{board.machine.pid}/net/dev").read_text().splitlines()
+    return int(next(line for line in lines if "eth0" in line).split()[1])
 
 
 def test_update_and_rollback(lab):
@@ -92,7 +93,8 @@ def test_quorum_and_catching_up(lab):
     bundle = systems.system_bundle(systems.system(platform="linux/arm/v7", size=foreign_bytes), systems.system())
     worker.shut_down()
     leader.es("upgrade", "--detach", bundle)
-    name = wait_for("a written slot", lambda: next((one["Name"] for one in upgrade_state(leader)["Nodes"] if one["Step"] == "reboot"), None), 60)
+    name = wait_for("a written slot",
+                    lambda: next((one["Name"] for one in upgrade_state(leader)["Nodes"] if one["Step"] == "reboot"), None), 60)
     (other,) = (lab[one] for one in MANAGERS if one not in (name, leader.name))
     other.shut_down()
     wait_for("the reboot to be put off", lambda: "waiting to reboot" in lab[name].log_tail(20), 30)

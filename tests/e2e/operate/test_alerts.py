@@ -53,7 +53,8 @@ def test_bad_input(lab, hooks):
 
 def test_add_and_test(lab, hooks):
     """The URL and the headers reach the receiver, and nobody else."""
-    lab["m2"].es("alert", "add", "team", "--site", "farm", "--after", f"{DELAY_S}s", "--url", "@" + lab.write("url", hooks.url + TEAM + "\n"),
+    lab["m2"].es("alert", "add", "team", "--site", "farm", "--after", f"{DELAY_S}s",
+                 "--url", "@" + lab.write("url", hooks.url + TEAM + "\n"),
                  "--header", f"Authorization: Bearer {TOKEN}")
     lab["m3"].es("alert", "test")
     request = hooks.wait_for(TEAM, "this is a test")
@@ -100,7 +101,8 @@ def test_alert_outlasts_leader_and_site(lab, hooks):
     since = wait_quiet(lab)
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
     posted_at = time.time() - (time.monotonic() - hooks.wait_for(TEAM, "ERROR service nowhere: ", since).at)
-    wait_for("the saved alert", lambda: all(os.path.getmtime(f"{lab[name].data_dir}/problem-history") > posted_at - 0.01 for name in MANAGERS))
+    wait_for("the saved alert",
+             lambda: all(os.path.getmtime(f"{lab[name].data_dir}/problem-history") > posted_at - 0.01 for name in MANAGERS))
     assert b"nowhere" not in pathlib.Path(lab["m1"].data_dir, "problem-history").read_bytes()
     leader = lab.leader()
     leader.stop_daemon()

@@ -56,7 +56,8 @@ def test_page(lab, reader, hooks):
 
 def test_promises(lab, reader, hooks):
     """The backup has the volume, and the default time holds for the message about a dead board."""
-    listed = lab["pi-2"].machine.run("sh", "-c", f"{lab.binary} backup inspect -k {lab.write('key', PASSPHRASE)} {reader.home('usb')}/*.backup")
+    listed = lab["pi-2"].machine.run("sh", "-c",
+                                     f"{lab.binary} backup inspect -k {lab.write('key', PASSPHRASE)} {reader.home('usb')}/*.backup")
     assert "demo_data" in listed.stdout and not problems(lab["pi-1"])
     assert "demo_web: busybox" in hooks.wait_for("/ping/abc", "no problems").body
     cut_at = time.monotonic()

@@ -53,7 +53,8 @@ def u_boot_image(architecture, kind, name, content):
 
 
 def squash(directory, output):
-    run("mksquashfs", directory, output, "-noappend", "-all-root", "-no-xattrs", "-comp", "zstd", "-Xcompression-level", "9", "-quiet", "-no-progress")
+    run("mksquashfs", directory, output, "-noappend", "-all-root", "-no-xattrs", "-comp", "zstd", "-Xcompression-level", "9",
+        "-quiet", "-no-progress")
     return output
 
 
