@@ -12,8 +12,9 @@ namespace es::daemon {
 
 namespace {
 
-// With receivers, and while something changes. An alert is at most this much and kPollTimeout late.
-constexpr Duration kShortPollInterval = seconds(5);
+constexpr Duration kShortPollInterval = seconds(5);  // while something changes
+// With receivers. An alert is at most this much and kPollTimeout late.
+constexpr Duration kAlertPollInterval = seconds(12);
 constexpr Duration kIdlePollInterval = minutes(1);
 constexpr Duration kPollTimeout = milliseconds(1'400);  // as for `status`
 constexpr Duration kMinLeaderlessTime = seconds(3);     // above that of an election
@@ -146,8 +147,8 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
   current->replica.publish();
   poll_at(tracker.next_deadline(cluster->alerts, asked_at));
   poll_at(current->sender.send_due(cluster->alerts, status::versions_text(overview)));
-  if (!cluster->alerts.receivers.empty() || tracker.is_changing())
-    poll_at(asked_at + kShortPollInterval);
+  if (!cluster->alerts.receivers.empty()) poll_at(asked_at + kAlertPollInterval);
+  if (tracker.is_changing()) poll_at(asked_at + kShortPollInterval);
 }
 
 const wire::ProblemHistory& SiteMonitor::problem_history() const {
