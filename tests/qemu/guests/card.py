@@ -117,14 +117,14 @@ class Card:
         for name in settings["dtoverlay"]:
             subprocess.run(["fdtoverlay", "-i", tree, "-o", tree, self.extract(f"overlays/{name}.dtbo")], check=True)
         kernel = self.extract(settings["kernel"][-1])
-        if model.machine == "raspi2b":  # on one thread of QEMU 7.2, this kernel never ends its boot with four
+        if model.machine == "raspi2b":  # the kernel for armhf has hung on QEMU 7.2
             options += " nr_cpus=1"
         if "u-boot" in settings["kernel"][-1] and model.machine == "raspi2b":
             # It runs only at the firmware's address, which QEMU takes from this header.
             subprocess.run(["mkimage", "-A", "arm", "-C", "none", "-a", "8000", "-d", kernel, f"{kernel}.img"], check=True,
                            stdout=subprocess.DEVNULL)
             kernel += ".img"
-            # QEMU reports no clock for the first controller of the card, and this U-Boot divides by it. The other one works.
+            # U-Boot 2025.01 has crashed on this model of QEMU. It reads the card through the second controller.
             for node, status in (("mmc@7e202000", "disabled"), ("mmc@7e300000", "okay")):
                 subprocess.run(["fdtput", "--type", "s", tree, f"/soc/{node}", "status", status], check=True)
         # One thread for the four processors leaves the rest of this machine to other tests.
