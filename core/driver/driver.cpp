@@ -46,9 +46,9 @@ void Driver::begin() {
 }
 
 void Driver::handle(node::EventBody body) {
-  inbox_.push_back(std::move(body));
-  if (stepping_) return;
+  if (stepping_) return inbox_.push_back(std::move(body));
   stepping_ = true;
+  process_event(std::move(body));
   while (!inbox_.empty()) {
     node::EventBody next = std::move(inbox_.front());
     inbox_.pop_front();

@@ -1,7 +1,7 @@
 #pragma once
 // Step: data that the parts of a node share while they process one event.
 
-#include <deque>
+#include <list>
 #include <utility>
 
 #include "core/base/prng.h"
@@ -16,8 +16,10 @@ struct Step {
   NodeId self;
   Prng& prng;
   Effects& out;
-  std::deque<Message> to_self;  // messages of this node to itself, handled within the same step
-  uint64_t incarnation = 0;     // of this node's start
+  // The messages of this node to itself, which are handled within the same step. Most steps have
+  // none, and an empty list allocates nothing, unlike an empty deque.
+  std::list<Message> to_self;
+  uint64_t incarnation = 0;  // of this node's start
 
   void send(const wire::ManagerAddress& to, Body body);
   void send(NodeId to, const SocketAddress& address, Body body);
