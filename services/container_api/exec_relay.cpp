@@ -1,6 +1,8 @@
 #include "services/container_api/exec_relay.h"
 
+#include <linux/sockios.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 
 #include <array>
 #include <cerrno>
@@ -15,6 +17,8 @@ constexpr size_t kRelayBufferBytes = 32 << 10;
 // Output to read after the command has ended. Must hold the contents of both pipes (up to 1 MiB
 // each, see pipe(7)); more can only come from a process that the command has left behind.
 constexpr size_t kMaxDrainBytes = 2 << 20;
+
+constexpr int kMaxHeadDelayMs = 5'000;
 
 // Returns false if the reader is gone.
 bool write_some(int to, std::string& bytes) {
@@ -44,6 +48,7 @@ ExecRelay::ExecRelay(runtime::ExecProcess& process, const http::Hijacked& client
 
 Status ExecRelay::run(const os::Cancellation& cancellation,
                       const std::function<void(int)>& on_terminal) {
+  ES_CHECK(send_head(cancellation));
   while (!has_ended_ || process_.console || process_.output || process_.errors ||
          (client_ >= 0 && !to_client_.empty())) {
     ES_CHECK(cancellation.check());
@@ -60,6 +65,18 @@ Status ExecRelay::run(const os::Cancellation& cancellation,
     }
     if (client_ < 0 && !process_.console && !process_.output && !process_.errors) break;
     exchange(on_terminal);
+  }
+  return {};
+}
+
+// docker-py (5.0 to 7.1) loses output that it receives in one read with the head
+// (findings/docker-py-exec-output-with-head.sh). A Unix socket tells when the head has been read.
+Status ExecRelay::send_head(const os::Cancellation& cancellation) {
+  if (client_ < 0 || !write_some(client_, to_client_)) return {};
+  int unread_bytes = 0;
+  for (int waited_ms = 0; waited_ms < kMaxHeadDelayMs; ++waited_ms) {
+    if (ioctl(client_, SIOCOUTQ, &unread_bytes) != 0 || unread_bytes == 0) break;
+    ES_CHECK(cancellation.sleep(milliseconds(1)));
   }
   return {};
 }

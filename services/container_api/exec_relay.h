@@ -35,6 +35,7 @@ class ExecRelay {
   int64_t output_bytes() const { return output_bytes_; }
 
  private:
+  Status send_head(const os::Cancellation& cancellation);
   void exchange(const std::function<void(int)>& on_terminal);
   void read_client();
   void read_command(os::FileHandle& from, bool is_ready);

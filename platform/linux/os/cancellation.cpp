@@ -20,7 +20,8 @@ Result<bool> Cancellation::wait(int descriptor, short events, Duration timeout) 
   const Instant deadline = steady_now() + timeout;
   for (;;) {
     ES_CHECK(check());
-    const int64_t left_ms = (deadline - steady_now()).ms();
+    // Rounded up, because a wait of one millisecond would otherwise not wait at all.
+    const int64_t left_ms = ((deadline - steady_now()).ns + 999'999) / 1'000'000;
     pollfd one{descriptor, events, 0};
     if (poll(&one, 1, static_cast<int>(std::clamp<int64_t>(left_ms, 0, 50))) > 0) return true;
     if (left_ms <= 0) return false;

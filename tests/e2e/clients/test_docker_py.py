@@ -1,4 +1,6 @@
 """docker-py as a client, as in scripts and Ansible: it manages the cluster with its own objects."""
+import pathlib
+import socket
 import time
 
 import pytest
@@ -24,6 +26,19 @@ def client_of(board):
 
 def script(text):
     return {"image": "busybox:latest", "command": ["sh", "-c", text]}
+
+
+def first_read_of_exec(board, client, container):
+    """What a client gets in one read if it is late. docker-py 5.0.3 and 7.1.0 lose all that follows the head in this read."""
+    command = client.api.exec_create(container.id, "sh -c 'echo early; touch /data/ran'")["Id"]
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.connect(board.socket_path)
+        connection.sendall(f"POST /exec/{command}/start HTTP/1.1\r\nHost: docker\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n"
+                           "Content-Type: application/json\r\nContent-Length: 2\r\n\r\n{}".encode())
+        wait_for("the command", pathlib.Path(board.data_dir, "volumes/data/_data/ran").exists)
+        first = connection.recv(8192)
+        assert (first + connection.makefile("rb").read()).endswith(b"early\n")
+    return first
 
 
 def states(service):
@@ -164,6 +179,7 @@ def test_container(lab):
     box.put_archive("/data", b"".join(box.get_archive("/site")[0]))
     assert tuple(box.exec_run("cat /run/secrets/key /data/site")) == (0, b"hushshop")
     assert tuple(box.exec_run("sh -c 'echo 1; echo 2 >&2; exit 3'", demux=True)) == (3, (b"1\n", b"2\n"))
+    assert first_read_of_exec(lab["m1"], client, box).endswith(b"-stream\r\n\r\n")
     assert [len(box.top()["Processes"]), box.stats(stream=False)["pids_stats"]["current"]] == [2, 2]
     assert box.logs() == b"begun\n"
     for one, status in ((secret, 400), (config, 400), (network, 400), (volume, 409)):
