@@ -104,7 +104,7 @@ def test_format(lab):
 
 
 def test_guide(lab):
-    """The guide lists what the daemons have. Only sensors may be missing here; the sources show their names."""
+    """The guide lists what the daemons have. Only sensors and the card image may be missing here; the sources show their names."""
     def served():
         return {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
     seen = served()
@@ -117,7 +117,7 @@ def test_guide(lab):
     wait_for("a failed pass", lambda: seen.update(served()) or "edgeswarm_volume_mirror_failing" in seen, 60, 0.3)
     lab["m1"].es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "mirrored")
     source = pathlib.Path(ROOT, "services/daemon/backends/metrics.cpp").read_text()
-    assert seen | set(re.findall(r'"(edgeswarm_board_\w+)"', source)) == DOCUMENTED
+    assert seen | set(re.findall(r'"(edgeswarm_(?:board|system)_\w+)"', source)) == DOCUMENTED
     used = re.findall(NAME, GUIDE + pathlib.Path(EXAMPLE, "alerts.yml").read_text())
     assert {name.removesuffix("_bucket") for name in used} <= DOCUMENTED
 
