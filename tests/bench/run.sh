@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|status|store [COUNT]
+# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|status|store|system [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -21,7 +21,7 @@
 #              each (default 120), on a virtual board with 512 MB
 #   mirror     reads, freeze, age and writes of the mirror of PostgreSQL with COUNT MB (default 2000) on models
 #              of SD cards, compared with rsync; outage of a move to it
-#   move         outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
+#   move       outage of PostgreSQL while its volume of COUNT MB (default 1000) moves over 100 Mbit/s,
 #              compared with stopping it and `rsync -a`; bytes of a pass to its mirror
 #   network    throughput and connections between tasks, compared with those between nodes, also of
 #              Docker Swarm; names; cost of 200 services
@@ -31,14 +31,16 @@
 #   status     time of `edgeswarm status` with COUNT real daemons, also while one of them hangs
 #   store      commits per second through the API, and their bytes on the disk, compared with etcd,
 #              and with the binary in $ES_OTHER if it is set
+#   system     failed requests while a virtual Raspberry Pi takes one system and undoes three; takes over an hour
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../.." && pwd)
 case ${1:-} in
   memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
+  system) exec "$root/dev" qemu system ;;
   card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status or store; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
   "$root/dev" setup

@@ -1,4 +1,4 @@
-# usage: ./dev bench create|exec|failover|grow|idle|images|mirror|move|network|per_byte|pull|status|store      run tests/bench/run.sh
+# usage: ./dev bench NAME [COUNT]: fetches the peers of a benchmark, and runs tests/bench/run.sh, which lists the names.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/packages.bash
 [[ ${1:-} != pull ]] || fetch_registry >&2

@@ -1,8 +1,9 @@
-# usage: ./dev test [full | failed | PART[:PATTERN]...] [CTEST-OPTION]...
+# usage: ./dev test [full | resume | failed | PART[:PATTERN]...] [CTEST-OPTION]...
 #
 # Run tests with CTest, and build what they need. Without an argument, run the quick tier: the checks, the unit tests, the
 # scenarios, 100 seeds of the simulator, some clusters of real daemons, and one virtual ARM board.
 #   full             run all tests
+#   resume           like `full`, but do not repeat the tests that have passed on this commit; local changes make it run all
 #   failed           run the tests that failed in the last run
 #   PART[:PATTERN]   run the tests of a part, of both tiers; PATTERN is a regular expression: unit:raft, e2e:network
 #   -N               list the tests, and run none
@@ -19,14 +20,16 @@ source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 parts=(check unit scenario sim e2e qemu products tidy mutants fuzz costs asan tsan toolchain presets bare)
 selection=(--label-regex '^quick$')
 patterns=
+export ES_PASSED=$ES_ROOT/build/passed ES_RESUME= # for tests/tools/resumable.sh
 case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
   full) selection=(--label-regex '^(quick|full)$'); shift ;;
+  resume) selection=(--label-regex '^(quick|full)$'); ES_RESUME=1; shift ;;
   failed) selection=(--rerun-failed); shift ;;
   *)
     while [[ ${1:--} != -* ]]; do
       IFS=: read -r part pattern <<<"$1"
-      [[ " ${parts[*]} " == *" $part "* ]] || die "unknown part '$part'; use full, failed, or some of: ${parts[*]}"
+      [[ " ${parts[*]} " == *" $part "* ]] || die "unknown part '$part'; use full, resume, failed, or some of: ${parts[*]}"
       patterns+="${patterns:+|}^$part\\..*${pattern:+($pattern)}"
       selection=(--tests-regex "$patterns")
       shift
