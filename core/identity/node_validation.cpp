@@ -122,8 +122,11 @@ Status check_description(const NodeDescription& description) {
   if (description.paths.failed.size() > kMaxFailedPaths)
     return invalid("the node reports too many data paths");
   const UpgradeReport& upgrade = description.upgrade;
-  if (upgrade.state > UpgradeState::kFailed || upgrade.error.size() > kMaxStatusBytes ||
-      has_control(upgrade.error) || !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
+  const auto is_line = [](const std::string& text) {
+    return text.size() <= kMaxStatusBytes && !has_control(text);
+  };
+  if (upgrade.state > UpgradeState::kFailed || !is_line(upgrade.error) ||
+      !is_line(upgrade.apply_error) || !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
     return invalid("the node reports an invalid upgrade");
   const BoardDescription& board = description.board;
   for (const auto* text : {&board.model, &board.serial, &board.core, &board.card.kind,

@@ -101,13 +101,17 @@ struct UpgradeReport {
   std::string bundle;  // the digest of the bundle that the node can pass on; may be empty
   bool bundle_has_system = false;
   bool is_rebooting = false;  // the trial is that of a system, so the board is down for a while
+  // Why the last system from `bundle apply` has failed, in the form of `error`; empty if it has not.
+  // That command ends before the reboot, and belongs to no roll-out that could report it.
+  std::string apply_error = {};
 
   static constexpr auto fields() {
     using R = UpgradeReport;
     return field_list(field(1, "Order", &R::order), field(2, "State", &R::state),
                       field(3, "Error", &R::error), field(4, "Bundle", &R::bundle),
                       field(5, "BundleHasSystem", &R::bundle_has_system, since(10)),
-                      field(6, "Rebooting", &R::is_rebooting, since(10)));
+                      field(6, "Rebooting", &R::is_rebooting, since(10)),
+                      field(7, "ApplyError", &R::apply_error, since(10)));
   }
   bool operator==(const UpgradeReport&) const = default;
 };

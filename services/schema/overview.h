@@ -107,6 +107,7 @@ struct NodeOverview {
   bool has_task_networks = true;     // the kernel can give tasks their own network
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
   bool is_rebooting = false;         // it has a new system on trial
+  std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
   Labels labels;
   Role role = Role::kNone;
@@ -138,7 +139,8 @@ struct NodeOverview {
         field(17, "Allocatable", &N::allocatable), field(18, "Reserved", &N::reserved),
         field(19, "Tasks", &N::tasks), field(20, "Running", &N::running),
         field(21, "Readings", &N::readings), field(22, "CPUUsed", &N::cpu_used),
-        field(23, "System", &N::system), field(24, "Rebooting", &N::is_rebooting));
+        field(23, "System", &N::system), field(24, "Rebooting", &N::is_rebooting),
+        field(25, "SystemError", &N::system_error));
   }
 };
 

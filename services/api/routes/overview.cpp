@@ -31,6 +31,7 @@ schema::NodeOverview node_overview(NodeId id, const NodeDescription& description
   out.version = description.engine_version;
   if (description.system.card_layout != 0) out.system = description.system.version;
   out.is_rebooting = description.upgrade.is_rebooting;
+  out.system_error = description.upgrade.apply_error;
   out.board = description.board;
   out.refused_ports = description.refused_ports;
   out.has_memory_controller = description.memory_controller;

@@ -24,6 +24,8 @@ class SystemTrial {
 
   // True if `bundle apply` has staged a system.
   bool is_staged() const;
+  // Why the last system from `bundle apply` has failed; empty once another update has begun.
+  std::string apply_error() const { return slots().record().error; }
   // Errors: kPrecondition with autolock, or if the cluster would lose its quorum.
   Status check_reboot() const;
   // Reports the trial, and then reboots. Pre: a system is staged for this order.

@@ -45,16 +45,20 @@ Upgrader::Upgrader(Ports ports) : ports_(std::move(ports)) {
   const bundle::ProgramFiles files(ports_.settings.data_dir);
   remove_unused_bundles(files);
   set_report(report_at_start(files.record()));
-  if (auto card = bundle::BootCard::find())
-    system_ = std::make_unique<SystemTrial>(
-        ports_, std::move(*card), [this](UpgradeReport report) { set_report(std::move(report)); },
-        [this](uint64_t order, bool needs_leader) { announce_trial(order, needs_leader); });
+  auto card = bundle::BootCard::find();
+  if (!card) return;
+  system_ = std::make_unique<SystemTrial>(
+      ports_, std::move(*card), [this](UpgradeReport report) { set_report(std::move(report)); },
+      [this](uint64_t order, bool needs_leader) { announce_trial(order, needs_leader); });
+  set_report(ports_.host.description().upgrade);  // now with the system's part
 }
 
 Upgrader::~Upgrader() = default;
 
 void Upgrader::set_report(UpgradeReport report) {
+  if (system_) report.apply_error = system_->apply_error();
   identity::sanitize_text(report.error);
+  identity::sanitize_text(report.apply_error);
   ports_.host.set_upgrade_report(report);
   if (Member* const member = ports_.member.get(); member != nullptr && !member->node().has_left())
     member->report_upgrade(report);

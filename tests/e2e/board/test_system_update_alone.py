@@ -5,6 +5,7 @@ import subprocess
 import pytest
 
 from lib.slots import FLASHED, Systems, systems_of
+from lib.status import problems, wait_problem
 from lib.upgrades import upgrade_state, year_of
 from lib.waiting import wait_for
 
@@ -160,11 +161,15 @@ def test_bundle_apply(lab):
     result = board.apply(systems.system_bundle(systems.system(fault="no daemon")))
     assert result.returncode == 0 and "The board reboots" in result.stdout, result
     systems.reboot_until("the reason", lambda: "did not start" in str(board.get("/info")["Warnings"]), 60)
+    assert "did not start" in wait_problem(board, "system-failed", "m1")["Cause"]
+    cut_power(board)
+    wait_problem(board, "system-failed", "m1")
     bundle = systems.system_bundle(systems.system())
     assert board.apply(bundle).returncode == 0
     boot_the_trial(board)
     wait_for("the commit", board.has_committed, 60)
     assert board.boots[-1] == systems.version and "is already applied" in board.apply(bundle).stdout
+    wait_for("the end of the problem", lambda: ("system-failed", "m1") not in problems(board))
 
 
 def test_from_a_url(lab):

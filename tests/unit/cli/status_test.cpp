@@ -89,6 +89,7 @@ TEST_CASE("status finds each kind of problem") {
        ""},
       {R"({"/Nodes/0/System": "20270101-a", "/Nodes/1": {"System": "20270301-b", "State": "ready", "Readings": {}}})",
        "system-outdated", "20270101-a is older"},
+      {R"({"/Nodes/0/SystemError": "it did not start"})", "!system-failed", "it did not start"},
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Rebooting": true})", "!node-down",
        "leave its power on"},
       {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
