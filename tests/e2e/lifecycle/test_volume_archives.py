@@ -20,9 +20,10 @@ from lib.waiting import wait_for
 
 XATTRS = ("--xattrs", "--xattrs-include=*", "--numeric-owner")
 FREEZE_TIMEOUT_S = 5
-# `a` is never behind `z`, nor more than one byte ahead. Each round reads `large` between the two.
-WRITER = """head -c 150000000 /dev/zero >/data/large
-while true; do echo >>/data/a; echo >>/data/z; touch /data/large; sleep 0.02; done"""
+# `a` is never behind `z`, nor more than one byte ahead. Each round reads all of `large` between the two, so a freeze takes a while:
+# its files are just too small for their writes to be tracked.
+WRITER = """mkdir /data/large; for n in $(seq 150); do head -c 1000000 /dev/zero >/data/large/part$n; done
+while true; do echo >>/data/a; echo >>/data/z; touch -c /data/large/*; sleep 0.02; done"""
 
 
 @pytest.fixture(scope="module")
@@ -211,7 +212,7 @@ def test_consistent_while_written(lab, writer, archive):
     lab["m1"].es("volume", "export", "busy", path, timeout=300)
     with tarfile.open(path) as tar:
         assert tar.getmember("./a").size - tar.getmember("./z").size in (0, 1)
-        assert tar.getmember("./large").size == 150_000_000
+        assert sum(one.size for one in tar if one.name.startswith("./large/")) == 150_000_000
     expect_unharmed(lab, writer)
     assert leftovers(lab["w1"]) == []
     lab["m1"].expect_refusal("volume busy is bound to w1", "volume", "import", "busy", archive)
@@ -220,15 +221,15 @@ def test_consistent_while_written(lab, writer, archive):
 def test_freeze_timeout_of_the_cluster(lab, writer):
     """An export obeys the timeout that `volume update` has set."""
     manager = lab["m1"]
-    large = data_of(lab["w1"], "busy") / "large"
-    size = large.stat().st_size
+    more = [data_of(lab["w1"], "busy") / f"large/{number}" for number in range(1000)]  # the shortest timeout would need 10 GB/s
     manager.es("volume", "update", "--label-add", "edgeswarm.volume.freeze-timeout=100ms", "busy")
     try:
-        with large.open("ab") as file:  # the shortest timeout would need 10 GB/s
-            file.writelines([bytes(1 << 20)] * 1000)
+        for path in more:
+            path.write_bytes(bytes(1_000_000))
         manager.expect_refusal("within the 100ms", "volume", "export", "busy", f"{lab.directory}/short.tar", timeout=300)
     finally:
-        os.truncate(large, size)
+        for path in more:
+            path.unlink(missing_ok=True)
         manager.es("volume", "update", "--label-add", f"edgeswarm.volume.freeze-timeout={FREEZE_TIMEOUT_S}s", "busy")
     expect_unharmed(lab, writer)
 
