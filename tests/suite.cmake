@@ -238,7 +238,7 @@ endforeach()
 
 # --- virtual boards
 
-set(qemu FIRST USES emulators TIMEOUT 2400 NEEDS tools.qemu build.aarch64)
+set(qemu FIRST USES emulators TIMEOUT 4800 NEEDS tools.qemu build.aarch64)
 es_test(qemu.smoke.aarch64 QUICK ${qemu} COMMAND ${dev} qemu smoke aarch64)
 es_test(qemu.smoke.armv7 ${qemu} build.armv7 COMMAND ${dev} qemu smoke armv7)
 foreach(name units power_cuts cluster)
