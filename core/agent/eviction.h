@@ -19,7 +19,7 @@ struct TaskMemory {
 
 struct BoardMemory {
   int64_t total_bytes = 0;
-  int64_t available_bytes = 0;  // MemAvailable, with only half of the kernel's caches
+  int64_t available_bytes = 0;  // MemAvailable, without half of the slab caches and most free CMA
   int64_t free_swap_bytes = 0;
   int64_t stall_percent = 0;  // PSI `full` over 10 s; 0 without PSI
   // The kernel has failed to reclaim enough to keep the tasks below their ceiling.

@@ -81,7 +81,12 @@ agent::BoardMemory MemoryMonitor::read_board() const {
     return 1'024 * board::first_number(board::value_of(text, key)).value_or(0);
   };
   // The kernel counts the entries of a tmpfs as reclaimable, although it can never drop them.
-  const int64_t available_bytes = bytes("MemAvailable") - bytes("SReclaimable") / 2;
+  const int64_t unreclaimable_bytes = bytes("SReclaimable") / 2;
+  // The kernel's own allocations cannot use the CMA area, so it kills while that is still free. A
+  // part of the margin may lie there, because heaps and caches drain both areas equally.
+  const int64_t unusable_bytes =
+      std::max<int64_t>(bytes("CmaFree") - agent::system_margin_bytes(bytes("MemTotal")) / 2, 0);
+  const int64_t available_bytes = bytes("MemAvailable") - unreclaimable_bytes - unusable_bytes;
   return {bytes("MemTotal"), std::max<int64_t>(available_bytes, 0), bytes("SwapFree"),
           cgroup::read_pressure("memory").value_or(wire::Pressure()).full_percent};
 }
