@@ -4,6 +4,7 @@
 
 #include "core/alerting/cluster_events.h"
 #include "core/membership/lifecycle.h"
+#include "platform/linux/os/atomic_file.h"
 #include "services/api/routes/overview.h"
 #include "services/status/problems.h"
 #include "services/status/readings.h"
@@ -48,6 +49,14 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
     });
   };
   return observation;
+}
+
+// The history may quote the secrets of any task, which a manager must not keep after its demotion.
+void remove_history_of_worker(const Resources& node) {
+  const Member* const member = node.member.get();
+  if (member == nullptr || member->node().membership().role != NodeRole::kWorker) return;
+  if (const Status removed = os::remove_file(node.settings.data_dir + kHistoryFile); !removed.ok())
+    node.log.warn("cannot remove the history of problems", {{"error", removed.error()}});
 }
 
 }  // namespace
@@ -97,7 +106,7 @@ void SiteMonitor::on_notification(const api::Notification& notification) {
 void SiteMonitor::poll() {
   next_poll_at_ = kNever;
   Session* const current = session();
-  if (current == nullptr) return;
+  if (current == nullptr) return remove_history_of_worker(node_);
   const Instant now = node_.loop.now();
   const node::LocalNode& local = node_.member.get()->node();
   if (local.leader() && !*current->is_live)

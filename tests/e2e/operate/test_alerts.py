@@ -221,3 +221,7 @@ def test_manager_is_replaced(lab, hooks):
     lab["m3"].power_off()
     hooks.wait_for(TEAM, "EVENT node m3: it was down for too long", since, 90)
     wait_for("the history on the new manager", lambda: "node m3: " in lab["w1"].es("status", "--since", "1h"))
+    history = pathlib.Path(lab["m3"].data_dir, "problem-history")
+    assert history.exists()
+    lab["m3"].power_on()
+    wait_for("the demoted manager to forget the history", lambda: not history.exists(), 90)
