@@ -6,6 +6,7 @@ import pytest
 
 from lib.devices import listed_devices, mount_device_directory
 from lib.programs import SLEEPER, shell
+from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
 FOLLOW_S = 5
@@ -48,9 +49,12 @@ def test_task_waits_for_its_device(lab):
 
 
 def test_task_follows_to_another_number(lab):
+    """Meanwhile, `status` says that the task runs without its device."""
     pull_out(lab, "w1")
+    assert f"{lab.stick} on w1" in wait_problem(lab["m1"], "device-missing", "zigbee")["Cause"]
     plug_in(lab, "w1", 7)
     expect_stick(lab, "w1", 7)
+    wait_for("the end of the problem", lambda: ("device-missing", "zigbee") not in problems(lab["m1"]))
 
 
 def test_task_follows_to_another_board(lab):
