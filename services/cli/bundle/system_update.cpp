@@ -46,7 +46,7 @@ Status update_system(const Console& console, EngineClient& daemon, const BundleF
   }
   console.out(
       "The board reboots in a few seconds to try it. If it fails, the old system returns, and "
-      "`edgeswarm info` says why.\n");
+      "`edgeswarm status` says why.\n");
   return {};
 }
 

@@ -67,6 +67,18 @@ def test_refused_bundles(lab):
     assert (board.header(3), board.state()) == ({}, (2, 0, 0))
 
 
+def test_no_room_for_the_bundle(lab):
+    """The bundle would fit, but would leave too little for the tasks and the log."""
+    board = lab["m1"]
+    directory = f"{board.data_dir}/upgrade"
+    board.machine.run("sh", "-ec", f"mkdir -p {directory}; mount -t tmpfs -o size=32m tmpfs {directory}")
+    try:
+        board.expect_refusal("are free; see `edgeswarm system df`", "upgrade", lab.systems.system_bundle(lab.systems.system()))
+    finally:
+        board.machine.run("umount", directory)
+    assert (board.header(3), board.state()) == ({}, (2, 0, 0))
+
+
 def test_power_cut_during_the_write(lab):
     """The board boots its old system, and gets the order again."""
     board = lab["m1"]
