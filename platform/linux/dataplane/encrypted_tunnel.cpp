@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/model/network.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/route.h"
 
@@ -97,6 +98,9 @@ Status EncryptedTunnel::open(uint32_t mtu, bool has_ipv6) {
   ES_CHECK(prepare_device(kEncryptedDevice, has_ipv6));
   const auto index = static_cast<int>(if_nametoindex(kEncryptedDevice));
   ES_CHECK(change_routes(set_mtu(index, mtu), kFailed));
+  // On a device without an address, the loose reverse path filter acts as the strict one (Linux 6.12).
+  // It would drop the probes of other nodes, whose sources are routed through the other tunnel.
+  ES_CHECK(change_routes(add_address(index, IpAddress(kTaskGateway)), kFailed));
   ES_CHECK(change_routes(bring_up(index), kFailed));
   device_ = index;
   for (const auto& [node, peer] : peers_) changed_.insert(node);
