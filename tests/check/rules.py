@@ -332,12 +332,22 @@ def build_file_violations(root, path, test_libraries):
             yield line, f"core/{module} may not link core/{other}"
 
 
+def missing_sources(root, path):
+    """The quick tier does not configure the fuzz targets, which name their sources one by one."""
+    with open(os.path.join(root, path), encoding="utf-8") as file:
+        for number, line in enumerate(file, 1):
+            for source in re.findall(r"(?<![^\s(])(?:core|platform|services|tests)/[\w/]+\.cpp", line):
+                if not os.path.exists(os.path.join(root, source)):
+                    yield number, f"{source} does not exist"
+
+
 def violations(root):
     """[(path, line, what is wrong)] of the whole tree."""
     found = [(path, line, why) for path in source_files(root) for line, why in file_violations(root, path)]
     test_libraries = libraries_of_tests(root)
     for path in build_files(root):
         found += [(path, line, why) for line, why in build_file_violations(root, path, test_libraries)]
+        found += [(path, line, why) for line, why in missing_sources(root, path)]
     for path in documents(root):
         found += [(path, line, why) for line, why in document_violations(root, path)]
     return found

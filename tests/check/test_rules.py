@@ -106,6 +106,7 @@ CASES = [
      "class C {\n private:\n  struct S {\n" + members("int m{};", 21) + "};\n  S state_;\n};\n", 1, "C has 21"),
     ("core links a library", "core/raft/CMakeLists.txt", "es_module(raft\n  LIBS tp_uv)\n", 2, "links only core, not tp_uv"),
     ("core links platform", "core/node/CMakeLists.txt", "es_module(node DEPS raft linux)\n", 1, "not es_linux"),
+    ("a source has gone", "tests/fuzz/CMakeLists.txt", "es_fuzz(a\n  SOURCES services/json/gone.cpp)\n", 2, "gone.cpp does not exist"),
     ("raft links gossip", "core/raft/CMakeLists.txt", "es_module(raft DEPS gossip)\n", 1, "may not link core/gossip"),
     ("core's unit test links services", "tests/unit/raft/CMakeLists.txt", "es_unit_test(raft LIBS es_raft es_json)\n", 1,
      "links only core, not es_json"),

@@ -18,6 +18,7 @@ es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
 es_fuzz(arp LIBS es_model)
+es_fuzz(probe_reply LIBS es_base)
 es_fuzz(netlink
         SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
                 platform/linux/dataplane/nftables/nft_set.cpp platform/linux/dataplane/nftables/rule_evaluation.cpp
@@ -56,17 +57,17 @@ file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_S
      ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
 es_fuzz(compose
         SOURCES ${stack_sources} services/cli/format/human.cpp
-                services/cli/args/image_name.cpp services/cli/args/values.cpp services/images/reference.cpp
+                services/cli/args/values.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
         SOURCES services/config/config_file.cpp services/config/daemon_flags.cpp
                 services/config/file_keys.cpp services/config/board_files.cpp services/registry/url.cpp
-                services/http/message.cpp
-        LIBS es_identity es_json es_linux_os)
+                services/config/site_secret.cpp services/config/update_window.cpp services/http/message.cpp
+        LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/bundle/manifest.cpp LIBS es_json es_linux_layers)
 es_fuzz(backup SOURCES services/cli/backup/backup_file.cpp services/cli/backup/sealed_stream.cpp
-        LIBS es_wire es_linux_layers)
+        LIBS es_wire es_linux_mirrors)
 es_fuzz(ssh_url SOURCES services/cli/client/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
