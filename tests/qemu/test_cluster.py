@@ -3,12 +3,14 @@
 Processes, responses from the network and accepted writes are the evidence, not `node ls` or `service ps`.
 """
 import itertools
+import json
 import time
 
 import pytest
 
 from guests.virt import VirtGuest, busybox_of, image_for
 from lib.lan import SWITCH_ADDRESS
+from lib.outages import firewall
 from lib.outside import Outside
 from lib.waiting import wait_for
 
@@ -148,6 +150,25 @@ def test_networks(lab):
             command = f"nsenter -t {pid} -n chroot /proc/{pid}/root /bin/nc -w 5 {name} 80"
             expect_responses(f"all servers at {name} from {board.name}", lambda: board.run(command).stdout.strip(),
                              lab.boards.values())
+
+
+def test_blocked_encryption(lab):
+    """The switch drops WireGuard, and no board is told. Traffic reveals the dead paths, which work again after the repair."""
+    client = lab["n2"]
+    (pid,) = client.wait_processes(SERVER, 1)
+    command = f"nsenter -t {pid} -n chroot /proc/{pid}/root /bin/nc -w 1 in-secret 80"
+
+    def causes():
+        client.run(command)
+        problems = json.loads(lab["n1"].call("status", "--format", "json").stdout)["Problems"]
+        return [one["Cause"] for one in problems if one["Kind"] == "data-path"]
+    assert not causes()
+    with firewall(lab.lan.machine, "forward", "udp dport 4790 drop", "bridge"):
+        began = time.monotonic()
+        assert "4790/udp" in wait_for("a dead path", causes, 30, interval=1)[0]
+        print(f"reported after {time.monotonic() - began:.0f} s")
+    wait_for("no dead path", lambda: not causes(), 30, interval=1)
+    expect_responses("all servers", lambda: client.run(command).stdout.strip(), lab.boards.values())
 
 
 def test_leader_power_cut(lab):
