@@ -90,9 +90,12 @@ Status TreeWriter::change_content(const Record& change) {
   if (change.kind == Record::kResize)
     return check_call(ftruncate(file_.get(), length) == 0, "cannot resize it");
   if (change.kind == Record::kPunchHole) {
-    return check_call(
-        fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, length) == 0,
-        "cannot make a hole in it");
+    // The kernel frees only whole blocks, so a hole at the end must reach beyond the last one.
+    const auto size = static_cast<uint64_t>(lseek(file_.get(), 0, SEEK_END));
+    const uint64_t padding = change.offset + change.length >= size ? kDiskBlockBytes : 0;
+    return check_call(fallocate(file_.get(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
+                                static_cast<off_t>(change.length + padding)) == 0,
+                      "cannot make a hole in it");
   }
   for (size_t at = 0; at < change.data.size();) {
     const ssize_t size = pwrite(file_.get(), &change.data[at], change.data.size() - at,

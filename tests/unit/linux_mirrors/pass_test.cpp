@@ -121,6 +121,16 @@ TEST_CASE("after changes to 1 % of the pages, a pass sends and writes less than 
   }
 }
 
+TEST_CASE("a hole at the end of a file takes its last, partial block") {
+  MirroredTree tree;
+  const std::string path = tree.source + "/file";
+  write_at(path, 0, std::string(10'000, 'x'));
+  REQUIRE(tree.pass() == "ok");
+  for (const off_t size : {4'096, 10'000}) REQUIRE(truncate(path.c_str(), size) == 0);
+  REQUIRE(tree.pass() == "ok");
+  CHECK(tree.copy() == tree.original());
+}
+
 TEST_CASE("a file that was renamed is not sent again, nor one in a directory that was") {
   Prng random(1);
   MirroredTree tree;
