@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 
-from guests.virt import VirtGuest
+from guests.virt import DATA_DIR, VirtGuest
 from lib.lab import ROOT
 
 with open(os.path.join(ROOT, "tests/qemu/units.list")) as file:
@@ -24,6 +24,7 @@ def board(lab, preset):
 
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda args: args[0])
 def test_unit(board, command):
-    output = board.sh(f"cd /files && ./{shlex.join([*command, '--no-colors'])}", 300)
+    # Writes are tracked only on ext4, and /tmp is in memory.
+    output = board.sh(f"cd /files && TMPDIR={DATA_DIR} ./{shlex.join([*command, '--no-colors'])}", 300)
     print(output)
     assert "SKIP" not in output
