@@ -1,6 +1,7 @@
 #include "core/model/static_address.h"
 
 #include "core/base/text.h"
+#include "core/model/stack.h"
 
 namespace es {
 

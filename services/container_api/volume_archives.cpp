@@ -7,6 +7,7 @@
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/api/access.h"

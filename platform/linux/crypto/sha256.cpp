@@ -10,6 +10,7 @@
 #endif
 
 #include <algorithm>
+#include <cstring>
 
 #include "core/base/assert.h"
 #include "core/base/text.h"

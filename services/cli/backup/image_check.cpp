@@ -8,6 +8,7 @@
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/layers/tar_reader.h"
+#include "services/json/json.h"
 #include "services/json/lenient.h"
 
 namespace es::cli::backup {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "core/base/text.h"
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
