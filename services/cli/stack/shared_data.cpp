@@ -4,6 +4,7 @@
 
 #include "core/model/host_path.h"
 #include "core/model/volume.h"
+#include "services/cli/client/document.h"
 #include "services/json/lenient.h"
 
 namespace es::cli {
