@@ -102,6 +102,13 @@ fetch_chrony() {
   fetch_packages "$EDGESWARM_CACHE/chrony" chrony "${libraries[@]}"
 }
 
+# Podman, the other engine of a laptop, and the libraries for it that this machine lacks. Installed, it would add units to systemd.
+fetch_podman() {
+  local libraries
+  mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install podman | awk '/^Inst lib/ && !/systemd/ { print $2 }')
+  fetch_packages "$EDGESWARM_CACHE/podman" podman conmon "${libraries[@]}"
+}
+
 # A registry, and the tools to fill it.
 fetch_registry() {
   ./dev setup openssl skopeo
@@ -164,6 +171,7 @@ fetch_e2e_tools() {
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_chrony || warn "cannot fetch chrony"
+  fetch_podman || warn "cannot fetch Podman"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
   fetch_from_conda ntfy=2.21.0 ntfy "$EDGESWARM_CACHE/bin" || warn "cannot fetch ntfy"

@@ -43,7 +43,10 @@ Result<std::string> flag_value(const Project& project, const Value& key, const V
   const std::string text = key.kind != Value::Kind::kMapping ? entry.text
                            : entry                           ? entry.key + "=" + entry.text
                                                              : entry.key;
+  if (key.key == "extra_hosts") return host_entry(text);
   const auto [name, value] = cut_at(text, '=');
+  if (key.key == "additional_contexts" && value.starts_with("service:"))
+    return entry.make_error("--build cannot use another service as a context; name its image");
   if (key.key == "additional_contexts")
     return std::string(name) + "=" + context_path(project, std::string(value));
   // The engine finds a variable of the environment itself, but not one of `.env`.
@@ -87,6 +90,12 @@ Result<BuildArguments> build_arguments(const Project& project, const Value& buil
   }
   out.words.push_back(context);
   return out;
+}
+
+std::string host_entry(std::string text) {
+  std::ranges::replace(text, '=', ':');
+  std::erase_if(text, [](char c) { return c == '[' || c == ']'; });
+  return text;
 }
 
 std::vector<std::string> platforms_of_service(const Value& service) {

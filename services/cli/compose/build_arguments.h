@@ -17,6 +17,10 @@ struct BuildArguments {
 // Errors: kInvalid, also for a key that would be ignored.
 Result<BuildArguments> build_arguments(const Project& project, const Value& build);
 
+// Returns an entry of a key extra_hosts as "name:ip", the one form that all engines accept. `text`
+// may also be "name=ip", and have an IPv6 address in brackets.
+std::string host_entry(std::string text);
+
 // Returns what the keys build.platforms or platform name, such as "linux/arm64"; empty if neither is set.
 std::vector<std::string> platforms_of_service(const Value& service);
 

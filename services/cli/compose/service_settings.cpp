@@ -2,6 +2,7 @@
 
 #include "core/base/text.h"
 #include "services/cli/args/values.h"
+#include "services/cli/compose/build_arguments.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
 
@@ -112,12 +113,8 @@ Status ServiceBuilder::read_restart(const Value& value, const char*) {
 
 // "name:ip", "name=ip", or a member of a mapping
 Status ServiceBuilder::read_host(const Value& value, const char* flag) {
-  std::string entry = service_["extra_hosts"].kind == Value::Kind::kMapping
-                          ? value.key + ":" + value.text
-                          : value.text;
-  std::ranges::replace(entry, '=', ':');
-  std::erase_if(entry, [](char c) { return c == '[' || c == ']'; });
-  return set(flag, entry, value);
+  const bool is_member = service_["extra_hosts"].kind == Value::Kind::kMapping;
+  return set(flag, host_entry(is_member ? value.key + ":" + value.text : value.text), value);
 }
 
 Status ServiceBuilder::read_ulimit(const Value& value, const char* flag) {

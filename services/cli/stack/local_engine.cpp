@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <set>
 
 #include "core/base/printable.h"
@@ -65,6 +66,9 @@ class Shipment {
     console_.out(one_line("Building " + image + " for " + platform) + "\n");
     Words words{"build", "--platform", platform, "--tag", qualified_name(image)};
     words.insert(words.end(), build.words.begin(), build.words.end());
+    // Podman's default format, OCI, drops HEALTHCHECK and SHELL. This is a variable and not a flag,
+    // because the program `docker` may be Podman.
+    setenv("BUILDAH_FORMAT", "docker", 1);
     ES_TRY(const os::FileHandle input, open_temporary_file());
     if (!os::write_all(input.get(), build.input) || lseek(input.get(), 0, SEEK_SET) != 0)
       return os::os_error("cannot write a temporary file (see TMPDIR)");
@@ -108,7 +112,9 @@ class Shipment {
     if (std::ranges::none_of(contents.platforms, [&](const Platform& one) {
           return runs_natively(platform_named(platform), one);
         }))
-      return Error{Errc::kPrecondition, program_ + " has no image " + image + " for " + platform};
+      return Error{Errc::kPrecondition,
+                   program_ + " has no image " + image + " for " + platform +
+                       "; check that its base has this platform, and build with `no_cache: true`"};
     const std::string digest(cut_at(image, '@').second);
     if (!digest.empty() && !contents.digests.contains(digest))
       return invalid(

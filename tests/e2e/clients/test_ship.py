@@ -1,4 +1,4 @@
-"""The loop of docs/guide/your-program.md, with config/examples/hello and a real Docker as the laptop's engine."""
+"""The loop of docs/guide/your-program.md, with config/examples/hello and a real Docker or Podman as the laptop's engine."""
 import json
 import pathlib
 import shutil
@@ -8,6 +8,7 @@ import pytest
 from lib.docker_engine import laptop_engine
 from lib.lab import ROOT
 from lib.outside import Outside
+from lib.podman import install_podman
 from lib.waiting import wait_for
 
 
@@ -101,6 +102,31 @@ def test_release_as_a_whole(lab):
     assert lab["m1"].es("exec", "store_db", "sh", "-c", "cat /run/secrets/key; echo; uniq /data/log").split() == [
         "old", "start", "bad", "start"]
     assert lab["m1"].es("stack", "services", "--format", "{{.Name}}", "store") == "store_db"
+
+
+@pytest.mark.parametrize("engine", ["docker", "podman"])
+def test_engines_build_the_same(lab, engine, monkeypatch):
+    """The keys of `build` take effect, and the image keeps its health check and its shell.
+
+    Podman 4.3.1 and 5.8.2 drop these two in their default format, and refuse a host in the form name=ip.
+    """
+    build = {"args": {"WORD": "given"}, "extra_hosts": {"mirror": "10.9.8.7", "six": "[fd00::7]"}, "network": "host", "target": "wanted",
+             "dockerfile_inline": """
+                FROM busybox AS wanted
+                ARG WORD=default
+                RUN echo $$WORD >/word && grep -e mirror -e six /etc/hosts | sort >/hosts
+                SHELL ["env", "SHELL_USED=yes", "sh", "-c"]
+                RUN echo $$SHELL_USED >/shell
+                HEALTHCHECK --interval=1s CMD touch /checked
+                CMD ["sleep", "1d"]
+                FROM busybox"""}
+    path = lab.write(f"{engine}-project/compose.yaml", json.dumps({"services": {"app": {"build": build, "init": True}}}))
+    with monkeypatch.context() as patch:
+        if engine == "podman":
+            patch.setenv("PATH", install_podman(lab))
+        lab["m1"].es("stack", "deploy", "--build", "-c", path, engine, timeout=150)
+    assert lab["m1"].es("exec", f"{engine}_app", "cat", "/word", "/hosts", "/shell", "/checked").split() == [
+        "given", "10.9.8.7", "mirror", "fd00::7", "six", "yes"]
 
 
 def test_after_compose_up(lab):
