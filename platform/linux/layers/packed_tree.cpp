@@ -23,16 +23,20 @@ Error tree_too_large() { return {Errc::kLimit, "the archive is too large"}; }
 
 class EmptyDirectoryArchive final : public TarWriter {
  public:
-  explicit EmptyDirectoryArchive(uint32_t mode) : member_(Member()) {
-    member_->entry.kind = TarEntry::Kind::kDirectory;
-    member_->entry.path = kArchiveRoot + std::string("/");
-    member_->entry.mode = mode;
-  }
+  explicit EmptyDirectoryArchive(uint32_t mode) : mode_(mode) {}
 
  private:
-  Result<std::optional<Member>> next_member() override { return std::exchange(member_, {}); }
+  Result<std::optional<Member>> next_member() override {
+    if (std::exchange(is_written_, true)) return std::optional<Member>();
+    Member root;
+    root.entry.kind = TarEntry::Kind::kDirectory;
+    root.entry.path = kArchiveRoot + std::string("/");
+    root.entry.mode = mode_;
+    return std::optional(std::move(root));
+  }
 
-  std::optional<Member> member_;
+  uint32_t mode_;
+  bool is_written_ = false;
 };
 
 Result<std::string> compress_archive(ByteSource& archive) {
