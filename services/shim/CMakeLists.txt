@@ -2,11 +2,13 @@
 # since one runs for each task. docs/formats/shim.md has the figures.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 unset(ES_OWN_LINK_FLAGS) # it has no relocations to pack
+get_directory_property(options COMPILE_OPTIONS)
+list(REMOVE_ITEM options --coverage) # no later option undoes it
+set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")
 es_executable(edgeswarm-shim services/shim ${sources})
 target_compile_options(edgeswarm-shim PRIVATE
   -Os -ffreestanding -ffunction-sections -fdata-sections -fno-pie -fno-exceptions -fno-rtti -fno-stack-protector
-  -fno-asynchronous-unwind-tables -fno-unwind-tables -fno-threadsafe-statics -fno-sanitize=all -fno-profile-arcs -fno-test-coverage
-  -U_FORTIFY_SOURCE)
+  -fno-asynchronous-unwind-tables -fno-unwind-tables -fno-threadsafe-statics -fno-sanitize=all -U_FORTIFY_SOURCE)
 target_link_options(edgeswarm-shim PRIVATE
   -static -nostdlib -Wl,--gc-sections,--build-id=none,-z,noseparate-code -s -fno-sanitize=all)
 set_target_properties(edgeswarm-shim PROPERTIES ES_NO_PIE ON) # only a C library would relocate it
