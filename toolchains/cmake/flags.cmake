@@ -19,11 +19,14 @@ add_compile_definitions(_FILE_OFFSET_BITS=64 _TIME_BITS=64)
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM AND NOT ES_CLIENT) # zig has its own cache
+if(CCACHE_PROGRAM)
   # Checkouts and presets have different directories but compile the same code, so they share the cache.
   # Do not set CCACHE_DEPEND: a file that includes several of ours contains their absolute paths, so
   # other checkouts could not use the cache.
   set(launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
+  if(ES_CLIENT) # each build directory has its own script that runs zig, and zig's cache is not shared between checkouts
+    list(INSERT launcher 1 CCACHE_COMPILERTYPE=clang "CCACHE_COMPILERCHECK=%compiler% --version")
+  endif()
   set(CMAKE_C_COMPILER_LAUNCHER ${launcher})
   set(CMAKE_CXX_COMPILER_LAUNCHER ${launcher})
 endif()
