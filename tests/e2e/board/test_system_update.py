@@ -23,7 +23,9 @@ def lab(lab):
         lab.systems.board(name)
     manager = lab.form(MANAGERS, ("w1", "package"), flags=lab.systems.daemon_flags)
     manager.es("network", "create", "front")
+    # Without a health check, a task gets traffic after each reboot, in the milliseconds before its program listens.
     manager.es("service", "create", "--name", "web", "--mode", "global", "--publish", "8080:8080", "--network", "front",
+               "--health-cmd", "wget -qO- http://127.0.0.1:8080/hostname",
                *shell("trap exit TERM; httpd -f -p 8080 -h /etc & wait"))
     running, names = manager.wait_running("web", len(NODES)), manager.node_names()
     client = next(task for task in running if names[task["NodeID"]] == "package")
