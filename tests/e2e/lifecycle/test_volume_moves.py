@@ -112,18 +112,19 @@ def test_mirror_is_from_one_moment(lab):
     script = "cd /data; i=0; while :; do i=$((i+1)); for f in a z; do echo $i >$f.new; mv $f.new $f; done; usleep 5000; done"
     start_on(lab, "w1", "counter", MIRRORED, program=("--stop-grace-period", "0s", *shell(script)))
     holder = lab[wait_for_mirror(lab, "counter")]
-    seen = set()
+    files = wait_for("its files", lambda: mirrors_with(lab, "z").get(holder.name)).parent
+    readings, seen = [None], set()
 
     def three_copies():
-        path = mirrors_with(lab, "z")[holder.name]
-        with holder.frozen():  # so that no pass is being applied, unless it has a journal
-            if [one.name for one in path.parent.parent.rglob("journal*") if path.parent not in one.parents]:
-                return False
-            first, second = (int(path.with_name(name).read_text()) for name in "az")
-        seen.add((first, second))
+        with holder.frozen():
+            is_replaying = (files.parent / "journal").exists()
+            readings.append(None if is_replaying else tuple(path.read_text() for path in sorted(files.glob("[az]"))))
+        # A small pass is applied without a journal. It replaces the files one by one, so only a reading that lasts is a copy.
+        if readings[-1] is not None and readings[-1] == readings[-2]:
+            seen.add(readings[-1])
         return len(seen) == 3
     wait_for("three passes", three_copies, 60, 0.7)
-    assert all(first - second in (0, 1) for first, second in seen), seen
+    assert all(int(first) - int(second) in (0, 1) for first, second in seen), seen
     assert re.search(r'edgeswarm_volume_mirror_age_seconds\{.*volume="counter"', holder.get("/metrics"))
     lab["m1"].es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "counter")
     wait_for("the removal of the mirror", lambda: not mirrors_with(lab, "z"))
