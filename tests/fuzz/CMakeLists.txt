@@ -23,7 +23,7 @@ es_fuzz(netlink
         SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
                 platform/linux/dataplane/nftables/nft_set.cpp platform/linux/dataplane/nftables/rule_evaluation.cpp
                 platform/linux/dataplane/legacy_iptables.cpp
-        LIBS es_base)
+        LIBS es_model)
 es_fuzz(constraint LIBS es_state)
 es_fuzz(task_settings SOURCES services/cdi/specification.cpp platform/linux/runtime/devices.cpp
         LIBS es_json es_linux_os tp_yaml)
