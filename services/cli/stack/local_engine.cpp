@@ -73,16 +73,18 @@ class Shipment {
     if (!os::write_all(input.get(), build.input) || lseek(input.get(), 0, SEEK_SET) != 0)
       return os::os_error("cannot write a temporary file (see TMPDIR)");
     ES_CHECK(run(words, input.get(), STDERR_FILENO, STDERR_FILENO));
-    return send(image, platform, STDERR_FILENO);
+    return send(image, platform, STDERR_FILENO,
+                "check that its base has this platform, and build with `no_cache: true`");
   }
 
   // An engine that has the image for the platform needs no network.
   Status fetch(const std::string& image, const std::string& platform) {
-    const Status sent = send(image, platform, -1);
+    const char* const remedy = "name an image that has this platform, or set `platform`";
+    const Status sent = send(image, platform, -1, remedy);
     if (sent.ok() || sent.error().code != Errc::kPrecondition) return sent;
     ES_CHECK(run({"pull", "--platform", platform, qualified_name(image)}, -1, STDERR_FILENO,
                  STDERR_FILENO));
-    return send(image, platform, STDERR_FILENO);
+    return send(image, platform, STDERR_FILENO, remedy);
   }
 
   Status finish() { return pins_.join_platforms(); }
@@ -103,7 +105,9 @@ class Shipment {
                  "`" + program_ + " " + words[1] + "` has failed; nothing was deployed"};
   }
 
-  Status send(const std::string& image, const std::string& platform, int errors) {
+  // `remedy` is what the user is told if the engine's image is for another platform.
+  Status send(const std::string& image, const std::string& platform, int errors,
+              const char* remedy) {
     ES_TRY(const os::FileHandle archive, open_temporary_file());
     ES_CHECK(run({"save", qualified_name(image)}, -1, archive.get(), errors));
     lseek(archive.get(), 0, SEEK_SET);
@@ -113,8 +117,7 @@ class Shipment {
           return runs_natively(platform_named(platform), one);
         }))
       return Error{Errc::kPrecondition,
-                   program_ + " has no image " + image + " for " + platform +
-                       "; check that its base has this platform, and build with `no_cache: true`"};
+                   program_ + " has no image " + image + " for " + platform + "; " + remedy};
     const std::string digest(cut_at(image, '@').second);
     if (!digest.empty() && !contents.digests.contains(digest))
       return invalid(

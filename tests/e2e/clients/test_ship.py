@@ -1,7 +1,9 @@
 """The loop of docs/guide/your-program.md, with config/examples/hello and a real Docker or Podman as the laptop's engine."""
 import json
+import os
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 
@@ -127,6 +129,32 @@ def test_engines_build_the_same(lab, engine, monkeypatch):
         lab["m1"].es("stack", "deploy", "--build", "-c", path, engine, timeout=150)
     assert lab["m1"].es("exec", f"{engine}_app", "cat", "/word", "/hosts", "/shell", "/checked").split() == [
         "given", "10.9.8.7", "mirror", "fd00::7", "six", "yes"]
+
+
+def test_podman_sends_images(lab, monkeypatch):
+    """An image that only the laptop's Podman has, under a short name, runs on a board."""
+    programs = install_podman(lab)
+    subprocess.run([f"{programs}/podman", "tag", "busybox", "docker.io/library/private:1"], check=True)
+    path = lab.write("private/compose.yaml", "services: {app: {image: 'private:1', command: sleep 1d, init: true}}")
+    with monkeypatch.context() as patch:
+        patch.setenv("PATH", programs)
+        lab["m1"].es("stack", "deploy", "--send-images", "-c", path, "private")
+    assert lab["m1"].es("exec", "private_app", "echo", "ok") == "ok"
+
+
+def test_pulled_image_of_another_platform(lab, monkeypatch):
+    """An engine may pull an image with a single platform whichever was asked for. Nothing is built, so the advice is not about a build."""
+    docker = lab.write("pulls/docker", f'#!/bin/sh\n[ "$1" = pull ] || exec {shutil.which("docker")} "$@"\n')
+    os.chmod(docker, 0o755)
+    monkeypatch.setenv("PATH", os.path.dirname(docker), prepend=":")
+    path = lab.write("other/compose.yaml", "services: {app: {image: busybox, platform: linux/arm/v6}}")
+    lab["m1"].expect_refusal("for linux/arm/v6; name an image", "stack", "deploy", "--send-images", "-c", path, "other")
+    assert "other" not in lab["m1"].es("stack", "ls")
+
+
+def test_service_as_context_is_refused(lab):
+    path = lab.write("chain/compose.yaml", "services: {app: {build: {context: ., additional_contexts: {base: 'service:base'}}}}")
+    lab["m1"].expect_refusal("cannot use another service as a context", "stack", "deploy", "--build", "-c", path, "chain")
 
 
 def test_after_compose_up(lab):
