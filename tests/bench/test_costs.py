@@ -22,12 +22,15 @@ from lib.waiting import wait_for
 MAX_MANAGER_MIB, MAX_WORKER_MIB, MAX_FIFTY_TASKS_MIB = 8, 5, 18
 MAX_SENT_BYTES_PER_SECOND = 600
 # A fifth to a third above what was measured. Raise one only in a commit that says why.
-MAX_ALLOCATIONS_PER_SECOND = 85
+MAX_ALLOCATIONS_PER_SECOND = 85  # between the timers of 30 and 60 seconds
+MAX_ALLOCATIONS_PER_SECOND_OF_A_MINUTE = 180  # with them
 MAX_WAKEUPS_PER_SECOND = 4.6  # they decide the processor time at idle
 MAX_INSTRUCTIONS_MILLIONS = 2200
 
 MANAGERS = ("m1", "m2", "m3")
-PROBES = 21  # of a follower: ten seconds, in which each timer of an idle node fires
+# Time is counted in the probes of a follower.
+TEN_SECONDS = 21  # each of the frequent timers of an idle node fires
+ONE_MINUTE = 119  # no timer of a minute fires twice
 
 
 @pytest.fixture(scope="module")
@@ -44,9 +47,9 @@ def at_most(limit, value, unit):
     return f"{value:.4g} of {limit} {unit}"
 
 
-def rates_while_quiescent(lab, leader, *counters):
-    """By how much each counter grows in a second while Raft is quiescent. On a busy machine, a late
-    reply can end the quiescence; such a period does not count."""
+def rates_while_quiescent(lab, leader, *counters, length=TEN_SECONDS, count=2):
+    """By how much each counter grows in a second while Raft is quiescent: the least of `count` periods. On a busy machine, a
+    late reply can end the quiescence; such a period does not count."""
     clock = next(lab[name] for name in MANAGERS if lab[name] is not leader)  # requests cost, too
 
     def probes():
@@ -55,10 +58,10 @@ def rates_while_quiescent(lab, leader, *counters):
 
     def period():
         first, began, before = probes(), time.monotonic(), [counter() for counter in counters]
-        while probes() < first + PROBES:
+        while probes() < first + length:
             time.sleep(0.2)  # the measurement itself, not a wait for something
         return [(counter() - then) / (time.monotonic() - began) for counter, then in zip(counters, before)]
-    periods = [wait_for("a quiescent period", period, 180, 0.2) for _ in range(2)]
+    periods = [wait_for("a quiescent period", period, 120 + 3 * length, 0.2) for _ in range(count)]
     return [min(column) for column in zip(*periods)]
 
 
@@ -112,9 +115,15 @@ def test_allocations(lab):
         lab.form(MANAGERS, (), with_image=False)
         leader = lab.leader()
         counter = pathlib.Path(leader.environment["ALLOCATIONS"])
-        (count,) = rates_while_quiescent(lab, leader, lambda: int.from_bytes(counter.read_bytes(), "little"))
-        assert count > 0
-        print(at_most(MAX_ALLOCATIONS_PER_SECOND, count, "a second"))
+
+        def allocations():
+            return int.from_bytes(counter.read_bytes(), "little")
+        # The timers of 30 and 60 seconds can fall into three of four periods.
+        (least,) = rates_while_quiescent(lab, leader, allocations, count=4)
+        (mean,) = rates_while_quiescent(lab, leader, allocations, length=ONE_MINUTE, count=1)
+        assert least > 0
+        print(at_most(MAX_ALLOCATIONS_PER_SECOND, least, "a second between timers"))
+        print(at_most(MAX_ALLOCATIONS_PER_SECOND_OF_A_MINUTE, mean, "a second of a whole minute"))
 
 
 def test_instructions():
