@@ -170,7 +170,7 @@ foreach(file ${files})
   elseif(file STREQUAL "operate.laptop" AND CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
     es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon build.client-linux-amd64 tools.e2e
                 ENVIRONMENT ES_CLIENT=${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
-  elseif(file MATCHES "^(outages.whole_site|outages.failover|operate.alerts)$")
+  elseif(file MATCHES "^(outages.whole_site|outages.failover|operate.alerts|board.system_update_cuts)$")
     es_e2e_test(e2e.${file} ${file} ${native} FIRST TIMEOUT 1800 NEEDS build.daemon tools.e2e)
   else()
     es_e2e_test(e2e.${file} ${file} ${native} NEEDS build.daemon tools.e2e)

@@ -77,7 +77,10 @@ class SlotBoard(Board):
         with open(self.home / f"slot{slot}", "rb") as file:
             return hashlib.sha256(file.read(int(header["size"]))[HEADER_BYTES:]).hexdigest() == header["sha256"]
 
-    def power_on(self):
+    def mount_local_programs(self):
+        self.machine.run("mount", "--bind", self.home / "local", "/usr/local/bin")
+
+    def power_on(self, wait=True):
         good, trial, attempts = self.state()
         is_trial = bool(trial and attempts)
         if is_trial:
@@ -88,7 +91,7 @@ class SlotBoard(Board):
         self.boots.append(system["version"])
         if system["fault"] == "no daemon":
             assert is_trial, "nothing would reboot this board"
-            return self.power_on()
+            return self.power_on(wait)
         self.machine = Machine(self.name)
         self.port = self.lab.lan.plug_in(self.machine, self.number)
         if system["fault"] == "no network":
@@ -96,14 +99,15 @@ class SlotBoard(Board):
         shipped = self.home / "root/edgeswarm"
         shipped.unlink(missing_ok=True)
         os.link(system["program"] or self.lab.binary, shipped)
-        self.machine.run("sh", "-ec",
-                         f"mount --bind {self.home}/local /usr/local/bin; mount --bind -o ro {shipped.parent} {shipped.parent}")
-        self.binary = "/usr/local/bin/edgeswarm" if (self.home / "local/edgeswarm").exists() else str(shipped)
+        self.machine.run("mount", "--bind", "-o", "ro", shipped.parent, shipped.parent)
+        self.mount_local_programs()
+        local = "/usr/local/bin/edgeswarm"
+        self.binary = local if os.path.exists(f"/proc/{self.machine.pid}/root{local}") else str(shipped)
         self.card_file.parent.mkdir(exist_ok=True)
         self.card_file.write_text(f"device={self.home}/card\nslot2={self.home}/slot2\nslot3={self.home}/slot3\nslot={self.slot}\n"
                                   f"trial={is_trial:d}\nversion={system['version']}\ncard-layout=1\n"
                                   f"loader={self.loader}\nprogram={shipped}\n")
-        self.start_daemon()
+        self.start_daemon(wait)
         return self
 
     def wants_reboot(self):
