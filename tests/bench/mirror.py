@@ -16,7 +16,9 @@ from lib.waiting import Failed, wait_for
 
 SIZE_MB = int(sys.argv[1]) if len(sys.argv) > 1 else 2000
 CACHE_BYTES = SIZE_MB * 1_000_000 // 4
-MEASURED_S = 120
+# It has two checkpoints of PostgreSQL. The first insert creates the table's free space map, once; with 2 GB, that pass writes 1 MB.
+MEASURED_S = 600
+WRITEBACK_INTERVAL_S = 30  # the default of vm.dirty_expire_centisecs, which the boards have; this machine may wait longer
 
 
 def limit_cache(board, name):
@@ -76,10 +78,12 @@ def measure(lab, owner, other):
     freezes = FreezeWatch(owner)
     freezes.start()
     read, written, began, ages = bytes_read(owner.pid), other.card.written_bytes(), time.monotonic(), []
-    while time.monotonic() < began + MEASURED_S:
-        insert()
-        ages.append(age_s())
-        time.sleep(1 - (time.monotonic() - began) % 1)
+    for elapsed_s in range(WRITEBACK_INTERVAL_S, MEASURED_S + 1, WRITEBACK_INTERVAL_S):
+        while time.monotonic() < began + elapsed_s:
+            insert()
+            ages.append(age_s())
+            time.sleep(1 - (time.monotonic() - began) % 1)
+        other.machine.run("sync", "-f", other.data_dir)
     passes = sum(later < earlier for earlier, later in zip(ages, ages[1:]))
     read, written = (bytes_read(owner.pid) - read) / passes, other.card.written_bytes() - written
     row("longest freeze", freezes.longest_s, "s", 0.5, 2)
