@@ -28,5 +28,7 @@ def written_bytes(board):
 
 def cut_power(board):
     """Unlike Board.power_off(), this also loses what the kernel has not written to the card yet."""
+    if board.is_running:  # a daemon that outlived its file system would report I/O errors, which no real power cut lets it do
+        board.kill_daemon()
     board.machine.run(sys.executable, "-c", STOP_FILE_SYSTEM, board.data_dir)
     board.power_off()
