@@ -16,7 +16,8 @@ from lib.waiting import Failed, wait_for
 
 SIZE_MB = int(sys.argv[1]) if len(sys.argv) > 1 else 2000
 CACHE_BYTES = SIZE_MB * 1_000_000 // 4
-# It has two checkpoints of PostgreSQL. The first insert creates the table's free space map, once; with 2 GB, that pass writes 1 MB.
+# The period spans two checkpoint intervals of PostgreSQL. A short one would overrate the first insert, which creates
+# the table's free space map: with 2 GB, that one pass writes 1 MB.
 MEASURED_S = 600
 WRITEBACK_INTERVAL_S = 30  # the default of vm.dirty_expire_centisecs, which the boards have; this machine may wait longer
 
