@@ -240,6 +240,7 @@ void ImageDownload::fail(Error error) {
   const bool registry_matters = !search_.cannot_pull && !setbacks_.is_own;
   if (!setbacks_.last.empty())
     error.message = setbacks_.last + (registry_matters ? "; " + error.message : "");
+  if (setbacks_.is_own) error.code = Errc::kIo;  // the message is that of the transfer
   outcome_.emplace(std::move(error));
 }
 

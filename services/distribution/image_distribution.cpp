@@ -139,7 +139,10 @@ void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status 
               {{"image", reference}, {"error", fetched.error()}});
     fetched = {};
   }
-  if (!fetched.ok())
+  // A disk that is full or fails says nothing about whether the image exists.
+  if (!fetched.ok() && (fetched.error().code == Errc::kIo || fetched.error().code == Errc::kLimit))
+    fetched = prefixed("cannot store image " + reference + ": ", fetched.error());
+  else if (!fetched.ok())
     fetched = not_found("No such image: " + reference + " (" + fetched.error().message +
                         "); check its name, or load it with `edgeswarm image load`");
   for (const auto& [task, done] : ended.tasks) done(fetched);

@@ -353,7 +353,7 @@ Status Unpacker::ensure_free_space(uint64_t bytes) {
   } while (limits_.reclaim_space && limits_.reclaim_space());
   return Error{Errc::kLimit,
                "the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
-                   " MiB must stay free"};
+                   " MiB must stay free; remove images or volumes that the node does not need"};
 }
 
 }  // namespace

@@ -261,3 +261,18 @@ def test_eviction(lab):
         board.es("pull", names[-1])
     left = {tag for image in board.get("/images/json") for tag in image["RepoTags"]}
     assert len(names) > 2 and left == {"busybox:latest", *names[1:]}, left
+
+
+@pytest.mark.parametrize("source", ["registry", "peer"])
+def test_full_disk(lab, source):
+    """A task whose image does not fit is rejected with the fault of the disk, not with a doubt about the image's name."""
+    manager, board = lab["m1"], lab.board(f"full-{source}", "--insecure-registry", lab.fake.address)
+    board.stop_daemon()
+    board.machine.run("mount", "-t", "tmpfs", "-o", "size=70m", "tmpfs", board.data_dir)
+    board.start_daemon()
+    board.es("join", manager.es("join-token", "-q", "worker"))
+    layer = random_layer(20 << 20)
+    manager.es("load", "-i", lab.write("big.tar", archive_of_layers([layer], "big:latest")))
+    image = "big" if source == "peer" else lab.fake.add("big", random_layer(20 << 20))
+    error = output_of(manager.es, "--constraint", f"node.hostname==full-{source}", image, "true")[-1]
+    assert error.startswith("cannot store image ") and "the disk is almost full" in error, error
