@@ -119,17 +119,15 @@ class Clients:
             self._recorder.write(board, client, name, "remove", f"/services/{seen['ID']}",
                                  method="DELETE", made=made)
             return
-        path = f"/services/{seen['ID']}/update?version={version}"
         if roll < 0.3:
-            self._recorder.write(board, client, name, "rollback", path + "&rollback=previous", spec,
-                                 made=made, version=version)
+            self._recorder.roll_back_service(board, client, seen)
             return
         spec["Mode"] = random_mode(spec["Name"], rng)
         if roll < 0.6:
             spec["Labels"]["payload"] = random_payload(rng)
             spec["TaskTemplate"]["ContainerSpec"]["Env"] = [f"ONE={rng.randint(1, 9)}"]
         number = self._recorder.tag_write(spec, service_digest)
-        self._recorder.write(board, client, name, "update", path, spec,
+        self._recorder.write(board, client, name, "update", f"/services/{seen['ID']}/update?version={version}", spec,
                              made=made, version=version, value=number)
 
     def _read_node(self, client, rng, node):

@@ -80,6 +80,7 @@ class HistoryRecorder:
         self._lock = threading.Lock()
         self._numbers = 0
         self._digests = {}  # number of a write -> digest of what it sent
+        self._modes = {}  # number of a write -> the mode that it sent, if it wrote a service
         self.history = History()
 
     def _value(self, labels, seen):
@@ -131,6 +132,7 @@ class HistoryRecorder:
         if creates:
             spec["Labels"]["made"] = number
         self._digests[number] = digest_of(spec)
+        self._modes[number] = spec.get("Mode")
         return number
 
     def write(self, board, client, name, kind, path, body=None, method="POST", **seen):
@@ -145,6 +147,21 @@ class HistoryRecorder:
             outcome = "unknown"
         self.history.add(begun, client, name, kind, outcome, **seen)
         return outcome
+
+    def roll_back_service(self, board, client, seen):
+        """Pre: `seen` is the service as last read.
+
+        The target is its `PreviousSpec`. That is not always the write before the last, which may never have worked, and it may have the
+        mode of a later write (docs/decisions/0009). If it differs from its write in more than the mode, the history names the write,
+        so that the next read fails the check.
+        """
+        spec, previous, version = seen["Spec"], seen.get("PreviousSpec"), seen["Version"]["Index"]
+        target = previous["Labels"]["w"] if previous else ""
+        if previous and service_digest({**previous, "Mode": self._modes[target]}) == self._digests[target]:
+            target = self._value(previous["Labels"], service_digest(previous))
+        return self.write(board, client, f"service/{spec['Name']}", "rollback",
+                          f"/services/{seen['ID']}/update?version={version}&rollback=previous", spec,
+                          made=spec["Labels"]["made"], version=version, value=target)
 
     def update_node(self, board, client, seen, spec):
         """Pre: `seen` is the node as last read."""

@@ -13,9 +13,9 @@ import pytest
 
 from lib.api_requests import ManagerPool
 from lib.chaos import Chaos
-from lib.clients import Clients
+from lib.clients import Clients, random_service
 from lib.membership import MembershipTracker
-from lib.history import HistoryRecorder
+from lib.history import HistoryRecorder, service_digest
 from lib.lab import PRESET, ROOT
 from lib.waiting import Failed, wait_for
 
@@ -99,6 +99,33 @@ def check_linearizability(history):
                             timeout=300, check=False)
     assert result.returncode == 0, (f"a linearizable history ({path})", result.stdout + result.stderr)
     return result.stdout.strip()
+
+
+def test_rollback_past_an_update(lab):
+    """The check accepts a rollback that skips a specification that has never run, and keeps its number of replicas."""
+    board = lab[MANAGERS[0]]
+    recorder = HistoryRecorder(ManagerPool([board], board))
+    spec = random_service("skipped", random.Random(1))
+    spec["Mode"] = {"Replicated": {"Replicas": 0}}
+    made = recorder.tag_write(spec, service_digest, creates=True)
+    assert recorder.write(board, "c", "service/skipped", "create", "/services/create", spec, made=made, value=made) == "ok"
+
+    def update(replicas):
+        seen = recorder.read_service(board, "c", "skipped")
+        spec, version = seen["Spec"], seen["Version"]["Index"]
+        spec["Mode"]["Replicated"]["Replicas"] = replicas
+        spec["TaskTemplate"]["Placement"] = {"Constraints": [f"node.labels.absent=={replicas}"]}
+        return recorder.write(board, "c", "service/skipped", "update", f"/services/skipped/update?version={version}", spec, made=made,
+                              version=version, value=recorder.tag_write(spec, service_digest)) == "ok"
+
+    wait_for("the first update", lambda: update(1))
+    wait_for("its task", lambda: board.tasks("skipped"))
+    wait_for("the second update", lambda: update(2))
+    wait_for("the rollback", lambda: recorder.roll_back_service(board, "c", recorder.read_service(board, "c", "skipped")) == "ok")
+    spec = recorder.read_service(board, "c", "skipped")["Spec"]
+    board.es("service", "rm", "skipped")
+    assert (spec["Labels"]["w"], spec["Mode"]["Replicated"]["Replicas"]) == (made, 2)
+    check_linearizability(recorder.history)
 
 
 def test_chaos(lab):
