@@ -116,13 +116,23 @@ def test_overlays(lab):
 
 
 def test_saves_a_step_back(lab):
-    """chronyd runs, and the saved time follows each step of the clock."""
+    """chronyd runs, and the saved time follows each step of the clock, also while a slow card still writes the last one."""
     pi = lab["pi"]
     pi.sh("chronyc tracking")
     now = int(pi.sh("date +%s"))
-    for step in (now + 10**8, now):
-        pi.sh(f"date -s @{step}")
-        wait_for("the saved time", lambda: 0 <= int(pi.sh("stat -c %Y /data/clock")) - step < 600, interval=1)
+
+    def step_to(time_s):
+        pi.sh(f"date -s @{time_s}")
+        wait_for("the saved time", lambda: 0 <= int(pi.sh("stat -c %Y /data/clock")) - time_s < 600, interval=1)
+
+    pi.sh("(echo '#!/bin/sh'; echo exec sleep 1d) >/tmp/sync && chmod +x /tmp/sync && mount --bind /tmp/sync /usr/bin/sync")
+    try:
+        step_to(now + 2 * 10**8)
+        wait_for("the write", lambda: "sleep 1d" in pi.sh("busybox ps"), interval=1)
+        step_to(now + 10**8)
+    finally:
+        pi.sh("umount --lazy /usr/bin/sync")
+    step_to(now)
 
 
 def test_joins(lab):
