@@ -69,7 +69,7 @@ def ssh(lab, command):
 
 def expect_started(pi):
     pi.run("systemctl is-system-running --wait", 120)
-    assert pi.sh("systemctl --failed --plain --no-legend") == ""
+    assert pi.sh("systemctl --failed --plain --no-legend") == "", pi.run("systemctl status --failed --full --no-pager").stdout
 
 
 def expect_response(lab):

@@ -9,19 +9,28 @@ from lib.waiting import wait_for
 from .card import MODELS, Card
 from .guest import QUICK_EMULATION, Guest
 
+
+def drop_in_option(unit, text):
+    """The option of the kernel's command line that adds `text` to a unit (systemd-debug-generator(8))."""
+    return f"systemd.set_credential_binary=systemd.unit-dropin.{unit}:{base64.b64encode(text.encode()).decode()}"
+
+
+START_TIMEOUT_S = 900  # of a unit; on a busy machine, the emulated board needs more than a minute to load its modules
 ADDED_OPTIONS = (
     # Our shell takes the serial console, so the kernel prints to the other line.
     "systemd.debug_shell=ttyS1 earlycon=pl011,0x3f201000 keep_bootcon",
     # systemd 257 starts that shell with the target of the command line, which the image ignores if it is the Imager's.
-    "systemd.set_credential_binary=systemd.unit-dropin.multi-user.target:"
-    + base64.b64encode(b"[Unit]\nWants=debug-shell.service\n").decode(),
+    drop_in_option("multi-user.target", "[Unit]\nWants=debug-shell.service\n"),
     # QEMU's watchdog resets the board as soon as it is started.
     "systemd.watchdog_device=/dev/absent",
     # QEMU has no VideoCore. When this driver gives up, its thread may still run, and crash the kernel.
     "module_blacklist=vchiq",
     # QEMU's USB controller does not wake up for a device that is plugged in.
     "usbcore.autosuspend=-1",
-    "systemd.default_timeout_start_sec=900", QUICK_EMULATION)
+    f"systemd.default_timeout_start_sec={START_TIMEOUT_S}",
+    # In systemd 257, these units have a timeout of their own, 90 s, which the default does not replace.
+    *(drop_in_option(f"systemd-{name}.service", f"[Service]\nTimeoutStartSec={START_TIMEOUT_S}\n") for name in ("modules-load", "sysctl")),
+    QUICK_EMULATION)
 
 
 class RaspberryPi(Guest):
