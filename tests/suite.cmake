@@ -225,8 +225,9 @@ es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.arm
         COMMAND ${background} ${pytest} tests/toolchain/test_release.py)
 
 # Each preset groups the files in another way, and so hides other missing includes. tidy.all builds the preset clang.
+# With empty caches, on two processors that other builds use too, `separate` needs more than two hours.
 foreach(preset dev test separate asan tsan cov fuzz smoke x86_64 aarch64 armv7 client-macos-amd64 client-macos-arm64)
-  es_test(presets.${preset} USES builds COMMAND ${background} ${dev} build ${preset})
+  es_test(presets.${preset} USES builds TIMEOUT 21600 COMMAND ${background} ${dev} build ${preset})
   set_tests_properties(presets.${preset} PROPERTIES RESOURCE_LOCK build-${preset})
 endforeach()
 
