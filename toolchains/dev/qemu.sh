@@ -8,11 +8,13 @@
 #   units        the unit tests that depend on the kernel or the processor
 #   cluster      three boards with both processors: joining, networks, the leader's power cut, new addresses
 #   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
+#   usb_disks    a backup on FAT32, exFAT and ext4 survives a power cut
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   system       that Pi is one of three managers, takes a system with another kernel, and undoes three broken ones
+#   site         two such Pis form a site from the files of `site create`, and back it up to a USB stick with FAT32
 #   slots        U-Boot and the initramfs choose a slot of the card, and fall back; the overlays apply (both processors)
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail
@@ -56,6 +58,10 @@ case $test in
     prepare_guests armhf
     ;;
   devices | memory | time) prepare_guests arm64 ;;
+  usb_disks)
+    ./dev setup dosfstools exfatprogs >&2
+    prepare_guests arm64
+    ;;
   slots) # needs no product
     ./dev setup "${card_tools[@]}" >&2
     for architecture in "${architectures[@]}"; do
@@ -63,7 +69,7 @@ case $test in
       export "ES_SYSTEM_$(preset_of "$architecture")=$system"
     done
     ;;
-  pi | system)
+  pi | site | system)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
     [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2
     ./dev setup openssh-client >&2

@@ -2,6 +2,10 @@
 
 #include <fcntl.h>
 #include <unistd.h>
+#ifndef __APPLE__
+#include <linux/magic.h>
+#include <sys/vfs.h>
+#endif
 
 #include <cerrno>
 #include <cstdio>
@@ -23,12 +27,24 @@ std::string directory_of(const std::string& path) {
 Status sync_directory_of(const std::string& path) {
   const std::string directory = directory_of(path);
   const FileHandle open_directory(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!open_directory || fsync(open_directory.get()) != 0)
+  if (!open_directory || !sync_directory(open_directory.get()))
     return os_error("cannot sync the directory " + directory);
   return {};
 }
 
 }  // namespace
+
+// The vfat driver of Linux 6.12 gives a renamed file its size and its clusters only when it writes
+// the file's inode, so fsync of the directory alone stores an empty file. In a new directory, that
+// call may store nothing. It still follows syncfs, because it flushes the cache of the device.
+bool sync_directory(int directory) {
+#ifndef __APPLE__
+  struct statfs disk{};
+  if (fstatfs(directory, &disk) == 0 && disk.f_type == MSDOS_SUPER_MAGIC && syncfs(directory) != 0)
+    return false;
+#endif
+  return fsync(directory) == 0;
+}
 
 Status write_file_atomically(const std::string& path, std::string_view bytes, unsigned mode) {
   const std::string scratch = path + ".new";

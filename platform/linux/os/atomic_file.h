@@ -1,6 +1,6 @@
 #pragma once
 // Changes to files that are durable when they return. After a power cut, a file has either its old
-// or its new content.
+// or its new content. FAT has no journal, so there this holds only for a cut after the return.
 
 #include <string>
 #include <string_view>
@@ -18,5 +18,9 @@ Status rename_durably(const std::string& from, const std::string& to);
 
 // Succeeds if there is no such file. Errors: kIo.
 Status remove_file(const std::string& path);
+
+// Makes the renames and removals in the open `directory` durable. On FAT, it writes all dirty data
+// of that file system. Returns false, and sets errno, if it fails.
+bool sync_directory(int directory);
 
 }  // namespace es::os

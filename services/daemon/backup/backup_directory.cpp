@@ -15,6 +15,7 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/wire/readings.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "services/json/time_text.h"
@@ -125,7 +126,7 @@ Result<std::vector<BackupDirectory::Stored>> BackupDirectory::list() const {
 
 Status BackupDirectory::sync() const {
   // Some network file systems cannot sync a directory.
-  if (fsync(directory_.get()) == 0 || errno == EINVAL) return {};
+  if (os::sync_directory(directory_.get()) || errno == EINVAL) return {};
   return os::os_error("cannot write " + destination_.spec.directory);
 }
 

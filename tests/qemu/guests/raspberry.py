@@ -38,14 +38,18 @@ class RaspberryPi(Guest):
     The firmware's part is done only by power_on()."""
     loader_end = "Starting kernel"
 
-    def __init__(self, lab, name):
+    def __init__(self, lab, name, stick=None):
+        """`stick`: the path of a disk image, which the board has as a USB stick."""
         super().__init__(lab, name)
         self.card = Card(f"{ROOT}/build/images/edgeswarm-arm64.img", os.path.join(self.directory, "card"))
+        self.stick = stick
 
     def qemu_command(self):
         options = self.card.read_boot_file("cmdline.txt").decode().replace("console=ttyS1,115200", "").split()
         return [*self.card.qemu_command(MODELS["arm64"], " ".join([*options, *ADDED_OPTIONS])),
-                "-serial", "stdio", "-serial", "chardev:shell", "-device", json.dumps(self._network_device())]
+                "-serial", "stdio", "-serial", "chardev:shell",
+                *(("-blockdev", f"driver=file,node-name=stick,filename={self.stick}") if self.stick else ()),
+                *(word for device in self._usb_devices() for word in ("-device", json.dumps(device)))]
 
     def run_until_reboot(self):
         """Switches the board on, and returns when it has rebooted by itself, which leaves it off."""
@@ -57,9 +61,14 @@ class RaspberryPi(Guest):
         """What the running system tells the daemon."""
         return dict(line.split("=", 1) for line in self.sh("cat /run/edgeswarm-card").splitlines())
 
-    def _network_device(self):
-        # Without a port, QEMU puts a hub in between, and the controller would not notice a replug.
-        return {"driver": "usb-net", "id": "nic", "port": "1", "netdev": "lan", "mac": self.mac}
+    def _usb_devices(self):
+        """The first one is in the controller's only port. Without a port, QEMU would add a hub of its own, and the controller would
+        not notice a replug."""
+        network = {"driver": "usb-net", "netdev": "lan", "mac": self.mac}
+        if not self.stick:
+            return [{**network, "id": "root", "port": "1"}]
+        return [{"driver": "usb-hub", "id": "root", "port": "1"}, {**network, "port": "1.1"},
+                {"driver": "usb-storage", "port": "1.2", "drive": "stick", "removable": True}]
 
     def wait_booted(self):
         super().wait_booted()
@@ -71,8 +80,9 @@ class RaspberryPi(Guest):
         try:
             return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, interval=1)
         except AssertionError:
-            self._qmp("device_del", id="nic")
-            self._qmp("device_add", **self._network_device())
+            self._qmp("device_del", id="root")
+            for device in self._usb_devices():
+                self._qmp("device_add", **device)
             return False
 
     def unit(self, name):
