@@ -1,5 +1,8 @@
 """Whom the boards ask for the time, with real chronyds that cannot change a clock. tests/qemu/test_time.py has clocks that differ."""
 import json
+import socket
+import struct
+import time
 
 import pytest
 
@@ -105,6 +108,25 @@ def test_leader_follows_a_manager_with_a_server(lab):
     manager.chrony.stop()
     manager.chrony.start()
     wait_for("no server", lambda: all(row["Source"] != "server" for row in clocks(leader).values()), 90, 0.5)
+
+
+def test_leader_follows_a_manager_with_a_reference_clock(lab):
+    """The test sends samples to chrony's driver SOCK, as gpsd does. When they end, the manager no longer claims that source."""
+    leader = lab.leader()
+    manager = next(lab[name] for name in MANAGERS if name != leader.name)
+    path = f"{manager.directory}/gps"
+    manager.chrony.stop()
+    manager.chrony.start(f"refclock SOCK {path} refid GPS poll 0 filter 1")
+
+    def is_followed():
+        # The fields are the time of the sample, the clock's offset, no pulse, no leap second, padding, and a magic number.
+        receiver.sendto(struct.pack("lldiiii", *divmod(time.time_ns() // 1000, 10**6), 0, 0, 0, 0, 0x534F434B), path)
+        return leader.chrony.sources()[manager.ip] == "*" and clocks(leader)[manager.name]["Source"] == "gps"
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as receiver:
+        wait_for("the leader to follow", is_followed, 240, 0.5)
+    wait_for("no reference clock", lambda: clocks(leader)[manager.name]["Source"] != "gps", 90, 0.5)
+    manager.chrony.stop()
+    manager.chrony.start()
 
 
 def test_set_reports_each_board_that_it_cannot_set(lab):
