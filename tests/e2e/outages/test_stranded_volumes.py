@@ -6,6 +6,7 @@ import pytest
 
 from lib.outages import placing_on, responders_at, set_failover, start_web, unplugged, wait_for_only, wait_for_responders
 from lib.outside import Outside
+from lib.status import wait_problem
 from lib.volume_copies import RECORDER, copies_of, mount, reason_while_down, wait_for_copies, wait_for_pending
 from lib.waiting import expect_unchanged, wait_for
 
@@ -72,6 +73,7 @@ def test_release(lab):
     assert seen == {new}
     wait_for_only(lab, {new})
     assert wait_for_responders(owner, 1) == {new}
+    assert wait_problem(manager, "copy-set-aside", name)["Command"] == f"on w1: edgeswarm volume rm {name}"
     owner.es("volume", "prune", "-af")
     assert (copies_of(lab, name), copies_of(lab, "site")) == ({"w1": ["precious"]}, {new.board: []})
 
