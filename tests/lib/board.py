@@ -11,7 +11,7 @@ import subprocess
 import urllib.parse
 
 from .lan import PREFIX
-from .leftovers import cgroups_of, remove_cgroups
+from .leftovers import cgroups_of, remove_cgroups, thaw
 from .namespaces import Machine, children_of, command_of
 from .waiting import Failed, wait_for
 
@@ -131,7 +131,7 @@ class Board:
         gone."""
         if self.machine is None:
             return
-        self.machine.power_off()
+        self.machine.power_off(on_delay=lambda: thaw(self.task_ids()))
         if self.port is not None:
             self.lab.lan.unplug_dead_machine(self.port)
         if self._process is not None:

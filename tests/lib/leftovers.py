@@ -1,4 +1,5 @@
 """What remains of a lab that was killed with SIGKILL: no processes, but its directory and cgroups."""
+import contextlib
 import glob
 import os
 import shutil
@@ -25,8 +26,21 @@ def cgroups_of(tasks):
     return [path for path in paths if os.path.isdir(path)]
 
 
+def freezer_states(tasks):
+    """The files `freezer.state` of these tasks. Only cgroup v1 has them."""
+    return [state for path in cgroups_of(tasks) if os.path.exists(state := f"{path}/freezer.state")]
+
+
+def thaw(tasks):
+    """Under cgroup v1, a frozen process does not end by SIGKILL until it is thawed."""
+    for path in freezer_states(tasks):
+        with contextlib.suppress(FileNotFoundError), open(path, "r+") as file:
+            file.write("THAWED")
+
+
 def remove_cgroups(tasks):
     """Pre: their processes were killed. The kernel may need a moment to remove them."""
+    thaw(tasks)
     for path in cgroups_of(tasks):
         wait_for(f"{path} to be empty", lambda path=path: try_remove(path), timeout=10)
 

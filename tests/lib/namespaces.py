@@ -90,9 +90,13 @@ class Machine:
     def is_on(self):
         return self._unshare.poll() is None
 
-    def power_off(self):
+    def power_off(self, on_delay=lambda: None):
         """Ends all processes at once, because the kernel kills a process tree when its process 1
-        dies."""
+        dies. Calls `on_delay` repeatedly while that takes long."""
         if self.is_on:
             os.kill(self.pid, signal.SIGKILL)
-            self._unshare.wait()
+        while self.is_on:
+            try:
+                self._unshare.wait(timeout=0.2)
+            except subprocess.TimeoutExpired:
+                on_delay()
