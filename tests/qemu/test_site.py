@@ -82,7 +82,7 @@ def test_secrets_gone(lab):
     """The secrets of the cluster are gone from both cards, also from their raw bytes."""
     assert lab.secrets
     for pi in lab.boards.values():
-        wait_for(f"no secret in the settings of {pi.name}", lambda pi=pi: b"ESW" not in pi.card.read_boot_file("edgeswarm.conf"), interval=1)
+        wait_for(f"no secret on {pi.name}", lambda pi=pi: b"ESW" not in pi.card.read_boot_file("edgeswarm.conf"), interval=1)
         assert [secret[:10] for secret in lab.secrets if pi.card.contains(secret[-30:])] == []
 
 

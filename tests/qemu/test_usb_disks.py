@@ -1,7 +1,7 @@
 """A backup that is reported as written survives a power cut, on each file system that USB disks come with.
 
-FAT keeps a file's size and first cluster in its directory entry. After a rename, the vfat driver of Linux 6.12 fills in the new entry only when
-it writes the file's inode, so fsync of the directory stores an empty file. In a new directory, that call stores nothing.
+FAT keeps a file's size and first cluster in its directory entry. After a rename, the vfat driver of Linux 6.12 fills in the new entry
+only when it writes the file's inode, so fsync of the directory stores an empty file. In a new directory, that call stores nothing.
 See findings/vfat-rename-leaves-empty-file.sh.
 """
 import os
