@@ -22,6 +22,7 @@ COMPOSE = """services:
     ports: ["8080:80"]
     deploy: {mode: global}
 """
+PASSPHRASE = "correct horse battery staple"
 STICK_START_KIB, STICK_KIB = 1024, 256 << 10
 
 
@@ -73,6 +74,11 @@ def wait_serving(lab):
     wait_for("an answer from each board at the floating address", have_answered, 90, interval=1)
 
 
+def host_names(laptop):
+    """When a worker has answered, the client waits 2 s for a manager. An emulated login takes longer, and serves the next command."""
+    return wait_for("the manager", lambda: laptop.sh("edgeswarm node ls --format '{{.Hostname}}'").split(), 30, interval=1)
+
+
 def test_serves(lab):
     """Nobody types a command. The first board finds the bundle on its stick, and the second copies the image from the first."""
     wait_serving(lab)
@@ -88,20 +94,20 @@ def test_secrets_gone(lab):
 
 def test_laptop(lab):
     """The context of `site create` works without another step."""
-    assert sorted(lab.laptop.sh("edgeswarm node ls --format '{{.Hostname}}'").split()) == list(NAMES)
+    assert sorted(host_names(lab.laptop)) == list(NAMES)
 
 
 def test_backup_to_the_stick(lab):
     """With the guide's line in /etc/fstab, a scheduled backup goes to FAT32. It is whole after a power cut, and the site serves again."""
     first = lab[NAMES[0]]
     first.sh("echo 'LABEL=BACKUP /media/usb auto nofail,x-mount.mkdir 0 0' >>/etc/fstab && mount -a && sync")
-    lab.write("laptop/passphrase", "correct horse battery staple")
-    lab.laptop.sh(f"edgeswarm backup schedule -k passphrase --node {first.name} --dir /media/usb --images '0 3 * * *'")
+    lab.write("laptop/passphrase", PASSPHRASE)
+    first.sh(f"echo {PASSPHRASE} | edgeswarm backup schedule --node {first.name} --dir /media/usb --images '0 3 * * *'", 240)
     for pi in lab.boards.values():
         pi.power_off()
     subprocess.run(["mcopy", "-i", lab.stick, "::*.backup", lab.laptop.directory], check=True)
     assert "shop_web" in lab.laptop.sh("edgeswarm backup inspect -k passphrase *.backup")
     start(lab.boards.values())
     wait_serving(lab)
-    lab.laptop.sh("edgeswarm backup run")
+    first.es("backup", "run", timeout=240)
     assert len(first.sh("ls /media/usb/*.backup").split()) == 2
