@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from guests import systems
 from guests.raspberry import RaspberryPi
 from guests.virt import image_for
 from lib.lan import PREFIX
@@ -60,8 +61,14 @@ def lab(lab):
 def start(boards):
     for pi in boards:
         pi.power_on(wait=False)
-    for pi in boards:
-        pi.wait_booted()
+    try:
+        for pi in boards:
+            pi.wait_booted()
+    finally:
+        # One boot after a power cut had read errors in its root. This tells a damaged card from a fault of the emulated controller.
+        system = pathlib.Path(systems.FLASHED).read_bytes()
+        damaged = [pi.name for pi in boards if pi.card.read(pi.card.offset_of(2), len(system)) != system]
+        assert not damaged, "expected the system on each card to be as flashed"
 
 
 def wait_serving(lab):
