@@ -47,7 +47,8 @@ class ImageDistribution {
   virtual ~ImageDistribution() = default;
 
   // Makes sure that Images::find() knows the image. Tasks with the same request share the work.
-  // `done` gets an error if no node and no registry provides the image.
+  // Errors: kIo and kLimit if this node cannot store the image; otherwise kNotFound, when no node
+  // and no registry provides it.
   virtual void ensure_image(TaskId task, PullRequest request, Done<void> done) = 0;
   // Fails the task's ensure_image() at once, if it is still pending.
   virtual void cancel(TaskId task) = 0;
