@@ -82,8 +82,13 @@ class RaspberryPi(Guest):
         except AssertionError:
             self._qmp("device_del", id="root")
             for device in self._usb_devices():
-                self._qmp("device_add", **device)
+                # QEMU releases the file of the stick only some time after the removal of its hub, and refuses it until then.
+                wait_for(f"QEMU's new {device['driver']}", lambda device=device: self._qmp("device_add", **device) is None)
             return False
+
+    def connect_stick(self, is_connected):
+        """Has the kernel drop the stick from the bus, or find it again."""
+        self.sh(f"echo {int(is_connected)} >/sys/bus/usb/devices/1-1.2/authorized")
 
     def unit(self, name):
         """A property of the daemon's unit."""
