@@ -217,18 +217,20 @@ Result<SelectedBoard> find_manager(const std::string& context) {
     contexts.pins[context] = pin;
     ES_CHECK(contexts.save());
   }
-  if (board && !board->refusal.empty())
-    board->refusal =
-        "no manager of the context " + context + " answers: " + board->refusal +
-        "after a restore, or if all managers have changed, run `edgeswarm context update --reset " +
-        context + "`";
-  if (board) return std::move(*board);
   std::vector<std::string>& reasons = search.reasons();
-  if (endpoints.size() == 1 && reasons.size() == 1) return unavailable(reasons.front());
   if (reasons.size() > kMaxReasonsShown) {
     reasons.resize(kMaxReasonsShown);
     reasons.emplace_back("...");
   }
+  if (board && !board->refusal.empty()) {
+    reasons.push_back(board->refusal);
+    board->refusal =
+        "no manager of the context " + context + " answers: " + joined_with(reasons, "; ") +
+        "after a restore, or if all managers have changed, run `edgeswarm context update --reset " +
+        context + "`";
+  }
+  if (board) return std::move(*board);
+  if (endpoints.size() == 1 && reasons.size() == 1) return unavailable(reasons.front());
   return unavailable("no board of the context " + context +
                      " answers: " + joined_with(reasons, "; "));
 }

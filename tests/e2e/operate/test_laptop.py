@@ -323,7 +323,8 @@ def test_dead_boards(lab, laptop):
     assert laptop.sh(name) == "pi-2"
     lab["pi-2"].power_off()
     assert laptop.sh(name) == "pi-3"
-    assert "no manager of the context cluster answers" in laptop.error_of("timeout 8 edgeswarm node ls")
+    error = laptop.error_of("timeout 8 edgeswarm node ls")
+    assert "no manager of the context cluster answers" in error and error.count("ssh://") == 3, error
     assert "nothing was changed" in laptop.error_of("timeout 8 edgeswarm node add pi@pi-4")
     lab["pi-3"].systemctl("stop", "edgeswarm")
     error = laptop.error_of("edgeswarm node ls")
