@@ -86,6 +86,13 @@ def host_names(laptop):
     return wait_for("the manager", lambda: laptop.sh("edgeswarm node ls --format '{{.Hostname}}'").split(), 30, interval=1)
 
 
+def expect_another_backup(pi, count):
+    """`count`: the backups that the stick has before."""
+    wait_for("the stick", lambda: pi.sh("[ -b \"$(findmnt -no SOURCE /media/usb)\" ] && echo mounted"), 30, interval=1)
+    pi.es("backup", "run", timeout=240)
+    assert len(pi.sh("ls /media/usb/*.backup").split()) == count + 1
+
+
 def test_serves(lab):
     """Nobody types a command. The first board finds the bundle on its stick, and the second copies the image from the first."""
     wait_serving(lab)
@@ -107,7 +114,7 @@ def test_laptop(lab):
 def test_backup_to_the_stick(lab):
     """With the guide's line in /etc/fstab, a scheduled backup goes to FAT32. It is whole after a power cut, and the site serves again."""
     first = lab[NAMES[0]]
-    first.sh("echo 'LABEL=BACKUP /media/usb auto nofail,x-mount.mkdir 0 0' >>/etc/fstab && mount -a && sync")
+    first.sh("echo 'LABEL=BACKUP /media/usb auto nofail,x-mount.mkdir 0 0' >>/etc/fstab && systemctl daemon-reload && mount -a && sync")
     lab.write("laptop/passphrase", PASSPHRASE)
     first.sh(f"echo {PASSPHRASE} | edgeswarm backup schedule --node {first.name} --dir /media/usb --images '0 3 * * *'", 240)
     for pi in lab.boards.values():
@@ -116,5 +123,15 @@ def test_backup_to_the_stick(lab):
     assert "shop_web" in lab.laptop.sh("edgeswarm backup inspect -k passphrase *.backup")
     start(lab.boards.values())
     wait_serving(lab)
-    first.es("backup", "run", timeout=240)
-    assert len(first.sh("ls /media/usb/*.backup").split()) == 2
+    expect_another_backup(first, 1)
+
+
+def test_stick_returns(lab):
+    """The stick drops off the bus while a file on it is open, so systemd 257 cannot unmount it. Backups go on when it is back."""
+    first = lab[NAMES[0]]
+    first.sh("systemd-run sh -c 'exec sleep infinity >/media/usb/open'")
+    wait_for("the open file", lambda: first.sh("ls /media/usb/open"), interval=1)
+    first.connect_stick(False)
+    wait_for("the failure", lambda: "target is busy" in first.sh("journalctl -o cat -u media-usb.mount"), interval=1)
+    first.connect_stick(True)
+    expect_another_backup(first, 2)
