@@ -113,7 +113,7 @@ enum class TaskReason : uint8_t {
   kRestartRequested = 3,  // `docker restart` has ended it
   kNodeShutdown = 4,      // its container was stopped for a reboot
   kVolume = 5,            // it is pending because of where its volumes are
-  kNodePressure = 6,      // its node has ended it for lack of memory or disk space
+  kNodePressure = 6,      // its node has ended it for lack of memory, disk space or a disk
 };
 constexpr auto enum_names(TaskReason) {
   using enum TaskReason;

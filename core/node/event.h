@@ -114,7 +114,7 @@ struct RestartRequested {
   TaskId task;
 };
 
-// The board lacks memory or disk space, and this task must end at once. `reason` is for people.
+// The board lacks memory, disk space or a disk, so this task ends at once. `reason` is for people.
 struct EvictionRequested {
   TaskId task;
   std::string reason;

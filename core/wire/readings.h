@@ -95,7 +95,7 @@ struct DiskReadings {
 };
 
 enum class IncidentKind : uint8_t {
-  kEviction,  // the node has ended the task, for lack of memory or disk space
+  kEviction,  // the node has ended the task, for lack of memory, disk space or a disk
   kOomKill,   // the kernel has killed one of its processes
 };
 constexpr auto enum_names(IncidentKind) {

@@ -9,6 +9,7 @@
 #   cluster      three boards with both processors: joining, networks, the leader's power cut, new addresses
 #   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
 #   usb_disks    a backup on FAT32, exFAT and ext4 survives a power cut
+#   lost_disk    a disk drops off the bus under running tasks, which go on with their data when it returns
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
@@ -57,7 +58,7 @@ case $test in
     prepare_guests arm64
     prepare_guests armhf
     ;;
-  devices | memory | time) prepare_guests arm64 ;;
+  devices | lost_disk | memory | time) prepare_guests arm64 ;;
   usb_disks)
     ./dev setup dosfstools exfatprogs >&2
     prepare_guests arm64

@@ -12,13 +12,37 @@ namespace {
 
 constexpr size_t kMaxMountInfoBytes = 1 << 20;
 
+std::string sysfs_directory(dev_t device) {
+  return "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
+}
+
 std::string file_of(dev_t device) {
-  std::string file = "/sys/dev/block/" + std::to_string(major(device)) + ":" +
-                     std::to_string(minor(device)) + "/stat";
+  std::string file = sysfs_directory(device) + "/stat";
   return exists(file) ? file : std::string();
 }
 
 }  // namespace
+
+uint64_t device_of(const std::string& path) {
+  struct stat info{};
+  return stat(path.c_str(), &info) == 0 ? info.st_dev : 0;
+}
+
+bool has_block_device(uint64_t device) { return exists(sysfs_directory(device)); }
+
+// The third field of a line is MAJOR:MINOR (proc_pid_mountinfo(5)).
+std::set<uint64_t> mounted_block_devices(int64_t pid) {
+  const std::string mounts =
+      read_small_file("/proc/" + std::to_string(pid) + "/mountinfo", kMaxMountInfoBytes)
+          .value_or("");
+  std::set<uint64_t> devices;
+  for (const std::string_view line : split_nonempty(mounts, '\n')) {
+    const auto [first, second] = cut_at(cut_at(cut_at(line, ' ').second, ' ').second, ':');
+    if (const auto number = leading_number<unsigned>(first); number != 0)
+      devices.insert(makedev(number, leading_number<unsigned>(second)));
+  }
+  return devices;
+}
 
 std::string block_counters_file(const std::string& path) {
   struct stat info{};

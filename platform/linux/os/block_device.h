@@ -1,12 +1,21 @@
 #pragma once
-// Reads the I/O counters of the device below a file system (Linux: Documentation/block/stat.rst).
-// None of this waits for the device.
+// Finds the device below a file system, and reads its I/O counters (Linux:
+// Documentation/block/stat.rst). None of this waits for the device, except for the lookup of a path.
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace es::os {
+
+// Returns the device number (`st_dev`) of the file system that has `path`; 0 after an error.
+uint64_t device_of(const std::string& path);
+// Returns false if the number was never that of a block device, or if its disk has been removed.
+bool has_block_device(uint64_t device);
+// Returns the block devices of the mounts that the process sees, also those that have been removed.
+// Btrfs is not among them. Empty after an error.
+std::set<uint64_t> mounted_block_devices(int64_t pid);
 
 // The first two count since the boot, and may wrap around on a 32-bit kernel.
 struct BlockCounters {

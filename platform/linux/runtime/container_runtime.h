@@ -78,6 +78,8 @@ class ContainerRuntime final : public ports::Runtime {
   // Where LogReader finds the output of a task, from the task's start to its removal. It may be
   // another directory before the start.
   std::string log_directory(TaskId task) const;
+  // Has config.json while the task's container runs.
+  std::string bundle_directory(TaskId task) const { return TaskDirectory(options_, task).path(); }
   // Removes the logs on disk of tasks that have no container and are not known. A power cut during
   // a removal leaves such logs.
   void remove_unknown_logs(const std::function<bool(TaskId)>& is_known);

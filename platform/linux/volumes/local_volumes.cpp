@@ -1,12 +1,12 @@
 #include "platform/linux/volumes/local_volumes.h"
 
 #include <sys/inotify.h>
-#include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 #include <algorithm>
 #include <utility>
 
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -164,12 +164,9 @@ void LocalVolumes::watch(Listener listener) {
 }
 
 void LocalVolumes::poll_disk() {
-  struct stat info{};
-  const bool is_there = stat(store_.directory_of("").c_str(), &info) == 0 &&
-                        (major(info.st_dev) == 0 ||
-                         os::exists("/sys/dev/block/" + std::to_string(major(info.st_dev)) + ":" +
-                                    std::to_string(minor(info.st_dev))));
-  const bool has_changed = std::exchange(device_, is_there ? info.st_dev : 0) != device_;
+  const uint64_t device = os::device_of(store_.directory_of(""));
+  const bool is_there = major(device) == 0 || os::has_block_device(device);
+  const bool has_changed = std::exchange(device_, is_there ? device : 0) != device_;
   if (has_changed || (reported_ && std::ranges::any_of(*reported_, &VolumeSummary::is_absent)))
     start_scan();
 }

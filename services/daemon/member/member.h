@@ -39,6 +39,7 @@ struct MemberPorts {
   distribution::ImageDistribution& image_distribution;
   const crypto::Vault& vault;
   std::function<std::string(TaskId)> log_directory;
+  MountMonitor::BundleDirectory bundle_directory;
   // Takes the node's private key for encrypted networks, and returns the public one. Empty: the
   // node cannot encrypt.
   std::function<std::string(crypto::Secret)> use_tunnel_key;
@@ -177,13 +178,15 @@ class Member final : private driver::Host {
                          }};
   PressureMonitors pressure_{
       {ports_.loop, [this]() -> const LocalWork::Tasks& { return node().agent().tasks(); },
+       [this]() -> const agent::NodeVolumes& { return node().agent().volumes(); },
        [this](TaskId task, std::string reason) {
          images_.discard(task);
          driver_->handle(node::EvictionRequested{task, std::move(reason)});
        }},
       ports_.post,
       ports_.cgroups,
-      ports_.data_dir};
+      ports_.data_dir,
+      ports_.bundle_directory};
   loop::Jobs path_scans_{ports_.post, 1};
   MemberStatistics statistics_;
   bool is_shutting_down_ = false;

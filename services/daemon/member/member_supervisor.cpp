@@ -58,6 +58,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       node_.image_distribution,
       node_.data.vault(),
       [runtime](TaskId task) { return runtime->log_directory(task); },
+      [runtime](TaskId task) { return runtime->bundle_directory(task); },
       [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
       node_.post,
       node_.log,

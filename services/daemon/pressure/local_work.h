@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "core/agent/local_task.h"
+#include "core/agent/node_volumes.h"
 #include "core/wire/readings.h"
 #include "platform/linux/loop/loop.h"
 
@@ -22,6 +23,7 @@ class LocalWork {
   struct Ports {
     loop::Loop& loop;
     std::function<const Tasks&()> tasks;
+    std::function<const agent::NodeVolumes&()> volumes;
     std::function<void(TaskId, std::string reason)> evict;  // see node::EvictionRequested
   };
 
@@ -31,6 +33,7 @@ class LocalWork {
   std::vector<const agent::LocalTask*> running() const;
   // Returns null unless the task is among them.
   const agent::LocalTask* find_running(TaskId task) const;
+  const agent::NodeVolumes& volumes() const { return ports_.volumes(); }
   // Returns "web.1", or "web" for a task of a global service.
   std::string name_of(TaskId task) const;
 

@@ -3,9 +3,11 @@
 namespace es::daemon {
 
 PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
-                                   const cgroup::Tree& cgroups, const std::string& data_dir)
+                                   const cgroup::Tree& cgroups, const std::string& data_dir,
+                                   MountMonitor::BundleDirectory bundle_directory)
     : work_(ports),
       memory_(ports.loop, cgroups, work_),
+      mounts_(ports.loop, post, data_dir, std::move(bundle_directory), work_),
       data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
       volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
                {ports.loop, data_dir + "/volumes", cgroups, work_}},
@@ -29,10 +31,12 @@ bool PressureMonitors::has_volumes_disk() const {
 void PressureMonitors::poll_disks() {
   data_.poll();
   if (has_volumes_disk()) volumes_.poll();
+  mounts_.poll();
 }
 
 void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {
   memory_.container_changed(task, event);
+  mounts_.container_changed(task);
   if (std::holds_alternative<ports::ContainerStarted>(event)) start_timer_.after({});
 }
 

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "services/daemon/pressure/memory_monitor.h"
+#include "services/daemon/pressure/mount_monitor.h"
 #include "services/daemon/pressure/saturation_monitor.h"
 #include "services/daemon/pressure/space_monitor.h"
 
@@ -13,7 +14,8 @@ class PressureMonitors {
  public:
   // `cgroups` outlives this object.
   PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
-                   const cgroup::Tree& cgroups, const std::string& data_dir);
+                   const cgroup::Tree& cgroups, const std::string& data_dir,
+                   MountMonitor::BundleDirectory bundle_directory);
 
   // Call this every 10 s.
   void poll_disks();
@@ -34,6 +36,7 @@ class PressureMonitors {
 
   LocalWork work_;
   MemoryMonitor memory_;
+  MountMonitor mounts_;
   Disk data_;
   Disk volumes_;
   loop::Timer start_timer_;  // polls the space when a task has started

@@ -1,0 +1,50 @@
+#pragma once
+// MountMonitor: ends a task whose volume or bind mount is on a disk that has dropped off the bus.
+// Such a mount stays dead when the disk returns, and many programs do not exit because of that
+// (docs/decisions/0060).
+
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+
+#include "core/ports/runtime.h"
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/timer.h"
+#include "services/daemon/pressure/local_work.h"
+
+namespace es::daemon {
+
+class MountMonitor {
+ public:
+  // Returns the directory with the config.json of the task's container.
+  using BundleDirectory = std::function<std::string(TaskId)>;
+
+  // `work` outlives this object.
+  MountMonitor(loop::Loop& loop, const loop::Post& post, const std::string& data_dir,
+               BundleDirectory bundle_directory, LocalWork& work);
+
+  // Call this every 10 s. It costs nothing for a task whose mounts are all on the system's disks.
+  void poll();
+  // Call this when the task's container has started or ended.
+  void container_changed(TaskId task);
+
+ private:
+  struct Container {
+    std::set<uint64_t> devices;  // of its mounts, without `system_devices_`
+    uint64_t job = 0;            // that examines its mounts; 0: none
+  };
+
+  void add_containers();
+  void examine(TaskId task);
+
+  const std::set<uint64_t> system_devices_;  // of `/` and of the data directory
+  const std::string volumes_directory_;
+  const BundleDirectory bundle_directory_;
+  LocalWork& work_;
+  std::map<TaskId, Container> containers_;
+  loop::Timer add_timer_;
+  loop::Jobs jobs_;
+};
+
+}  // namespace es::daemon
