@@ -14,6 +14,7 @@
 #include "core/model/stack.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/open_inside.h"
@@ -91,12 +92,6 @@ uint64_t free_bytes(const std::string& path) {
   return uint64_t{space.f_bfree} * space.f_frsize;
 }
 
-dev_t device_of(const std::string& path) {
-  struct stat info{};
-  stat(path.c_str(), &info);
-  return info.st_dev;
-}
-
 // Returns a mount without a path, which ends with its descriptor. `options`: as for mount(8).
 Result<os::FileHandle> new_tmpfs(const std::string& options) {
   constexpr std::pair<std::string_view, unsigned> kFlags[] = {{"nosuid", MOUNT_ATTR_NOSUID},
@@ -160,7 +155,7 @@ Result<std::vector<Volume>> VolumeStore::list() const {
 Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
   std::map<std::string, WallTime> expected = index_.entries();
   auto present = summarize_present();
-  const bool is_disk_gone = device_of(directory_) != device_of(directory_ + "/..") &&
+  const bool is_disk_gone = os::device_of(directory_) != os::device_of(directory_ + "/..") &&
                             !present.ok() && present.error().code == Errc::kIo;
   if (!present.ok() && (!is_disk_gone || expected.empty())) return present;
   std::vector<VolumeSummary> all = std::move(present).value_or({});
@@ -262,7 +257,7 @@ Result<Volume> VolumeStore::create(Volume volume) const {
 
 Status VolumeStore::check_can_add() const {
   ES_CHECK(os::make_directories(directory_, 0700));
-  if (device_of(directory_) != device_of(directory_ + "/.."))
+  if (os::device_of(directory_) != os::device_of(directory_ + "/.."))
     ES_CHECK(check_keeps_owners(directory_));
   ES_TRY(const std::vector<std::string> all, names());
   if (all.size() >= kMaxVolumesPerNode) {
@@ -433,7 +428,7 @@ Status VolumeStore::fill(const std::string& name, int source) const {
   if (source < 0 || !is_empty(data.get())) return {};
   ES_CHECK(copy_attributes(source, data.get()));
   if (is_empty(source)) return {};
-  if (device_of(data_path(name)) != device_of(directory_))
+  if (os::device_of(data_path(name)) != os::device_of(directory_))
     return invalid(
         "it is on another disk, so it cannot get the files of the image; use volume-nocopy");
   ES_TRY(const std::string scratch, empty_scratch());
@@ -466,7 +461,7 @@ Status VolumeStore::move_seed(const std::string& name) const {
 // It stays until the volume is removed, or the node restarts.
 Status VolumeStore::mount_tmpfs(const Volume& volume, int source) const {
   const std::string data = data_path(volume.name);
-  if (device_of(data) != device_of(directory_of(volume.name))) return {};
+  if (os::device_of(data) != os::device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
   if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));
   if (move_mount(memory.get(), "", AT_FDCWD, data.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)
