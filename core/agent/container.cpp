@@ -84,8 +84,7 @@ std::vector<std::string> command_line(const ContainerSpec& spec, const ports::Im
 std::string kept_volume(const Task& task, const std::string& target) {
   Hash64 hash;
   hash.add(normalized_path(target));
-  return task.service_id.to_string() + "-" + std::to_string(task.slot) + "-" +
-         std::to_string(hash.value() >> 24);
+  return anonymous_volume_prefix(task) + std::to_string(hash.value() >> 24);
 }
 
 // Each VOLUME of the image gets an anonymous volume, unless the service mounts something there.

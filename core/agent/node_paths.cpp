@@ -43,8 +43,8 @@ bool NodePaths::had_data(const LocalTask& local, const BindSource& source) const
 const BindSource* NodePaths::lost_source(const LocalTask& local) const {
   for (const BindSource& source : local.bind_sources) {
     const HostPath* const found = find_path(found_, source.path);
-    if (found != nullptr && found->kind == HostPathKind::kMissing && had_data(local, source))
-      return &source;
+    if (found == nullptr || found->kind != HostPathKind::kMissing) continue;
+    if (had_data(local, source) || (found->lacks_disk && source.is_written)) return &source;
   }
   return nullptr;
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/model/task_volumes.h"
+
 namespace es::agent {
 
 using Change = ports::MirrorChange;
@@ -117,6 +119,15 @@ bool NodeVolumes::was_promoted(VolumeMirrorId id, const std::string& name) const
   const VolumeSummary* const volume = find_volume(name);
   if (volume == nullptr) return is_in_transit(name);
   return mirrors_ && !has_mirror(id) && volume->handed_over.empty();
+}
+
+const VolumeSummary* NodeVolumes::absent_volume_of(const LocalTask& local) const {
+  if (!volumes_) return nullptr;
+  const auto found = std::ranges::find_if(*volumes_, [&](const VolumeSummary& one) {
+    return one.is_absent && (std::ranges::count(local.volumes, one.name) > 0 ||
+                             one.name.starts_with(anonymous_volume_prefix(local.task)));
+  });
+  return found == volumes_->end() ? nullptr : &*found;
 }
 
 std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name) const {

@@ -58,6 +58,8 @@ class NodeVolumes {
   std::optional<Duration> mirror_age(Instant now, VolumeMirrorId id) const;
   // Returns true if the mirror has become the volume `name` here, or is about to.
   bool was_promoted(VolumeMirrorId id, const std::string& name) const;
+  // Returns a named or anonymous volume of the task that is absent; null if there is none.
+  const VolumeSummary* absent_volume_of(const LocalTask& local) const;
   // Returns why no container may open the volume now; nothing if one may.
   std::optional<std::string> obstacle_to_open(const std::string& name) const;
 

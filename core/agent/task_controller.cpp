@@ -205,6 +205,10 @@ std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& lo
     if (tasks_.has_open(volume, true))
       return "waiting until the previous task has closed volume " + volume;
   }
+  if (const VolumeSummary* const anonymous = volumes_.absent_volume_of(local))
+    return "waiting for an anonymous volume, which is missing; is its disk connected? If it is "
+           "lost, run `edgeswarm volume rm " +
+           anonymous->name + "` on this node";
   if (const BindSource* const lost = volumes_.paths().lost_source(local))
     return "waiting for " + lost->path + ", which is missing; is its disk connected?";
   const DeviceList& wanted = local.devices.named;

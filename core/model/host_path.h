@@ -38,12 +38,15 @@ constexpr auto enum_names(HostPathKind) {
 struct HostPath {
   std::string path;
   HostPathKind kind = HostPathKind::kMissing;
+  // It is kMissing, because it belongs on a disk that the node's /etc/fstab lists and that is absent.
+  bool lacks_disk = false;
 
   // A missing path counts, because it would be created as a directory.
   bool holds_data() const;
 
   static constexpr auto fields() {
-    return field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind));
+    return field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
+                      field(3, "LacksDisk", &HostPath::lacks_disk));
   }
   bool operator==(const HostPath&) const = default;
 };

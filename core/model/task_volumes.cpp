@@ -28,6 +28,11 @@ bool keeps_anonymous_volumes(const Task& task) {
   return !task.job_iteration && task.spec->container.labels.contains(kStackLabel);
 }
 
+std::string anonymous_volume_prefix(const Task& task) {
+  if (!keeps_anonymous_volumes(task)) return task.id.to_string() + "-";
+  return task.service_id.to_string() + "-" + std::to_string(task.slot) + "-";
+}
+
 std::vector<Volume> named_volumes_of(const TaskSpec& spec, const PlaceholderValues& values) {
   ContainerSpec container;
   std::ranges::copy_if(spec.container.mounts, std::back_inserter(container.mounts), names_volume);

@@ -14,6 +14,8 @@ bool mounts_named_volume(const TaskSpec& spec);
 bool mounts_data(const TaskSpec& spec);
 // Returns true if the anonymous volumes of the task pass to its successor, as with Compose.
 bool keeps_anonymous_volumes(const Task& task);
+// Returns the text with which the names of the task's anonymous volumes begin.
+std::string anonymous_volume_prefix(const Task& task);
 
 // Returns the volumes that the mounts name, in their order, with the values of their placeholders.
 // Returns none if a placeholder has no value; such a task cannot start.

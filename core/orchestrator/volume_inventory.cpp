@@ -37,7 +37,8 @@ void record_mirror_settings(const Node& node, const VolumeSummary& volume, Volum
 
 void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
                    Ref<VolumeCopy> known, Prng& prng) {
-  if (volume.is_absent) {
+  // The node has the record of an absent volume with o=bind, so it reports that like any other.
+  if (volume.is_absent && !volume.has_options) {
     if (!known || known->is_absent || !known->exists ||
         draft.cluster()->feature_level < kHostPathsFeatureLevel)
       return;
@@ -61,7 +62,8 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.hostname = node.description.hostname;
   copy.exists = true;
   record_mirror_settings(node, volume, copy);
-  copy.is_missing = copy.is_absent = false;
+  copy.is_missing = false;
+  copy.is_absent = volume.is_absent && draft.cluster()->feature_level >= kHostPathsFeatureLevel;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
     copy.state = CopyState::kExempt;

@@ -14,6 +14,9 @@
 
 namespace es::ports {
 
+// An anonymous volume has this label while its disk is absent. No container can have it open then.
+constexpr const char* kMissingVolumeLabel = "edgeswarm.volume.missing";
+
 class Volumes {
  public:
   virtual ~Volumes() = default;

@@ -266,16 +266,20 @@ class Round {
     });
   }
 
-  // Keeps the nodes that have the most of the task's bind sources.
+  // Keeps the nodes that have the most of the task's bind sources. A source that only lacks its disk
+  // counts half: it belongs on that node, and would be created on the card of another.
   void prefer_sources(const Task& task, std::vector<size_t>& passing) const {
     const std::vector<BindSource> sources = bind_sources(*task.spec);
     if (sources.empty() || passing.empty()) return;
     const auto missing_on = [&](size_t i) {
-      return std::ranges::count_if(sources, [&](const BindSource& source) {
+      int halves = 0;
+      for (const BindSource& source : sources) {
         const HostPath* const found =
             find_path(liveness_.paths_of(candidates_.all()[i].node->id), source.path);
-        return found != nullptr && found->kind == HostPathKind::kMissing;
-      });
+        if (found != nullptr && found->kind == HostPathKind::kMissing)
+          halves += found->lacks_disk ? 1 : 2;
+      }
+      return halves;
     };
     const auto fewest = missing_on(*std::ranges::min_element(passing, {}, missing_on));
     std::erase_if(passing, [&](size_t i) { return missing_on(i) > fewest; });

@@ -97,10 +97,12 @@ struct DiskReadings {
 enum class IncidentKind : uint8_t {
   kEviction,  // the node has ended the task, for lack of memory, disk space or a disk
   kOomKill,   // the kernel has killed one of its processes
+  kNoDisk,    // it is running without a disk that it mounts
 };
 constexpr auto enum_names(IncidentKind) {
   using enum IncidentKind;
-  return std::array{EnumName{kEviction, "eviction"}, EnumName{kOomKill, "oom-kill"}};
+  return std::array{EnumName{kEviction, "eviction"}, EnumName{kOomKill, "oom-kill"},
+                    EnumName{kNoDisk, "no-disk"}};
 }
 
 // Something that has happened to a task within the last hour.

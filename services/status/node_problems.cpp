@@ -125,10 +125,13 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
   check_memory(now, found);
   for (const wire::Incident& one : now.incidents) {
     const std::string when = " " + age_text(Duration{one.age_ns}) + " ago: ";
-    const std::string command =
-        "edgeswarm service ps --no-trunc " + std::string(cut_at(one.task, '.').first);
+    const std::string service(cut_at(one.task, '.').first);
+    const std::string command = "edgeswarm service ps --no-trunc " + service;
     if (one.kind == wire::IncidentKind::kEviction)
       found.warn("task-evicted", "it ended task " + one.task + when + one.reason, command);
+    else if (one.kind == wire::IncidentKind::kNoDisk)
+      found.warn("disk-missing", "task " + one.task + " runs without " + one.reason,
+                 "connect the disk; if this stays: edgeswarm restart " + service);
     else
       found.warn("oom-kill", "the kernel killed a process of task " + one.task + when + one.reason,
                  command);

@@ -9,18 +9,20 @@ import os
 import pytest
 
 from guests.virt import VirtGuest, format_disk, image_for
-from lib.status import wait_problem
+from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
 MOUNT_POINTS = {"volumes": "/var/lib/edgeswarm/volumes", "usb": "/tmp/usb"}  # by the serial number of the disk
-# `waits`: the task ends while its disk is gone. Each of the others only reads, or its successor would start on an empty directory.
+# `waits`: the task ends while its disk is gone; LISTED: only if /etc/fstab lists the disk, because its successor would otherwise start
+# on an empty directory.
+LISTED = "listed"
 Service = collections.namedtuple("Service", "volume disk waits more", defaults=({},))
 SERVICES = {"volume": Service("data:/data", "volumes", True),
-            "anonymous": Service("/data", "volumes", False),
+            "anonymous": Service("/data", "volumes", True),
             "bound-volume": Service("bound:/data", "usb", True),
             "directory": Service("/tmp/usb/directory:/data", "usb", True),
-            "global": Service("/tmp/usb/global:/data", "usb", False, {"deploy": {"mode": "global"}}),
-            "mount-point": Service("/tmp/usb:/data", "usb", False),
+            "global": Service("/tmp/usb/global:/data", "usb", LISTED, {"deploy": {"mode": "global"}}),
+            "mount-point": Service("/tmp/usb:/data", "usb", LISTED),
             "read-only": Service("/tmp/usb/global:/data:ro", "usb", False),
             "card": Service("/var/lib/edgeswarm/card:/data", "data", False)}
 
@@ -54,6 +56,7 @@ def board(lab):
         board.disks[disk] = os.path.join(board.directory, disk)
         format_disk(board.disks[disk])
     board.power_on()
+    board.sh("cp -a /etc /tmp/etc && mount --bind /tmp/etc /etc")  # the root is read-only
     for disk in MOUNT_POINTS:
         mount(board, disk)
     board.es("init")
@@ -66,22 +69,31 @@ def board(lab):
     return board
 
 
-@pytest.mark.parametrize("disk, restarts_daemon", (("volumes", False), ("usb", False), ("usb", True)))
-def test_tasks_go_on(board, disk, restarts_daemon):
+@pytest.mark.parametrize("disk, case", (("volumes", "unlisted"), ("usb", "unlisted"), ("usb", "daemon-restarts"), ("usb", "listed"),
+                                        ("usb", "listed-and-busy")))
+def test_tasks_go_on(board, disk, case):
     """All tasks of the disk go on with their data. The others are left alone."""
     before = wait_for_data(board)
-    waiting = [name for name, one in SERVICES.items() if one.disk == disk and one.waits]
+    is_listed = case.startswith("listed")
+    board.sh(f"echo '{'' if is_listed else '#'}LABEL=DISK {MOUNT_POINTS[disk]} ext4 nofail 0 0' >/etc/fstab")
+    waiting = [name for name, one in SERVICES.items() if one.disk == disk and (is_listed if one.waits == LISTED else one.waits)]
     device = board.sh(f"basename $(readlink /sys/block/$(basename $(disk {disk}))/device)")
-    board.sh(f"echo {device} >/sys/bus/virtio/drivers/virtio_blk/unbind && umount -l {MOUNT_POINTS[disk]}")  # as systemd would
+    unmount = f"umount -l {MOUNT_POINTS[disk]}"  # as systemd would; while a file is open, only when the disk returns
+    board.sh(f"echo {device} >/sys/bus/virtio/drivers/virtio_blk/unbind" + ("" if case == "listed-and-busy" else f" && {unmount}"))
     for name in waiting:
         board.wait_processes(command_of(name), 0)
     wait_problem(board, "volume-missing", {"volumes": "site_data", "usb": "/tmp/usb/directory"}[disk])
+    if disk == "usb":
+        assert "has dropped off the bus" in wait_problem(board, "disk-missing", board.es("info", "--format", "{{.Name}}"))["Cause"]
     for name in SERVICES.keys() - waiting:
         assert board.processes(command_of(name)) == [before[name]], name
-    if restarts_daemon:
+    if case == "daemon-restarts":
         board.kill_daemon()
         board.start_daemon()
+    if case == "listed-and-busy":
+        board.sh(unmount)
     board.sh(f"echo {device} >/sys/bus/virtio/drivers/virtio_blk/bind")
     mount(board, disk)
     after = wait_for_data(board)
     assert {name for name in SERVICES if after[name] != before[name]} == {name for name, one in SERVICES.items() if one.disk == disk}
+    assert "disk-missing" not in {kind for kind, _ in problems(board)}

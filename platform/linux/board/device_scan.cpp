@@ -7,8 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <climits>
-#include <cstdlib>
 #include <map>
 #include <utility>
 
@@ -45,12 +43,6 @@ DeviceClass device_class_of(std::string_view path) {
   // /dev/tty and /dev/tty1 are consoles; each serial driver adds its own letters.
   const bool is_serial = path.starts_with("/dev/tty") && path.size() > 8 && path[8] > '9';
   return is_serial ? kSerial : kOther;
-}
-
-// Empty if the path leads nowhere.
-std::string path_without_links(const std::string& path) {
-  std::array<char, PATH_MAX> resolved;
-  return realpath(path.c_str(), resolved.data()) == nullptr ? "" : resolved.data();
 }
 
 std::string directory_above(const std::string& path) {
@@ -219,7 +211,7 @@ class DeviceScanner {
     NodeDevice& device = entry->second.device;
     if (!is_new) return device;
     entry->second = {{path, kind}, instance_of(file)};
-    describe_usb(path_without_links(sysfs_of(file)), device);
+    describe_usb(os::resolved_path(sysfs_of(file)), device);
     if (kind == DeviceClass::kSerial && S_ISCHR(file.st_mode) &&
         major(file.st_rdev) != kMemoryMajor)
       serial_paths_.try_emplace(file.st_rdev, path);
@@ -232,7 +224,7 @@ class DeviceScanner {
 
   void add_path(const std::string& name) {
     watch_links(name);
-    const std::string path = path_without_links(name);
+    const std::string path = os::resolved_path(name);
     struct stat file{};
     if (path.empty() || stat(path.c_str(), &file) != 0) return;
     if (S_ISDIR(file.st_mode)) {
@@ -261,7 +253,7 @@ class DeviceScanner {
   void add_group(const std::string& path, const std::string& name,
                  const std::vector<std::string>& members) {
     const auto is_inside = [&](const std::string& one) {
-      return path_without_links(one).starts_with(path + "/");
+      return os::resolved_path(one).starts_with(path + "/");
     };
     const bool is_shared = path != "/dev" && std::ranges::all_of(members, is_inside);
     Hash64 instance;
@@ -270,7 +262,7 @@ class DeviceScanner {
     for (const std::string& member : members) {
       if (stat(member.c_str(), &file) != 0) continue;
       if (!is_shared) instance.add(instance_of(file));
-      const auto known = found_.find(path_without_links(member));
+      const auto known = found_.find(os::resolved_path(member));
       if (known != found_.end() && known->second.device.kind == DeviceClass::kSerial)
         add_alias(known->second.device, name);
     }

@@ -91,6 +91,11 @@ Result<FileHandle> create_file(const std::string& path, std::string_view bytes, 
   return file;
 }
 
+std::string resolved_path(const std::string& path) {
+  char resolved[PATH_MAX];
+  return realpath(path.c_str(), resolved) == nullptr ? "" : resolved;
+}
+
 std::string link_target(int directory, const std::string& name) {
   char target[PATH_MAX];
   const ssize_t size = readlinkat(directory, name.c_str(), target, sizeof target);

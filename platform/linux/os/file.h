@@ -44,5 +44,7 @@ bool exists(const std::string& path);
 // Returns the target of a symbolic link, as readlinkat(2) does. Empty if `name` is no link or cannot
 // be read; errno says why.
 std::string link_target(int directory, const std::string& name);
+// Returns the absolute path without links, as realpath(3) does. Empty if the path leads nowhere.
+std::string resolved_path(const std::string& path);
 
 }  // namespace es::os

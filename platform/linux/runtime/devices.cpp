@@ -6,11 +6,10 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <climits>
-#include <cstdlib>
 #include <utility>
 
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::runtime {
@@ -61,19 +60,14 @@ class DeviceSearch {
   size_t entries_ = 0;
 };
 
-std::string resolved_path(const std::string& path) {
-  std::array<char, PATH_MAX> resolved;
-  return realpath(path.c_str(), resolved.data()) == nullptr ? "" : resolved.data();
-}
-
 // Binds the directory itself, so that devices come and go there without a restart. It may then open
 // all devices of the same drivers, except where a major number has unrelated ones: mem, tty and misc.
 // Returns false for /dev, and for a directory of links, which would lead nowhere in the container.
 bool share_directory(const DeviceMapping& device, const std::vector<DeviceNode>& nodes,
                      ContainerEdits& edits) {
-  const std::string directory = resolved_path(device.host);
+  const std::string directory = os::resolved_path(device.host);
   const auto is_inside = [&](const DeviceNode& node) {
-    return resolved_path(node.host_path).starts_with(directory + "/");
+    return os::resolved_path(node.host_path).starts_with(directory + "/");
   };
   if (directory == "/dev" || !std::ranges::all_of(nodes, is_inside)) return false;
   edits.mounts.push_back({"bind", directory, device.container, {"bind", "private", "ro", "dev"}});

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "platform/linux/runtime/user_database.h"
+#include "platform/linux/volumes/host_paths.h"
 
 namespace es::runtime {
 
@@ -21,6 +22,11 @@ constexpr const char* kStoppedEarly = "the task was stopped before it started";
 void StartQueue::add(ports::ContainerConfig config) {
   if (std::ranges::any_of(config.mounts, &Mount::is_volume))
     return attach_volumes(std::move(config));
+  for (const Mount& mount : config.mounts) {  // the agent may not have heard of the loss yet
+    if (mount.type != MountType::kBind || mount.read_only) continue;
+    if (const Status checked = volumes::check_has_disk(mount.source); !checked.ok())
+      return fail_later(config.task, checked.error().message);
+  }
   if (waiting_.size() >= ports_.options.max_queued_starts)
     return fail_later(config.task, "too many containers are waiting to start on this node");
   waiting_.push_back(std::move(config));

@@ -8,6 +8,7 @@
 #include <array>
 
 #include "core/base/text.h"
+#include "platform/linux/os/absent_disks.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 
@@ -35,6 +36,14 @@ bool is_on_network(std::string_view mounts, const std::string& path) {
   return is_network;
 }
 
+// A link may lead to the mount point, below which the rest of the path does not exist.
+bool lacks_disk(const os::AbsentDisks& absent, std::string path) {
+  if (absent.empty()) return false;
+  if (!absent.mount_point_of(path).empty()) return true;
+  while (path.starts_with('/') && !os::exists(path)) path.resize(path.rfind('/'));
+  return !absent.mount_point_of(os::resolved_path(path)).empty();
+}
+
 HostPathKind kind_of(const std::string& path) {
   constexpr unsigned kNfs = 0x6969, kSmb2 = 0xfe534d42, kCifs = 0xff534d42;
   struct stat info{};
@@ -53,9 +62,23 @@ HostPaths examine_paths(const std::vector<std::string>& paths) {
   const std::string mounts =
       os::read_small_file("/proc/self/mounts", kMaxMountListBytes).value_or("");
   HostPaths found;
-  for (const std::string& path : paths)
-    found.push_back({path, is_on_network(mounts, path) ? HostPathKind::kOther : kind_of(path)});
+  const os::AbsentDisks absent = os::AbsentDisks::read();
+  for (const std::string& path : paths) {
+    if (is_on_network(mounts, path))
+      found.push_back({path, HostPathKind::kOther});
+    else if (lacks_disk(absent, path))
+      found.push_back({path, HostPathKind::kMissing, true});
+    else
+      found.push_back({path, kind_of(path)});
+  }
   return found;
+}
+
+Status check_has_disk(const std::string& path) {
+  const std::string mount_point = os::AbsentDisks::read().mount_point_of(normalized_path(path));
+  if (mount_point.empty()) return {};
+  return unavailable("the disk of " + mount_point +
+                     " is missing; connect and mount it, or remove its line from /etc/fstab");
 }
 
 Status check_keeps_owners(const std::string& directory) {

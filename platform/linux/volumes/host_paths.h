@@ -12,6 +12,10 @@ namespace es::volumes {
 // Follows links, as a mount does. Blocks, but not for a file server that hangs. `paths` are sorted.
 HostPaths examine_paths(const std::vector<std::string>& paths);
 
+// Checks that what is written to `path` would not land below the mount point of an absent disk (see
+// os::AbsentDisks). It does not access `path`. Errors: kUnavailable.
+Status check_has_disk(const std::string& path);
+
 // Tries it with a file in `directory`. FAT refuses owners, and ntfs-3g accepts and ignores them.
 // Errors: kUnsupported, kIo.
 Status check_keeps_owners(const std::string& directory);

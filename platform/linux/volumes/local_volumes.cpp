@@ -97,7 +97,7 @@ void LocalVolumes::attach(TaskId task, std::vector<Mount> mounts, std::string ro
   };
   const auto work = [this, has_named, attach_each = std::move(attach_each)](const loop::Job&) {
     Result<std::vector<Mount>> result = attach_each();
-    if (has_named) rescan();
+    if (has_named || !result.ok()) rescan();  // an anonymous volume may be absent
     return result;
   };
   disk_.start<std::vector<Mount>>(work, std::move(done));
@@ -167,7 +167,12 @@ void LocalVolumes::poll_disk() {
   const uint64_t device = os::device_of(store_.directory_of(""));
   const bool is_there = major(device) == 0 || os::has_block_device(device);
   const bool has_changed = std::exchange(device_, is_there ? device : 0) != device_;
-  if (has_changed || (reported_ && std::ranges::any_of(*reported_, &VolumeSummary::is_absent)))
+  const auto has_any = [this](bool VolumeSummary::* flag) {
+    return reported_ && std::ranges::any_of(*reported_, flag);
+  };
+  if (has_changed || has_any(&VolumeSummary::is_absent) ||
+      (has_any(&VolumeSummary::has_options) &&
+       std::exchange(absent_disks_, os::AbsentDisks::read()) != absent_disks_))
     start_scan();
 }
 

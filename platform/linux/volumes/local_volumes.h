@@ -15,6 +15,7 @@
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/loop/timer.h"
+#include "platform/linux/os/absent_disks.h"
 #include "platform/linux/volumes/volume_store.h"
 
 namespace es::volumes {
@@ -54,8 +55,8 @@ class LocalVolumes final : public ports::Volumes {
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
 
-  // Call this every 10 s. It lists the volumes again if one is absent, or if their disk has come
-  // or gone.
+  // Call this every 10 s. It lists the volumes again if one is absent, or if a disk that may hold
+  // one has come or gone.
   void poll_disk();
 
   // For the jobs of other owners, which end before this object. Both block until `work` has run in
@@ -89,7 +90,8 @@ class LocalVolumes final : public ports::Volumes {
   std::set<int> watches_;
   std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
   uint64_t transfers_ = 0;
-  uint64_t device_ = 0;  // of the directory, at the last poll; 0 if it was gone
+  uint64_t device_ = 0;           // of the directory, at the last poll; 0 if it was gone
+  os::AbsentDisks absent_disks_;  // at the last poll that had to know them
   loop::Mailbox results_;
   loop::Jobs disk_;  // last: its thread ends first
 };

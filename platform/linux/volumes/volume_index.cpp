@@ -11,28 +11,37 @@
 
 namespace es::volumes {
 
-std::map<std::string, WallTime> VolumeIndex::entries() const {
-  std::map<std::string, WallTime> all;
+namespace {
+
+constexpr const char* kAnonymousSuffix = " anonymous";
+
+}  // namespace
+
+std::map<std::string, VolumeIndex::Entry> VolumeIndex::entries() const {
+  std::map<std::string, Entry> all;
   os::DirectoryReader names(directory_);
   while (const dirent* entry = names ? names.next() : nullptr) {
-    if (entry->d_name[0] == '.') continue;
-    const auto time_ns =
-        leading_number<int64_t>(os::link_target(names.descriptor(), entry->d_name));
-    all[entry->d_name] = WallTime{} + nanoseconds(time_ns);
+    if (entry->d_name[0] != '.') all[entry->d_name] = find(entry->d_name).value_or(Entry());
   }
   return all;
 }
 
-bool VolumeIndex::contains(const std::string& name) const {
-  return !os::link_target(AT_FDCWD, directory_ + "/" + name).empty();
+std::optional<VolumeIndex::Entry> VolumeIndex::find(const std::string& name) const {
+  const std::string text = os::link_target(AT_FDCWD, directory_ + "/" + name);
+  if (text.empty()) return std::nullopt;
+  return Entry{WallTime{} + nanoseconds(leading_number<int64_t>(text)),
+               text.ends_with(kAnonymousSuffix)};
 }
 
-Status VolumeIndex::add(const std::string& name, WallTime created_at) const {
+bool VolumeIndex::contains(const std::string& name) const { return find(name).has_value(); }
+
+Status VolumeIndex::add(const std::string& name, const Entry& entry) const {
+  const std::string text = std::to_string((entry.created_at - WallTime{}).ns) +
+                           (entry.is_anonymous ? kAnonymousSuffix : "");
   const std::string scratch = directory_ + "/.new";
   ES_CHECK(os::make_directories(directory_, 0700));
   unlink(scratch.c_str());
-  if (symlink(std::to_string((created_at - WallTime{}).ns).c_str(), scratch.c_str()) != 0)
-    return os::os_error("cannot create " + scratch);
+  if (symlink(text.c_str(), scratch.c_str()) != 0) return os::os_error("cannot create " + scratch);
   return os::rename_durably(scratch, directory_ + "/" + name);
 }
 

@@ -12,6 +12,7 @@
 
 #include "core/base/utf8.h"
 #include "core/model/stack.h"
+#include "core/ports/volumes.h"
 #include "core/wire/codec.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/block_device.h"
@@ -55,6 +56,12 @@ Result<bool> is_present(const std::string& path) {
 std::string released_name(const Volume& volume) {
   const auto label = volume.labels.find(kReleasedLabel);
   return label == volume.labels.end() ? std::string() : label->second;
+}
+
+Volume absent_volume(const std::string& name, const VolumeIndex::Entry& entry) {
+  Volume volume{name, {}, {}, entry.created_at};
+  if (entry.is_anonymous) volume.labels = {{kAnonymousLabel, ""}, {ports::kMissingVolumeLabel, ""}};
+  return volume;
 }
 
 Status make_data_directory(const std::string& directory) {
@@ -145,15 +152,15 @@ Result<std::vector<Volume>> VolumeStore::list() const {
   for (const std::string& name : all) {
     if (holds_volume(directory_of(name))) volumes.push_back(find(name).value_or({name, {}, {}}));
   }
-  for (const auto& [name, created_at] : index_.entries()) {
-    if (!std::ranges::binary_search(all, name)) volumes.push_back({name, {}, {}, created_at});
+  for (const auto& [name, entry] : index_.entries()) {
+    if (!std::ranges::binary_search(all, name)) volumes.push_back(absent_volume(name, entry));
   }
   return volumes;
 }
 
 // A disk that has dropped off the bus stays mounted, and fails every read.
 Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
-  std::map<std::string, WallTime> expected = index_.entries();
+  auto expected = index_.entries();
   auto present = summarize_present();
   const bool is_disk_gone = os::device_of(directory_) != os::device_of(directory_ + "/..") &&
                             !present.ok() && present.error().code == Errc::kIo;
@@ -162,11 +169,14 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
   for (const VolumeSummary& volume : all) {
     const auto known = expected.extract(volume.name);
     // On a full card, the volume is only unprotected.
-    if (volume.is_bindable && (!known || known.mapped() != volume.created_at))
-      (void)index_.add(volume.name, volume.created_at);
+    const VolumeIndex::Entry entry{volume.created_at};
+    if (volume.is_bindable && (!known || known.mapped() != entry))
+      (void)index_.add(volume.name, entry);
   }
-  for (const auto& [name, created_at] : expected)
-    all.push_back({.name = name, .created_at = created_at, .is_absent = true});
+  for (const auto& [name, entry] : expected) {
+    if (is_disk_gone || !entry.is_anonymous || !holds_volume(directory_of(name)))
+      all.push_back({.name = name, .created_at = entry.created_at, .is_absent = true});
+  }
   std::ranges::sort(all, {}, &VolumeSummary::name);
   return all;
 }
@@ -187,6 +197,7 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     if (volume.labels.contains(kAnonymousLabel)) continue;
     ES_TRY(const VolumeMoveId move, handed_over(name));
     summaries.push_back(summary_of(volume, move));
+    summaries.back().is_absent = volume.is_bind() && !check_has_disk(volume.option("device")).ok();
     if (!volume.labels.contains(kSingleFileLabel) || !has_data) continue;
     ES_TRY(const VolumeMerge file, VolumeMerge::open(directory_of(name)));
     summaries.back().is_bindable = file.is_written();
@@ -195,10 +206,11 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
 }
 
 Result<Volume> VolumeStore::find(const std::string& name) const {
-  if (!check_volume_name(name).ok() ||
-      (!holds_volume(directory_of(name)) && !index_.contains(name)))
-    return not_found("get " + shortened(name) + ": no such volume");
-  return read_record(name);
+  if (check_volume_name(name).ok()) {
+    if (holds_volume(directory_of(name))) return read_record(name);
+    if (const auto entry = index_.find(name)) return absent_volume(name, *entry);
+  }
+  return not_found("get " + shortened(name) + ": no such volume");
 }
 
 Result<Volume> VolumeStore::read_record(const std::string& name) const {
@@ -242,7 +254,7 @@ Result<Volume> VolumeStore::create(Volume volume) const {
         "; connect its disk, or to start without its data, run `edgeswarm volume rm " +
         volume.name + "` on this node");
   }
-  ES_CHECK(check_can_add());
+  ES_CHECK(check_can_add(volume));
   if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));
   if (volume.is_tmpfs()) {
     ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
@@ -255,7 +267,8 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   return volume;
 }
 
-Status VolumeStore::check_can_add() const {
+Status VolumeStore::check_can_add(const Volume& volume) const {
+  if (is_bindable(volume)) ES_CHECK(check_has_disk(directory_));
   ES_CHECK(os::make_directories(directory_, 0700));
   if (os::device_of(directory_) != os::device_of(directory_ + "/.."))
     ES_CHECK(check_keeps_owners(directory_));
@@ -272,7 +285,7 @@ Status VolumeStore::move_in(const std::string& directory, const Volume& volume) 
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name)))
     return Error{Errc::kConflict, "this node already has a volume " + volume.name};
-  ES_CHECK(check_can_add());
+  ES_CHECK(check_can_add(volume));
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
   ES_CHECK(os::remove_file(directory + kMergeRecordFile));  // of the time before it was a mirror
   ES_CHECK(save_volume(directory, volume));
@@ -378,6 +391,10 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)
     ES_CHECK(save_volume(directory_of(volume.name), volume));
+  // On the card, an anonymous volume cannot be absent, so its entry would be a needless write.
+  if (volume.labels.contains(kAnonymousLabel) && !index_.contains(volume.name) &&
+      os::device_of(directory_) != os::device_of(directory_.substr(0, directory_.rfind('/'))))
+    (void)index_.add(volume.name, {volume.created_at, true});
   mount.type = MountType::kBind;
   mount.volume.labels = volume.labels;
   mount.volume.driver.options = volume.options;

@@ -44,7 +44,8 @@ class VolumeStore {
 
   Result<std::vector<Volume>> list() const;
   // Returns all named volumes, by name, or an error: the cluster takes a missing one for removed.
-  // Those that only the index has are absent.
+  // Those that only the index has are absent, also anonymous ones. So is one with o=bind whose
+  // directory lacks its disk.
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
   // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its released copy.
@@ -80,7 +81,7 @@ class VolumeStore {
   Result<std::vector<std::string>> names() const;
   Result<Volume> read_record(const std::string& name) const;
   Result<std::vector<VolumeSummary>> summarize_present() const;
-  Status check_can_add() const;
+  Status check_can_add(const Volume& volume) const;
   Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status merge(const std::string& name, const StackContents& contents) const;

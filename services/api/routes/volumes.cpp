@@ -205,7 +205,10 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
       return call->flag("force") ? call->reply_empty(204)
                                  : call->fail(with_volume_location(*call, name, found.error()));
     }
-    if (const auto user = VolumeUsers(*call).of(name))
+    // Its task waits for it, and `volume release` takes only named volumes.
+    const bool is_missing = found.ok() && found->labels.contains(kAnonymousLabel) &&
+                            found->labels.contains(ports::kMissingVolumeLabel);
+    if (const auto user = VolumeUsers(*call).of(name); user && !is_missing)
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
     call->storage.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "platform/linux/os/absent_disks.h"
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/volumes/host_paths.h"
@@ -14,8 +15,8 @@ namespace {
 
 // For a container that has lost a disk, returns why it must end now; empty if it goes on. It goes
 // on while it only reads from the disk, and while a new task would start on an empty directory.
-// `known_devices`: those of the container and of the system. `unprotected`: the directories in
-// which a start may create a source that is missing. Blocks.
+// `known_devices`: those of the container and of the system. `unprotected`: the sources that a
+// start may create if they are missing. Blocks.
 Result<std::string> reason_to_end(const std::string& bundle,
                                   const std::set<uint64_t>& known_devices,
                                   const std::vector<std::string>& unprotected) {
@@ -25,12 +26,10 @@ Result<std::string> reason_to_end(const std::string& bundle,
     ES_TRY(const std::string source, json::text_member(mount, "source"));
     ES_TRY(const std::vector<std::string> options, json::texts_member(mount, "options"));
     if (!source.starts_with('/') || is_within(source, bundle)) continue;
-    const HostPathKind kind = volumes::examine_paths({source}).front().kind;
-    if (kind == HostPathKind::kOther) continue;  // it may be on a file server that hangs
-    if (kind == HostPathKind::kMissing && std::ranges::count(options, "ro") == 0 &&
-        std::ranges::none_of(unprotected, [&](const std::string& directory) {
-          return is_within(normalized_path(source), directory);
-        }))
+    const HostPath found = volumes::examine_paths({normalized_path(source)}).front();
+    if (found.kind == HostPathKind::kOther) continue;  // it may be on a file server that hangs
+    if (found.kind == HostPathKind::kMissing && std::ranges::count(options, "ro") == 0 &&
+        (found.lacks_disk || std::ranges::count(unprotected, found.path) == 0))
       return "it has lost the disk of " + source;
     const uint64_t device = os::device_of(source);
     if (!known_devices.contains(device) && os::has_block_device(device))
@@ -44,7 +43,6 @@ Result<std::string> reason_to_end(const std::string& bundle,
 MountMonitor::MountMonitor(loop::Loop& loop, const loop::Post& post, const std::string& data_dir,
                            BundleDirectory bundle_directory, LocalWork& work)
     : system_devices_{os::device_of("/"), os::device_of(data_dir)},
-      volumes_directory_(normalized_path(data_dir + "/volumes")),
       bundle_directory_(std::move(bundle_directory)),
       work_(work),
       add_timer_(loop, [this] { add_containers(); }),
@@ -61,35 +59,64 @@ void MountMonitor::add_containers() {
   for (const agent::LocalTask* local : work_.running()) {
     const int64_t pid = local->status.container.pid;
     if (pid == 0 || containers_.contains(local->task.id)) continue;
-    std::set<uint64_t>& devices = containers_[local->task.id].devices;
-    devices = os::mounted_block_devices(pid);
-    for (const uint64_t device : system_devices_) devices.erase(device);
+    Container& container = containers_[local->task.id];
+    container.pid = pid;
+    read_devices(container);
+    if (local->bind_sources.empty()) continue;
+    const os::AbsentDisks absent = os::AbsentDisks::read();
+    for (const BindSource& source : local->bind_sources) {
+      if (container.absent_disk.empty() && !source.is_written)
+        container.absent_disk = absent.mount_point_of(source.path);
+    }
   }
+}
+
+void MountMonitor::read_devices(Container& container) const {
+  container.devices = os::mounted_block_devices(container.pid);
+  for (const uint64_t device : system_devices_) container.devices.erase(device);
+}
+
+bool MountMonitor::Container::has_dead_mount() const {
+  return !std::ranges::all_of(devices, os::has_block_device);
 }
 
 // A mount keeps the number of its device in use, so a disk that returns gets another one.
 void MountMonitor::poll() {
   std::vector<TaskId> affected;  // first, because an eviction may change `containers_`
-  for (const auto& [task, container] : containers_) {
-    if (container.job == 0 && !std::ranges::all_of(container.devices, os::has_block_device))
+  for (auto& [task, container] : containers_) {
+    if (container.has_dead_mount()) read_devices(container);  // with rslave, it has been unmounted
+    if (container.job == 0 && (container.has_dead_mount() || !container.absent_disk.empty()))
       affected.push_back(task);
   }
   for (const TaskId task : affected) examine(task);
 }
 
+void MountMonitor::add_readings(wire::NodeReadings& readings) const {
+  for (const auto& [task, container] : containers_) {
+    if (container.absent_disk.empty() && !container.has_dead_mount()) continue;
+    const std::string disk = container.absent_disk.empty()
+                                 ? "one of its disks, which has dropped off the bus"
+                                 : "the disk of " + container.absent_disk;
+    readings.incidents.insert(readings.incidents.begin(),
+                              {wire::IncidentKind::kNoDisk, work_.name_of(task), disk});
+    if (readings.incidents.size() > wire::kMaxIncidents) readings.incidents.pop_back();
+  }
+}
+
 void MountMonitor::examine(TaskId task) {
   const agent::LocalTask* const local = work_.find_running(task);
   if (local == nullptr || !containers_.contains(task)) return;
-  for (const std::string& name : local->volumes) {
-    const VolumeSummary* const volume = work_.volumes().find_volume(name);
-    if (volume != nullptr && volume->is_absent)
-      return work_.evict(task, "it has lost the disk of volume " + name);
-  }
-  std::vector<std::string> unprotected{volumes_directory_};  // anonymous volumes are never absent
+  Container& container = containers_.at(task);
+  if (const std::string disk = container.absent_disk;
+      !disk.empty() && os::AbsentDisks::read().mount_point_of(disk).empty())
+    return work_.evict(task, "it was started without the disk of " + disk);
+  if (!container.has_dead_mount()) return;
+  if (const VolumeSummary* const volume = work_.volumes().absent_volume_of(*local))
+    return work_.evict(task, "it has lost the disk of volume " + volume->name);
+  std::vector<std::string> unprotected;
   for (const BindSource& source : local->bind_sources) {
     if (!work_.volumes().paths().had_data(*local, source)) unprotected.push_back(source.path);
   }
-  Container& container = containers_.at(task);
   std::set<uint64_t> known = container.devices;
   known.insert(system_devices_.begin(), system_devices_.end());
   container.job = jobs_.start<std::string>(

@@ -1,7 +1,7 @@
 #pragma once
 // MountMonitor: ends a task whose volume or bind mount is on a disk that has dropped off the bus.
-// Such a mount stays dead when the disk returns, and many programs do not exit because of that
-// (docs/decisions/0060).
+// Such a mount stays dead when the disk returns, and many programs do not exit because of that.
+// It also ends one that has started without a disk, when that is mounted (docs/decisions/0060).
 
 #include <functional>
 #include <map>
@@ -28,18 +28,24 @@ class MountMonitor {
   void poll();
   // Call this when the task's container has started or ended.
   void container_changed(TaskId task);
+  // Adds an incident for each task that runs without a disk.
+  void add_readings(wire::NodeReadings& readings) const;
 
  private:
   struct Container {
+    int64_t pid = 0;
+    std::string absent_disk;     // the mount point of a read-only source that lacked its disk
     std::set<uint64_t> devices;  // of its mounts, without `system_devices_`
     uint64_t job = 0;            // that examines its mounts; 0: none
+
+    bool has_dead_mount() const;
   };
 
   void add_containers();
+  void read_devices(Container& container) const;
   void examine(TaskId task);
 
   const std::set<uint64_t> system_devices_;  // of `/` and of the data directory
-  const std::string volumes_directory_;
   const BundleDirectory bundle_directory_;
   LocalWork& work_;
   std::map<TaskId, Container> containers_;

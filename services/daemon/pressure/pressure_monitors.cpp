@@ -45,6 +45,7 @@ void PressureMonitors::add_readings(wire::NodeReadings& readings) {
   readings.data_disk = data_.readings();
   if (has_volumes_disk()) readings.volumes_disk = volumes_.readings();
   readings.incidents = work_.incidents();
+  mounts_.add_readings(readings);
 }
 
 }  // namespace es::daemon
