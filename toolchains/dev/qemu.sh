@@ -10,6 +10,7 @@
 #   devices      a task reads a USB serial stick and a camera, and follows the stick to a second board
 #   usb_disks    a backup on FAT32, exFAT and ext4 survives a power cut
 #   lost_disk    a disk drops off the bus under running tasks, which go on with their data when it returns
+#   cross_build  Podman builds a program for boards with both processors, whose manager is on this machine ($EDGESWARM)
 #   idle         traffic and processor time of three idle managers; needs a quiet machine
 #   memory       a task within its reservation answers beside tasks that take all memory, with and without PSI
 #   time         four boards boot with different clocks, and agree on one: a leader's, a clock chip's, a server's
@@ -69,6 +70,14 @@ case $test in
       system=$(board_system "$architecture")
       export "ES_SYSTEM_$(preset_of "$architecture")=$system"
     done
+    ;;
+  cross_build)
+    manager=${EDGESWARM:-build/x86_64/edgeswarm}
+    [[ -n ${EDGESWARM:-} ]] || ./dev build x86_64 edgeswarm >&2
+    ./dev tools e2e >&2
+    prepare_guests arm64
+    prepare_guests armhf
+    EDGESWARM=$manager
     ;;
   pi | site | system)
     manager=${EDGESWARM:-build/x86_64/edgeswarm}
