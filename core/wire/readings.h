@@ -105,7 +105,7 @@ constexpr auto enum_names(IncidentKind) {
                     EnumName{kNoDisk, "no-disk"}};
 }
 
-// Something that has happened to a task within the last hour.
+// Something that has happened to a task within the last hour, or that still lasts.
 struct Incident {
   IncidentKind kind = IncidentKind::kEviction;
   std::string task;    // "web.1"

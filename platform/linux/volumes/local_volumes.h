@@ -51,7 +51,7 @@ class LocalVolumes final : public ports::Volumes {
   std::string new_transfer_path();
   // See VolumeStore::move_in().
   void move_in(std::string directory, Volume volume, Done<void> done);
-  // Calls `listener` with all named volumes: soon, and whenever they have changed, before the
+  // Calls `listener` with all named or absent volumes: soon, and after each change, before the
   // `done` of that change. While they cannot be read, it is not called. Replaces an earlier one.
   void watch(Listener listener);
 
