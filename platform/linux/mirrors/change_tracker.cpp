@@ -173,9 +173,15 @@ std::vector<Extent> ChangeTracker::changed_ranges(const Entry& entry,
   return whole_blocks(std::move(ranges), size);
 }
 
-// A write with O_DIRECT sets the ctime when it begins, and may end much later.
+// A write with O_DIRECT sets the ctime when it begins, and may end much later. One into a hole or
+// into reserved space shows only in new mappings, which are cheap to get while the epoch holds.
 bool ChangeTracker::was_written(const Entry& entry) const {
-  return entry.epoch != 0 && !changed_ranges(entry, entry.content->mappings, entry.size).empty();
+  if (entry.epoch == 0) return false;
+  uint64_t mapped_bytes = 0;
+  for (const Mapping& one : entry.content->mappings)
+    mapped_bytes += one.range.end - one.range.begin;
+  return (mapped_bytes < entry.size && entry.epoch == round_epoch_) ||
+         !changed_ranges(entry, entry.content->mappings, entry.size).empty();
 }
 
 void ChangeTracker::begin_round(Duration settling_delay) {

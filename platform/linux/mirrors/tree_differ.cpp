@@ -7,6 +7,8 @@
 #include <algorithm>
 
 #include "core/wire/codec.h"
+#include "platform/linux/os/block_device.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/wall_clock.h"
 
@@ -17,6 +19,8 @@ namespace {
 // A round that has read this much pauses for half the time of each read that had to wait for the disk.
 constexpr uint64_t kUnpacedReadBytes = 16 << 20;
 constexpr Duration kMinDiskReadTime = milliseconds(2);
+// While its disk has requests in flight, a file needs this many settling delays: one minute.
+constexpr int kBusyDiskDelays = 30;
 
 std::string parent_path(const std::string& path) {
   const size_t slash = path.rfind('/');
@@ -37,6 +41,20 @@ bool arm_change_time(int file) {
   return sync_file_range(
              file, 0, 0,
              SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) == 0;
+}
+
+// A time in the future is as good as one in the past: the clock may be at 1970.
+bool is_older_than(WallTime time, Duration age) {
+  return std::abs(os::wall_now().ns / 2 - time.ns / 2) >= age.ns / 2;
+}
+
+// A write with O_DIRECT sets the ctime when it begins, and no system call waits for its end.
+bool may_have_writes_in_flight(const Node& node, Duration settling_delay) {
+  if (is_older_than(to_wall_time(node.info.st_ctim), settling_delay * kBusyDiskDelays))
+    return false;
+  const auto disk =
+      os::read_block_counters(os::block_counters_file(os::resolved_path(node.proc_path())));
+  return disk && disk->requests_in_flight > 0;
 }
 
 }  // namespace
@@ -228,14 +246,13 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
   entry->inode = {node->info.st_dev, node->info.st_ino};
   entry->changed_at = to_wall_time(node->info.st_ctim);
   entry->is_trusted = false;  // until all of it is read
-  // A time in the future is as good as one in the past: the clock may be at 1970.
-  bool is_trusted =
-      entry->inode == found.inode && entry->changed_at == found.changed_at &&
-      std::abs(os::wall_now().ns / 2 - entry->changed_at.ns / 2) >= settling_delay_.ns / 2;
+  bool is_trusted = entry->inode == found.inode && entry->changed_at == found.changed_at &&
+                    is_older_than(entry->changed_at, settling_delay_);
   if (found.type == S_IFREG) {
     const Result<os::FileHandle> file = node->reopen(O_RDONLY);
     if (!file.ok()) return about_file(path, file.error());
-    is_trusted = is_trusted && !is_last_ && arm_change_time(file->get());
+    is_trusted = is_trusted && !is_last_ && arm_change_time(file->get()) &&
+                 !may_have_writes_in_flight(*node, settling_delay_);
     ES_CHECK(update_content(path, file->get(), static_cast<uint64_t>(node->info.st_size), *entry));
   }
   Result<Attributes> attributes = node->attributes();
