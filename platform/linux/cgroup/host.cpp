@@ -5,6 +5,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_table.h"
 
 namespace es::cgroup {
 
@@ -18,24 +19,6 @@ std::set<std::string, std::less<>> disabled_controllers(std::string_view proc_cg
     if (columns.size() == 4 && columns[3] == "0") names.emplace(columns[0]);
   }
   return names;
-}
-
-struct MountLine {
-  std::string mount_point;
-  std::string type;
-  std::string super_options;
-};
-
-// "36 35 98:0 /root /mount/point rw,… optional… - type source super,options"
-// (proc_pid_mountinfo(5)).
-bool parse_mount(std::string_view line, MountLine& out) {
-  const auto words = split_nonempty(line, ' ');
-  for (size_t i = 6; i + 3 < words.size(); ++i) {
-    if (words[i] != "-") continue;
-    out = {std::string(words[4]), std::string(words[i + 1]), std::string(words[i + 3])};
-    return true;
-  }
-  return false;
 }
 
 void read_unified_controllers(Host& host, const std::string& root) {
@@ -56,9 +39,7 @@ void read_unified_controllers(Host& host, const std::string& root) {
 Host detect(std::string_view mountinfo, std::string_view proc_cgroups, const std::string& root) {
   Host host;
   const auto disabled = disabled_controllers(proc_cgroups);
-  for (const std::string_view line : split_nonempty(mountinfo, '\n')) {
-    MountLine mount;
-    if (!parse_mount(line, mount)) continue;
+  for (const os::MountEntry& mount : os::parse_mountinfo(mountinfo)) {
     if (mount.type == "cgroup" || mount.type == "cgroup2")
       host.hierarchies.insert(mount.mount_point);
     if (mount.type == "cgroup2") host.unified = mount.mount_point;

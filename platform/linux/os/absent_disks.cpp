@@ -8,28 +8,11 @@
 #include "core/base/text.h"
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_table.h"
 
 namespace es::os {
 
 namespace {
-
-constexpr size_t kMaxTableBytes = 4 << 20;
-
-// Both tables write a space as \040. The result has no slash that is doubled or last.
-std::string plain_path(std::string_view field) {
-  std::string path;
-  for (const std::string_view name : split_nonempty(field, '/')) {
-    path += '/';
-    for (size_t i = 0; i < name.size(); ++i) {
-      const auto octal = name[i] == '\\' && i + 3 < name.size()
-                             ? whole_number<uint8_t>(name.substr(i + 1, 3), 8)
-                             : std::nullopt;
-      path += octal ? static_cast<char>(*octal) : name[i];
-      if (octal) i += 3;
-    }
-  }
-  return path;
-}
 
 // Leaves out swap and the root.
 std::vector<std::string> listed_mount_points(std::string fstab) {
@@ -41,7 +24,8 @@ std::vector<std::string> listed_mount_points(std::string fstab) {
         fields[2] == "swap" ||
         (fields.size() > 3 && std::ranges::count(split_nonempty(fields[3], ','), "noauto") > 0))
       continue;
-    if (std::string path = plain_path(fields[1]); !path.empty()) paths.push_back(std::move(path));
+    if (std::string path = plain_mount_point(fields[1]); path != "/")
+      paths.push_back(std::move(path));
   }
   return paths;
 }
@@ -50,13 +34,7 @@ std::vector<std::string> listed_mount_points(std::string fstab) {
 
 AbsentDisks::AbsentDisks(std::string_view fstab, std::string_view mountinfo) {
   std::map<std::string, dev_t> mounted;  // the last mount at a path hides the earlier ones
-  for (const std::string_view line : split_nonempty(mountinfo, '\n')) {
-    const auto fields = split_nonempty(line, ' ');
-    if (fields.size() < 5) continue;
-    const auto [first, second] = cut_at(fields[2], ':');
-    mounted[plain_path(fields[4])] =
-        makedev(leading_number<unsigned>(first), leading_number<unsigned>(second));
-  }
+  for (const MountEntry& one : parse_mountinfo(mountinfo)) mounted[one.mount_point] = one.device;
   if (mounted.empty()) return;
   for (const std::string& path : listed_mount_points(std::string(fstab))) {
     const std::string resolved = mounted.contains(path) ? path : resolved_path(path);
@@ -72,7 +50,7 @@ AbsentDisks::AbsentDisks(std::string_view fstab, std::string_view mountinfo) {
 AbsentDisks AbsentDisks::read() {
   const std::string fstab = read_small_file("/etc/fstab").value_or("");
   if (listed_mount_points(fstab).empty()) return {};
-  return {fstab, read_small_file("/proc/self/mountinfo", kMaxTableBytes).value_or("")};
+  return {fstab, read_mountinfo()};
 }
 
 std::string AbsentDisks::mount_point_of(std::string_view path) const {

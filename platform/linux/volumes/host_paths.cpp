@@ -7,16 +7,14 @@
 #include <algorithm>
 #include <array>
 
-#include "core/base/text.h"
 #include "platform/linux/os/absent_disks.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_table.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::volumes {
 
 namespace {
-
-constexpr size_t kMaxMountListBytes = 4 << 20;
 
 // An automount (autofs) is not among them: it often hides a USB disk, and an access mounts that.
 bool is_network_type(std::string_view type) {
@@ -27,11 +25,10 @@ bool is_network_type(std::string_view type) {
 }
 
 // The last mount above a path counts.
-bool is_on_network(std::string_view mounts, const std::string& path) {
+bool is_on_network(const std::vector<os::MountEntry>& mounts, const std::string& path) {
   bool is_network = false;
-  for (const std::string_view line : split_nonempty(mounts, '\n')) {
-    const auto [target, rest] = cut_at(cut_at(line, ' ').second, ' ');
-    if (is_within(path, target)) is_network = is_network_type(cut_at(rest, ' ').first);
+  for (const os::MountEntry& one : mounts) {
+    if (is_within(path, one.mount_point)) is_network = is_network_type(one.type);
   }
   return is_network;
 }
@@ -59,8 +56,7 @@ HostPathKind kind_of(const std::string& path) {
 }  // namespace
 
 HostPaths examine_paths(const std::vector<std::string>& paths) {
-  const std::string mounts =
-      os::read_small_file("/proc/self/mounts", kMaxMountListBytes).value_or("");
+  const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
   HostPaths found;
   const os::AbsentDisks absent = os::AbsentDisks::read();
   for (const std::string& path : paths) {
