@@ -1,7 +1,11 @@
 es_layer(simulator)
 # The program itself is called tests/linearizability.
 add_subdirectory(linearizability linearizability.build)
-add_subdirectory(unit)
+if(ES_PRODUCT) # few unit tests run with a product's flags, and the tests that run them build them by name
+  add_subdirectory(unit EXCLUDE_FROM_ALL)
+else()
+  add_subdirectory(unit)
+endif()
 add_subdirectory(scenario scenario.build) # the program itself is called tests/scenario
 add_subdirectory(sim)
 add_subdirectory(bench)

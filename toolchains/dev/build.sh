@@ -4,6 +4,8 @@
 # tsan, cov, fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three. `clients` builds the command line for laptops:
 # client-linux-amd64, client-linux-arm64, client-macos-amd64 and client-macos-arm64. `all` builds every preset. Builds of
 # the same preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
+#
+# Without TARGET, `fuzz` and `smoke` build the fuzz targets, a product builds all but the unit tests, and other presets build all.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything
@@ -29,6 +31,8 @@ show_progress() { # preset
 build_one() { # preset target...
   local preset=$1 directory=build/$1
   shift
+  # No other program is of use with libFuzzer's instrumentation, which is slow to compile.
+  if [[ $# == 0 && $preset =~ ^(fuzz|smoke)$ ]]; then set -- fuzz_targets; fi
   [[ $preset != client-* ]] || "$ES_ROOT/dev" tools zig
   mkdir -p "$directory"
   exec 8>"$directory/.lock"
