@@ -1,6 +1,8 @@
 # Third-party libraries as targets tp_*, without our warnings. `./dev setup` downloads their
 # sources.
 
+option(ES_PINNED_LIBRARIES "use the libraries of toolchains/third_party.list, not those of the system" OFF)
+
 if(DEFINED ENV{EDGESWARM_CACHE} AND NOT "$ENV{EDGESWARM_CACHE}" STREQUAL "")
   set(cache $ENV{EDGESWARM_CACHE})
 else()

@@ -1,12 +1,9 @@
 #include "platform/linux/crypto/aead.h"
 
-#include <mbedtls/chachapoly.h>
-#include <mbedtls/gcm.h>
-#include <mbedtls/hkdf.h>
-
 #include <algorithm>
 
 #include "core/base/assert.h"
+#include "platform/linux/crypto/mbedtls.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/secret.h"
 
@@ -23,47 +20,27 @@ unsigned char* out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes)
 
 struct Aead::State {
   Cipher cipher;
-  Secret secret;
-  mbedtls_chachapoly_context chacha;
-  mbedtls_gcm_context gcm;
+  Secret secret;  // for derive(), because a key of PSA serves only one algorithm
+  psa_algorithm_t algorithm;
+  psa_key_id_t key = PSA_KEY_ID_NULL;
 
-  explicit State(Cipher which) : cipher(which) {
-    mbedtls_chachapoly_init(&chacha);
-    mbedtls_gcm_init(&gcm);
+  State(Cipher which, std::string_view bytes)
+      : cipher(which),
+        secret(bytes),
+        algorithm(cipher == Cipher::kAes128Gcm ? PSA_ALG_GCM : PSA_ALG_CHACHA20_POLY1305) {
+    const PsaGuard psa;
+    psa_key_attributes_t attributes = psa_key_attributes_init();
+    psa_set_key_type(&attributes,
+                     cipher == Cipher::kAes128Gcm ? PSA_KEY_TYPE_AES : PSA_KEY_TYPE_CHACHA20);
+    psa_set_key_algorithm(&attributes, algorithm);
+    psa_set_key_usage_flags(&attributes, PSA_KEY_USAGE_ENCRYPT | PSA_KEY_USAGE_DECRYPT);
+    ES_ASSERT(psa_import_key(&attributes, in(bytes), bytes.size(), &key) == PSA_SUCCESS);
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
-  ~State() {  // both erase their memory
-    mbedtls_chachapoly_free(&chacha);
-    mbedtls_gcm_free(&gcm);
-  }
-
-  int set_key(std::string_view key) {
-    secret = Secret(key);
-    if (cipher == Cipher::kChaCha20Poly1305) return mbedtls_chachapoly_setkey(&chacha, in(key));
-    return mbedtls_gcm_setkey(&gcm, MBEDTLS_CIPHER_ID_AES, in(key),
-                              static_cast<unsigned>(8 * key.size()));
-  }
-
-  int encrypt(const Nonce& nonce, std::string_view plain, std::string_view associated, char* to,
-              char* tag) {
-    if (cipher == Cipher::kChaCha20Poly1305) {
-      return mbedtls_chachapoly_encrypt_and_tag(&chacha, plain.size(), nonce.data(), in(associated),
-                                                associated.size(), in(plain), out(to), out(tag));
-    }
-    return mbedtls_gcm_crypt_and_tag(&gcm, MBEDTLS_GCM_ENCRYPT, plain.size(), nonce.data(),
-                                     nonce.size(), in(associated), associated.size(), in(plain),
-                                     out(to), kTagSize, out(tag));
-  }
-
-  int decrypt(const Nonce& nonce, std::string_view text, std::string_view tag,
-              std::string_view associated, char* to) {
-    if (cipher == Cipher::kChaCha20Poly1305) {
-      return mbedtls_chachapoly_auth_decrypt(&chacha, text.size(), nonce.data(), in(associated),
-                                             associated.size(), in(tag), in(text), out(to));
-    }
-    return mbedtls_gcm_auth_decrypt(&gcm, text.size(), nonce.data(), nonce.size(), in(associated),
-                                    associated.size(), in(tag), tag.size(), in(text), out(to));
+  ~State() {
+    const PsaGuard psa;
+    psa_destroy_key(key);
   }
 };
 
@@ -77,17 +54,17 @@ Result<Aead> Aead::make(Cipher cipher, std::string_view key) {
     return invalid("an encryption key has " + std::to_string(key.size()) + " bytes instead of " +
                    std::to_string(key_size(cipher)));
   }
-  auto state = std::make_unique<State>(cipher);
-  ES_ASSERT(state->set_key(key) == 0);
-  return Aead(std::move(state));
+  return Aead(std::make_unique<State>(cipher, key));
 }
 
 Aead Aead::derive(std::string_view salt, std::string_view purpose) const {
   const std::string_view parent = state_->secret.view();
   Secret key(parent.size());
-  ES_ASSERT(mbedtls_hkdf(mbedtls_md_info_from_type(MBEDTLS_MD_SHA256), in(salt), salt.size(),
-                         in(parent), parent.size(), in(purpose), purpose.size(), out(key.data()),
-                         key.size()) == 0);
+  derive_bytes(PSA_ALG_HKDF(PSA_ALG_SHA_256),
+               {{PSA_KEY_DERIVATION_INPUT_SALT, salt},
+                {PSA_KEY_DERIVATION_INPUT_SECRET, parent},
+                {PSA_KEY_DERIVATION_INPUT_INFO, purpose}},
+               {key.data(), key.size()});
   return make(state_->cipher, key.view()).value();
 }
 
@@ -101,21 +78,27 @@ std::string Aead::seal_with(const Nonce& nonce, std::string_view plain,
                             std::string_view associated) const {
   std::string sealed(plain.size() + kSealOverhead, '\0');
   std::copy(nonce.begin(), nonce.end(), sealed.begin());
-  char* const text = sealed.data() + kNonceSize;
-  ES_ASSERT(state_->encrypt(nonce, plain, associated, text, text + plain.size()) == 0);
+  const PsaGuard psa;
+  size_t size = 0;
+  ES_ASSERT(psa_aead_encrypt(state_->key, state_->algorithm, nonce.data(), nonce.size(),
+                             in(associated), associated.size(), in(plain), plain.size(),
+                             out(sealed.data() + kNonceSize), sealed.size() - kNonceSize,
+                             &size) == PSA_SUCCESS);
   return sealed;
 }
 
 Result<std::string> Aead::open(std::string_view sealed, std::string_view associated) const {
   if (sealed.size() < kSealOverhead) return corrupt("a sealed message is too short");
-  Nonce nonce;
-  std::copy_n(sealed.begin(), kNonceSize, nonce.begin());
-  const std::string_view text = sealed.substr(kNonceSize, sealed.size() - kSealOverhead);
-  std::string plain(text.size(), '\0');
-  if (state_->decrypt(nonce, text, sealed.substr(kNonceSize + text.size()), associated,
-                      plain.data()) != 0) {
+  const std::string_view text_and_tag = sealed.substr(kNonceSize);
+  std::string plain(sealed.size() - kSealOverhead, '\0');
+  const PsaGuard psa;
+  size_t size = 0;
+  const psa_status_t status = psa_aead_decrypt(
+      state_->key, state_->algorithm, in(sealed), kNonceSize, in(associated), associated.size(),
+      in(text_and_tag), text_and_tag.size(), out(plain.data()), plain.size(), &size);
+  if (status == PSA_ERROR_INVALID_SIGNATURE)
     return corrupt("a sealed message was changed or sealed with another key");
-  }
+  ES_ASSERT(status == PSA_SUCCESS);  // a lack of memory must not pass for a damaged store
   return plain;
 }
 

@@ -1,6 +1,5 @@
 #include "platform/linux/crypto/ca.h"
 
-#include <mbedtls/ecp.h>
 #include <mbedtls/md.h>
 #include <mbedtls/oid.h>
 #include <mbedtls/pk.h>
@@ -53,6 +52,7 @@ void set_extended_usage(mbedtls_x509write_cert& writer) {
 
 // Completes and signs the certificate. Pre: its subject and keys are set.
 Certificate sign_certificate(CertificateWriter& writer, Validity validity, Usage usage) {
+  const PsaGuard psa;
   mbedtls_x509write_cert& native = writer.native;
   mbedtls_x509write_crt_set_version(&native, MBEDTLS_X509_CRT_VERSION_3);
   mbedtls_x509write_crt_set_md_alg(&native, MBEDTLS_MD_SHA256);
@@ -69,8 +69,7 @@ Certificate sign_certificate(CertificateWriter& writer, Validity validity, Usage
   ES_ASSERT(mbedtls_x509write_crt_set_key_usage(&native, bits) == 0);
   if (!usage.is_ca) set_extended_usage(native);
   std::array<unsigned char, 2048> buffer;
-  const int size =
-      mbedtls_x509write_crt_der(&native, buffer.data(), buffer.size(), mbedtls_random, nullptr);
+  const int size = with_random(mbedtls_x509write_crt_der, &native, buffer.data(), buffer.size());
   ES_ASSERT(size > 0);
   auto certificate =
       Certificate::parse_der({reinterpret_cast<const char*>(buffer.data() + buffer.size()) - size,
@@ -123,14 +122,13 @@ Result<Certificate> Ca::sign(std::string_view csr_der, const PeerIdentity& ident
   if (csr_der.size() > kMaxCsrBytes) return invalid("a certificate request is larger than 4 KiB");
   if (validity.not_after <= validity.not_before)
     return invalid("a certificate cannot end before it begins");
+  const PsaGuard psa;
   Csr csr;
   const int code = mbedtls_x509_csr_parse_der(
       &csr.native, reinterpret_cast<const unsigned char*>(csr_der.data()), csr_der.size());
   if (code != 0) return mbedtls_failure(Errc::kInvalid, "this is not a certificate request", code);
-  if (mbedtls_pk_get_type(&csr.native.pk) != MBEDTLS_PK_ECKEY ||
-      mbedtls_ecp_keypair_get_group_id(mbedtls_pk_ec(csr.native.pk)) != MBEDTLS_ECP_DP_SECP256R1) {
+  if (!is_p256(csr.native.pk))
     return invalid("a certificate request has a key that is not on the curve P-256");
-  }
   if (!proves_possession(csr.native))
     return invalid("a certificate request is not signed with its own key");
 
@@ -143,9 +141,10 @@ Result<Certificate> Ca::sign(std::string_view csr_der, const PeerIdentity& ident
 }
 
 bool belongs_to(const Certificate& certificate, const PrivateKey& key) {
+  const PsaGuard psa;
   X509 parsed;
   ES_ASSERT(parsed.add_der(certificate.der()) == 0);
-  return mbedtls_pk_check_pair(&parsed.native.pk, key.native(), mbedtls_random, nullptr) == 0;
+  return with_random(mbedtls_pk_check_pair, &parsed.native.pk, key.native()) == 0;
 }
 
 }  // namespace es::crypto

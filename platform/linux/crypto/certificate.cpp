@@ -113,6 +113,7 @@ Result<PeerIdentity> Certificate::identity() const {
 }
 
 bool Certificate::is_signed_by(const Certificate& ca) const {
+  const PsaGuard psa;
   X509 self, other;
   ES_ASSERT(self.add_der(der_) == 0 && other.add_der(ca.der_) == 0);
   uint32_t flags = 0;

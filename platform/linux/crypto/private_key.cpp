@@ -1,6 +1,5 @@
 #include "platform/linux/crypto/private_key.h"
 
-#include <mbedtls/ecp.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/x509_csr.h>
 
@@ -18,11 +17,6 @@ namespace {
 // NodeIdentity passes all of node.pem, so this must hold the certificates, too.
 constexpr size_t kMaxKeyTextBytes = 16 * 1024;
 
-bool is_p256(const mbedtls_pk_context& key) {
-  return mbedtls_pk_can_do(&key, MBEDTLS_PK_ECDSA) != 0 &&
-         mbedtls_ecp_keypair_get_group_id(mbedtls_pk_ec(key)) == MBEDTLS_ECP_DP_SECP256R1;
-}
-
 }  // namespace
 
 struct PrivateKey::State : Owned<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> {};
@@ -35,10 +29,16 @@ PrivateKey& PrivateKey::operator=(PrivateKey&&) noexcept = default;
 mbedtls_pk_context* PrivateKey::native() const { return &state_->native; }
 
 PrivateKey PrivateKey::generate() {
+  const PsaGuard psa;
+  psa_key_attributes_t attributes = psa_key_attributes_init();
+  psa_set_key_type(&attributes, PSA_KEY_TYPE_ECC_KEY_PAIR(PSA_ECC_FAMILY_SECP_R1));
+  psa_set_key_bits(&attributes, 256);
+  psa_set_key_usage_flags(&attributes, PSA_KEY_USAGE_EXPORT);
+  psa_key_id_t key = PSA_KEY_ID_NULL;
+  ES_ASSERT(psa_generate_key(&attributes, &key) == PSA_SUCCESS);
   auto state = std::make_unique<State>();
-  ES_ASSERT(mbedtls_pk_setup(&state->native, mbedtls_pk_info_from_type(MBEDTLS_PK_ECKEY)) == 0);
-  ES_ASSERT(mbedtls_ecp_gen_key(MBEDTLS_ECP_DP_SECP256R1, mbedtls_pk_ec(state->native),
-                                mbedtls_random, nullptr) == 0);
+  ES_ASSERT(mbedtls_pk_copy_from_psa(key, &state->native) == 0);
+  psa_destroy_key(key);
   return PrivateKey(std::move(state));
 }
 
@@ -49,15 +49,17 @@ Result<PrivateKey> PrivateKey::parse(std::string_view bytes) {
   std::memcpy(terminated.data(), bytes.data(), bytes.size());
   const bool is_pem = bytes.find("-----BEGIN ") != std::string_view::npos;
   auto state = std::make_unique<State>();
-  const int code =
-      mbedtls_pk_parse_key(&state->native, reinterpret_cast<unsigned char*>(terminated.data()),
-                           bytes.size() + (is_pem ? 1 : 0), nullptr, 0, mbedtls_random, nullptr);
+  const PsaGuard psa;
+  const int code = with_random(mbedtls_pk_parse_key, &state->native,
+                               reinterpret_cast<unsigned char*>(terminated.data()),
+                               bytes.size() + (is_pem ? 1 : 0), nullptr, size_t{0});
   if (code != 0) return mbedtls_failure(Errc::kInvalid, "this is not a private key", code);
   if (!is_p256(state->native)) return invalid("a private key is not on the curve P-256");
   return PrivateKey(std::move(state));
 }
 
 Secret PrivateKey::to_pem() const {
+  const PsaGuard psa;
   Secret pem(512);
   ES_ASSERT(mbedtls_pk_write_key_pem(&state_->native, reinterpret_cast<unsigned char*>(pem.data()),
                                      pem.size()) == 0);
@@ -73,13 +75,14 @@ PrivateKey PrivateKey::copy() const {
 }
 
 std::string PrivateKey::make_csr() const {
+  const PsaGuard psa;
   Owned<mbedtls_x509write_csr, mbedtls_x509write_csr_init, mbedtls_x509write_csr_free> request;
   mbedtls_x509write_csr_set_md_alg(&request.native, MBEDTLS_MD_SHA256);
   mbedtls_x509write_csr_set_key(&request.native, &state_->native);
   ES_ASSERT(mbedtls_x509write_csr_set_subject_name(&request.native, "CN=edgeswarm-node") == 0);
   std::array<unsigned char, 1024> buffer;
-  const int size = mbedtls_x509write_csr_der(&request.native, buffer.data(), buffer.size(),
-                                             mbedtls_random, nullptr);
+  const int size =
+      with_random(mbedtls_x509write_csr_der, &request.native, buffer.data(), buffer.size());
   ES_ASSERT(size > 0);
   // mbedTLS writes at the end of the buffer.
   return {reinterpret_cast<const char*>(buffer.data() + buffer.size()) - size,
@@ -87,6 +90,7 @@ std::string PrivateKey::make_csr() const {
 }
 
 std::string PrivateKey::public_key() const {
+  const PsaGuard psa;
   std::array<unsigned char, 256> buffer;
   const int size = mbedtls_pk_write_pubkey_der(&state_->native, buffer.data(), buffer.size());
   ES_ASSERT(size > 0);
@@ -95,11 +99,11 @@ std::string PrivateKey::public_key() const {
 
 std::string PrivateKey::sign(std::string_view message) const {
   const Digest digest = sha256(message);
+  const PsaGuard psa;
   std::array<unsigned char, MBEDTLS_PK_SIGNATURE_MAX_SIZE> signature;
   size_t size = 0;
-  ES_ASSERT(mbedtls_pk_sign(&state_->native, MBEDTLS_MD_SHA256, digest.data(), digest.size(),
-                            signature.data(), signature.size(), &size, mbedtls_random,
-                            nullptr) == 0);
+  ES_ASSERT(with_random(mbedtls_pk_sign, &state_->native, MBEDTLS_MD_SHA256, digest.data(),
+                        digest.size(), signature.data(), signature.size(), &size) == 0);
   return {reinterpret_cast<const char*>(signature.data()), size};
 }
 
@@ -109,6 +113,7 @@ bool verify_signature(std::string_view public_key, std::string_view message,
     return reinterpret_cast<const unsigned char*>(text.data());
   };
   const Digest digest = sha256(message);
+  const PsaGuard psa;
   Owned<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> key;
   return mbedtls_pk_parse_public_key(&key.native, bytes(public_key), public_key.size()) == 0 &&
          is_p256(key.native) &&

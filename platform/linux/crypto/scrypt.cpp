@@ -1,7 +1,5 @@
 #include "platform/linux/crypto/scrypt.h"
 
-#include <mbedtls/md.h>
-
 #include <algorithm>
 #include <array>
 #include <bit>
@@ -9,6 +7,7 @@
 #include <vector>
 
 #include "core/base/assert.h"
+#include "platform/linux/crypto/mbedtls.h"
 
 namespace es::crypto {
 
@@ -30,10 +29,12 @@ Secret pbkdf2_once(std::string_view passphrase, std::string_view salt, size_t si
     const size_t number = at / kDigestBytes + 1;
     for (size_t i = 0; i < 4; ++i)
       message.data()[salt.size() + i] = static_cast<char>(number >> (24 - 8 * i));
-    ES_ASSERT(mbedtls_md_hmac(mbedtls_md_info_from_type(MBEDTLS_MD_SHA256),
-                              reinterpret_cast<const uint8_t*>(passphrase.data()),
-                              passphrase.size(), reinterpret_cast<uint8_t*>(message.data()),
-                              message.size(), reinterpret_cast<uint8_t*>(out.data() + at)) == 0);
+    // HKDF-Extract is HMAC with the salt as its key (RFC 5869 §2.2). PSA's own HMAC takes neither an
+    // empty key nor a very long one.
+    derive_bytes(PSA_ALG_HKDF_EXTRACT(PSA_ALG_SHA_256),
+                 {{PSA_KEY_DERIVATION_INPUT_SALT, passphrase},
+                  {PSA_KEY_DERIVATION_INPUT_SECRET, message.view()}},
+                 {out.data() + at, kDigestBytes});
   }
   out.truncate(size_bytes);
   return out;

@@ -1,7 +1,7 @@
 #include "platform/linux/crypto/sha256.h"
 
-#ifdef ES_CLIENT
-#include <mbedtls/sha256.h>
+#if defined(ES_CLIENT) || defined(ES_SYSTEM_LIBRARIES)
+#include "platform/linux/crypto/mbedtls.h"
 #else
 // The replacement of these functions, EVP, would link most of the library.
 #define OPENSSL_SUPPRESS_DEPRECATED
@@ -17,17 +17,23 @@
 
 namespace es::crypto {
 
-#ifdef ES_CLIENT
-// Debian has OpenSSL's compiled code only for Linux.
+#if defined(ES_CLIENT) || defined(ES_SYSTEM_LIBRARIES)
+// These builds have no OpenSSL. A hash uses no global state, so it needs no PsaGuard.
 struct Sha256::State {
-  mbedtls_sha256_context native{};
-  ~State() { mbedtls_sha256_free(&native); }
+  psa_hash_operation_t native = psa_hash_operation_init();
+  ~State() { psa_hash_abort(&native); }
 
-  bool start() { return mbedtls_sha256_starts(&native, 0) == 0; }
-  bool add(const uint8_t* bytes, size_t size) {
-    return mbedtls_sha256_update(&native, bytes, size) == 0;
+  bool start() {
+    start_psa();
+    return psa_hash_setup(&native, PSA_ALG_SHA_256) == PSA_SUCCESS;
   }
-  bool finish(Digest& digest) { return mbedtls_sha256_finish(&native, digest.data()) == 0; }
+  bool add(const uint8_t* bytes, size_t size) {
+    return psa_hash_update(&native, bytes, size) == PSA_SUCCESS;
+  }
+  bool finish(Digest& digest) {
+    size_t size = 0;
+    return psa_hash_finish(&native, digest.data(), digest.size(), &size) == PSA_SUCCESS;
+  }
 };
 #else
 // toolchains/third_party/vector_chachapoly.c declares internal functions of the library by hand.

@@ -26,7 +26,7 @@ std::string system_bundle() {
 }  // namespace
 
 Status Handshake::configure(mbedtls_ssl_config& config) {
-  ES_CHECK(crypto::start_psa());
+  crypto::start_psa();
   mbedtls_ssl_conf_cert_profile(&config, &mbedtls_x509_crt_profile_default);
   mbedtls_ssl_conf_ca_cb(&config, find_issuers, this);
   mbedtls_ssl_conf_verify(&config, on_verified, this);
@@ -48,8 +48,8 @@ Status Handshake::use_client_certificate(const std::string& path, mbedtls_ssl_co
   const std::string key_path = path.substr(0, path.rfind('.')) + ".key";
   int code = mbedtls_x509_crt_parse_file(&client_certificate_.native, path.c_str());
   if (code >= 0)
-    code = mbedtls_pk_parse_keyfile(&client_key_.native, key_path.c_str(), nullptr,
-                                    crypto::mbedtls_random, nullptr);
+    code = crypto::with_random(mbedtls_pk_parse_keyfile, &client_key_.native, key_path.c_str(),
+                               nullptr);
   if (code == 0)
     code = mbedtls_ssl_conf_own_cert(&config, &client_certificate_.native, &client_key_.native);
   if (code == 0) return {};

@@ -28,7 +28,7 @@ struct TlsContext::State {
       if (code != 0) return crypto::mbedtls_failure(Errc::kIo, "TLS cannot be set up", code);
       mbedtls_ssl_conf_min_tls_version(&native, MBEDTLS_SSL_VERSION_TLS1_3);
       mbedtls_ssl_conf_max_tls_version(&native, MBEDTLS_SSL_VERSION_TLS1_3);
-      mbedtls_ssl_conf_rng(&native, crypto::mbedtls_random, nullptr);
+      crypto::set_random_source(native);
       mbedtls_ssl_conf_groups(&native, kGroups);
       mbedtls_ssl_conf_sig_algs(&native, kSignatures);
       mbedtls_ssl_conf_ciphersuites(&native, kCipherSuites);
@@ -65,14 +65,14 @@ TlsContext::TlsContext(std::unique_ptr<State> state) : state_(std::move(state)) 
 TlsContext::~TlsContext() = default;
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::joiner() {
-  ES_CHECK(crypto::start_psa());
+  const crypto::PsaGuard psa;
   auto state = std::make_unique<State>();
   ES_CHECK(state->client.prepare(MBEDTLS_SSL_IS_CLIENT));
   return std::shared_ptr<const TlsContext>(new TlsContext(std::move(state)));
 }
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::member(const crypto::NodeIdentity& identity) {
-  ES_CHECK(crypto::start_psa());
+  const crypto::PsaGuard psa;
   auto state = std::make_unique<State>();
   ES_CHECK(state->client.prepare(MBEDTLS_SSL_IS_CLIENT));
   ES_CHECK(state->server.prepare(MBEDTLS_SSL_IS_SERVER));

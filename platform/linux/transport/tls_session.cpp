@@ -56,7 +56,10 @@ struct TlsSession::State {
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
-  ~State() { mbedtls_ssl_free(&ssl); }
+  ~State() {
+    const crypto::PsaGuard psa;
+    mbedtls_ssl_free(&ssl);
+  }
 
   static int send(void* self, const unsigned char* bytes, size_t size) noexcept;
   static int receive(void* self, unsigned char* to, size_t size) noexcept;
@@ -171,6 +174,7 @@ Result<TlsSession> TlsSession::make(std::shared_ptr<const TlsContext> context, S
   ES_ASSERT(context->self().has_value() != expected.ca_digest.has_value());
   const mbedtls_ssl_config* config = side == Side::kServer ? context->server() : context->client();
   auto state = std::make_unique<State>(std::move(context), side, expected);
+  const crypto::PsaGuard psa;
   int code = mbedtls_ssl_setup(&state->ssl, config);
   if (code == 0)
     code = mbedtls_ssl_set_hostname(&state->ssl, nullptr);  // nodes have ids, not names
@@ -186,6 +190,7 @@ void TlsSession::feed(std::string_view ciphertext) {
 }
 
 Result<bool> TlsSession::handshake() {
+  const crypto::PsaGuard psa;
   const int code = mbedtls_ssl_handshake(&state_->ssl);
   if (would_block(code)) return false;
   if (code != 0) return state_->failure(code);
@@ -202,6 +207,7 @@ const std::optional<PeerIdentity>& TlsSession::peer() const {
 
 Result<size_t> TlsSession::read(char* to, size_t size) {
   ES_ASSERT(complete());
+  const crypto::PsaGuard psa;
   const int code = mbedtls_ssl_read(&state_->ssl, reinterpret_cast<unsigned char*>(to), size);
   if (code > 0) return static_cast<size_t>(code);
   if (would_block(code)) return size_t{0};
@@ -211,6 +217,7 @@ Result<size_t> TlsSession::read(char* to, size_t size) {
 
 Status TlsSession::write(std::string_view plain) {
   ES_ASSERT(complete());
+  const crypto::PsaGuard psa;
   while (!plain.empty()) {  // one record per iteration
     const int code = mbedtls_ssl_write(
         &state_->ssl, reinterpret_cast<const unsigned char*>(plain.data()), plain.size());
@@ -221,6 +228,7 @@ Status TlsSession::write(std::string_view plain) {
 }
 
 void TlsSession::send_close_notify() {
+  const crypto::PsaGuard psa;
   if (complete()) mbedtls_ssl_close_notify(&state_->ssl);
 }
 

@@ -3,11 +3,14 @@
 #include <doctest.h>
 
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "core/base/id.h"
 #include "platform/linux/crypto/aead.h"
 #include "platform/linux/crypto/key_ring.h"
+#include "platform/linux/crypto/keyed_hash.h"
+#include "platform/linux/crypto/private_key.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/secret.h"
 #include "platform/linux/crypto/sha256.h"
@@ -170,6 +173,50 @@ TEST_CASE("a derived key depends on its parent, salt and purpose, and on nothing
   CHECK_FALSE(other.derive("salt", "purpose").open(sealed, "").ok());
   CHECK_FALSE(parent.derive("pepper", "purpose").open(sealed, "").ok());
   CHECK_FALSE(parent.derive("salt", "another").open(sealed, "").ok());
+}
+
+// Stores on disk depend on these keys, which Python's hmac has computed.
+TEST_CASE("a derived key is that of HKDF-SHA256, also without a salt") {
+  const Aead parent = Aead::make(Cipher::kChaCha20Poly1305, std::string(32, 'k')).value();
+  for (const auto& [salt, key] :
+       {std::pair("salt", "40f93b9899179e50947f30ffcd3151ebf8c817c42e622b6fc887a1a8b4e1299a"),
+        {"", "296478cd3c002b88a5006ea86624ccc8a72dc8073c98171cb6f039011850ab69"}}) {
+    const Aead expected = Aead::make(Cipher::kChaCha20Poly1305, from_hex(key)).value();
+    CHECK(expected.open(parent.derive(salt, "purpose").seal("text", ""), "").ok());
+  }
+}
+
+TEST_CASE("several threads hold and use hundreds of keys") {
+  const auto use_keys = [] {
+    const PrivateKey signer = PrivateKey::generate();
+    std::vector<Aead> keys;
+    for (int i = 0; i < 3'000; ++i) {
+      if (i % 300 == 0) keys.clear();
+      keys.push_back(Aead::make(Cipher::kChaCha20Poly1305, random_bytes(32))->derive("a", "b"));
+      CHECK(keys.back().open(keys.back().seal("text", ""), "").ok());
+    }
+    CHECK(verify_signature(signer.public_key(), "text", signer.sign("text")));
+  };
+  const std::jthread first(use_keys), second(use_keys), third(use_keys);
+}
+
+TEST_CASE("the keyed hash is Poly1305 in every build") {
+  const auto hash_of = [](std::string_view key, std::string_view bytes) {
+    const KeyedHash hash = keyed_hash(key, bytes);
+    return std::string(hash.begin(), hash.end());
+  };
+  // RFC 8439 §2.5.2, and vector 5 of appendix A.3, whose sum exceeds the modulus.
+  CHECK(hash_of(from_hex("85d6be7857556d337f4452fe42d506a80103808afb0db2fd4abff6af4149f51b"),
+                "Cryptographic Forum Research Group") == from_hex("a8061dc1305136c6c22b8baf"));
+  CHECK(hash_of("\2" + std::string(31, '\0'), std::string(16, '\xff')) ==
+        from_hex("030000000000000000000000"));
+  // This answer was computed with Python's integers. Bytes of all ones cause the most carries.
+  std::string all;
+  for (size_t size = 0; size < 300; ++size) {
+    all += hash_of(view(sha256(all)), all.substr(0, size));
+    all += hash_of(std::string(32, '\xff'), std::string(size, '\xff'));
+  }
+  CHECK(to_hex(sha256(all)) == "2e746d166887d5cd55f70e4df748f9d14f32bb62dc14dfbddd1443b4009cb0c2");
 }
 
 }  // namespace es::crypto
