@@ -1,1 +1,6 @@
-es_module(linux_http_client DEPS base model linux_crypto linux_layers linux_os LIBS tp_curl)
+if(ES_PINNED_LIBRARIES)
+  set(unused tls_system.cpp)
+else()
+  set(unused tls_pinned.cpp handshake.cpp)
+endif()
+es_module(linux_http_client DEPS base model linux_crypto linux_layers linux_os LIBS tp_curl EXCEPT ${unused})

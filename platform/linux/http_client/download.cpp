@@ -3,11 +3,9 @@
 #include <curl/curl.h>
 
 #include <cerrno>
-#include <cstdlib>
-#include <cstring>
 
 #include "core/model/address.h"
-#include "platform/linux/http_client/handshake.h"
+#include "platform/linux/http_client/tls_backend.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::http_client {
@@ -25,7 +23,6 @@ constexpr size_t kMinProgressBytes = 4 << 10;
 // The longest wait before a cancellation is noticed; as in os::Cancellation.
 constexpr int kPollIntervalMs = 50;
 
-Error connection_closed() { return unavailable("the server closed the connection"); }
 Error not_http() { return corrupt("the server's response is not valid HTTP"); }
 
 std::string address_of(const Endpoint& endpoint) {
@@ -68,21 +65,6 @@ bool is_resolving(const std::shared_ptr<void>& easy) {
 // libcurl's own sockets would be inherited by the programs that the daemon starts.
 curl_socket_t open_socket(void*, curlsocktype, curl_sockaddr* address) noexcept {
   return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
-}
-
-// libcurl has mbedTLS's code only in its message. There is none if the socket has failed.
-std::optional<int> mbedtls_code(const char* message) {
-  const char* hex = std::strstr(message, "(-0x");
-  if (hex == nullptr) return {};
-  return static_cast<int>(std::strtol(hex + 1, nullptr, 16));
-}
-
-Error handshake_error(const char* message) {
-  const int code = mbedtls_code(message).value_or(0);
-  if (code == 0 || code == MBEDTLS_ERR_SSL_CONN_EOF) return connection_closed();
-  return crypto::mbedtls_failure(
-      code == MBEDTLS_ERR_SSL_ILLEGAL_PARAMETER ? Errc::kUnsupported : Errc::kCorrupt, "TLS failed",
-      code);
 }
 
 }  // namespace
@@ -139,6 +121,9 @@ void Download::set_options() {
   set_option(easy_, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>((request_.timeout / 2).ms()));
   set_option(easy_, CURLOPT_SSL_SESSIONID_CACHE, 0L);
   set_option(easy_, CURLOPT_NOSIGNAL, 1L);
+  // A system's libcurl may prefer HTTP/2, and would wait for a thread that is stuck in getaddrinfo.
+  set_option(easy_, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  set_option(easy_, CURLOPT_QUICK_EXIT, 1L);
 }
 
 void Download::set_callbacks() {
@@ -156,25 +141,21 @@ void Download::set_callbacks() {
     auto* self = static_cast<Download*>(data);
     return fails(self, self->on_body({bytes, size})) ? CURL_WRITEFUNC_ERROR : size;
   };
-  const curl_ssl_ctx_callback configure_tls = [](CURL*, void* config, void* data) {
-    auto* self = static_cast<Download*>(data);
-    return fails(self, self->on_handshake(config)) ? CURLE_SSL_CERTPROBLEM : CURLE_OK;
-  };
   set_option(easy_, CURLOPT_HEADERFUNCTION, read_header);
   set_option(easy_, CURLOPT_WRITEFUNCTION, read_body);
-  set_option(easy_, CURLOPT_SSL_CTX_FUNCTION, configure_tls);
   set_option(easy_, CURLOPT_OPENSOCKETFUNCTION, open_socket);
-  for (const CURLoption option : {CURLOPT_HEADERDATA, CURLOPT_WRITEDATA, CURLOPT_SSL_CTX_DATA})
+  for (const CURLoption option : {CURLOPT_HEADERDATA, CURLOPT_WRITEDATA})
     set_option(easy_, option, static_cast<void*>(this));
 }
 
 Status Download::read_head() {
+  ES_TRY(tls_, TlsBackend::attach(easy_.get(), request_));
   const CURLMcode added = curl_multi_add_handle(multi_.get(), easy_.get());
   ES_ASSERT(added == CURLM_OK);
   while (!is_ok() && !result_) ES_CHECK(receive());
   if (!is_ok()) ES_CHECK(*result_);
   if (status_ == 0) return connection_closed();  // libcurl accepts a head without its end
-  handshakes_.clear();
+  tls_->on_response();
   return {};
 }
 
@@ -230,13 +211,6 @@ Status Download::on_body(std::string_view bytes) {
   return {};
 }
 
-// libcurl does not say with whom. A request opens at most one connection, and the proxy is first.
-Status Download::on_handshake(void* ssl_config) {
-  const bool is_proxy = request_.proxy && request_.proxy->is_secure && handshakes_.empty();
-  handshakes_.push_back(std::make_unique<Handshake>(is_proxy ? *request_.proxy : request_.server));
-  return handshakes_.back()->configure(*static_cast<mbedtls_ssl_config*>(ssl_config));
-}
-
 std::string Download::header(const char* name) const {
   curl_header* found = nullptr;
   const CURLHcode code = curl_easy_header(easy_.get(), name, 0, CURLH_HEADER, -1, &found);
@@ -247,17 +221,14 @@ std::string Download::header(const char* name) const {
 // without a length.
 Status Download::result_from(int curl_code) const {
   if (curl_code == CURLE_OK) return {};
-  if (curl_code != CURLE_RECV_ERROR || mbedtls_code(error_text_.data()) != 0)
-    return error_from(curl_code);
+  if (!tls_->is_end_of_stream(curl_code, error_text_.data())) return error_from(curl_code);
   const bool has_length = !header("Content-Length").empty() || !header("Transfer-Encoding").empty();
   return has_length ? connection_closed() : Status();
 }
 
 Error Download::error_from(int curl_code) const {
   const Endpoint& first = request_.proxy ? *request_.proxy : request_.server;
-  if (!handshakes_.empty()) {
-    if (auto error = handshakes_.back()->verification_error()) return *error;
-  }
+  if (auto error = tls_->error_from(curl_code, error_text_.data())) return *error;
   if (const long status = get_info<long>(easy_, CURLINFO_HTTP_CONNECTCODE); status >= 300)
     return unavailable("the proxy " + address_of(first) + " responded with status " +
                        std::to_string(status));
@@ -274,8 +245,6 @@ Error Download::error_from(int curl_code) const {
       return cannot_connect(get_info<long>(easy_, CURLINFO_OS_ERRNO));
     case CURLE_OPERATION_TIMEDOUT:
       return cannot_connect(ETIMEDOUT);
-    case CURLE_SSL_CONNECT_ERROR:
-      return handshake_error(error_text_.data());
     case CURLE_GOT_NOTHING:
     case CURLE_PARTIAL_FILE:
       return connection_closed();

@@ -6,7 +6,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "platform/linux/http_client/request.h"
 #include "platform/linux/layers/byte_source.h"
@@ -16,7 +15,7 @@ struct curl_slist;
 
 namespace es::http_client {
 
-class Handshake;
+class TlsBackend;
 
 // Keeps up to four idle connections. It is a multi handle of libcurl, created by the first request.
 // A download takes it, and puts it back when the response has ended.
@@ -29,7 +28,7 @@ class Download final : public layers::ByteSource {
   // Sends `request`, and reads the head of a 2xx response, or all of another one. `pool` and
   // `cancellation` must outlive the download. Errors (also of next()): kUnavailable and kTimeout,
   // which are worth another attempt; kCorrupt if the server does not speak HTTP or TLS; kLimit;
-  // kPrecondition (cancelled); those of Handshake.
+  // kPrecondition (cancelled); those of TlsBackend.
   static Result<std::unique_ptr<Download>> start(const Request& request, ConnectionPool& pool,
                                                  const os::Cancellation& cancellation);
   ~Download() override;
@@ -49,15 +48,14 @@ class Download final : public layers::ByteSource {
   Status receive();
   Status on_header(std::string_view line);
   Status on_body(std::string_view bytes);
-  Status on_handshake(void* ssl_config);
   Status result_from(int curl_code) const;
   Error error_from(int curl_code) const;
 
   const Request request_;
   ConnectionPool& pool_;
   const os::Cancellation& cancellation_;
-  std::vector<std::unique_ptr<Handshake>> handshakes_;  // with the proxy, then with the server
-  int status_ = 0;                                      // 0 until the head is complete
+  std::unique_ptr<TlsBackend> tls_;
+  int status_ = 0;  // 0 until the head is complete
   size_t head_bytes_ = 0;
   std::string body_;  // not returned yet
   std::string chunk_;

@@ -3,49 +3,24 @@
 #include <cstdlib>
 
 #include "core/base/base64.h"
-#include "platform/linux/os/directory.h"
-#include "platform/linux/os/file.h"
 
 namespace es::http_client {
-
-namespace {
-
-// Must exceed the CA bundles of distributions, which have a few hundred kilobytes.
-constexpr size_t kMaxBundleBytes = 4 << 20;
-
-std::string system_bundle() {
-  if (const char* path = std::getenv("SSL_CERT_FILE"))
-    return os::read_file(path, kMaxBundleBytes).value_or("");
-  for (const char* path : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-                           "/etc/ssl/cert.pem"}) {
-    if (auto text = os::read_file(path, kMaxBundleBytes); text.ok()) return std::move(*text);
-  }
-  return {};
-}
-
-}  // namespace
 
 Status Handshake::configure(mbedtls_ssl_config& config) {
   crypto::start_psa();
   mbedtls_ssl_conf_cert_profile(&config, &mbedtls_x509_crt_profile_default);
   mbedtls_ssl_conf_ca_cb(&config, find_issuers, this);
   mbedtls_ssl_conf_verify(&config, on_verified, this);
-  ca_bundle_ = system_bundle();
-  std::string client_path;
-  os::DirectoryReader names(peer_.certificates_dir);
-  while (const dirent* entry = names ? names.next() : nullptr) {
-    const std::string path = peer_.certificates_dir + "/" + entry->d_name;
-    if (path.ends_with(".cert")) client_path = path;
-    if (!path.ends_with(".crt")) continue;
-    ES_TRY(const std::string text, os::read_file(path, kMaxBundleBytes));
-    ca_bundle_ += text;
-  }
-  return client_path.empty() ? Status() : use_client_certificate(client_path, config);
+  ES_TRY(const CertificateFiles files, read_certificate_files(peer_.certificates_dir));
+  ca_bundle_ = read_system_authorities() + files.authorities;
+  return files.client_certificate_path.empty() ? Status() : use_client_certificate(files, config);
 }
 
 // mbedTLS erases its copy of the key's file.
-Status Handshake::use_client_certificate(const std::string& path, mbedtls_ssl_config& config) {
-  const std::string key_path = path.substr(0, path.rfind('.')) + ".key";
+Status Handshake::use_client_certificate(const CertificateFiles& files,
+                                         mbedtls_ssl_config& config) {
+  const std::string& path = files.client_certificate_path;
+  const std::string& key_path = files.client_key_path;
   int code = mbedtls_x509_crt_parse_file(&client_certificate_.native, path.c_str());
   if (code >= 0)
     code = crypto::with_random(mbedtls_pk_parse_keyfile, &client_key_.native, key_path.c_str(),

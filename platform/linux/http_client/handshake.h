@@ -11,6 +11,7 @@
 #include <string>
 
 #include "platform/linux/crypto/mbedtls.h"
+#include "platform/linux/http_client/certificate_files.h"
 #include "platform/linux/http_client/request.h"
 
 namespace es::http_client {
@@ -28,7 +29,7 @@ class Handshake {
   std::optional<Error> verification_error() const;
 
  private:
-  Status use_client_certificate(const std::string& path, mbedtls_ssl_config& config);
+  Status use_client_certificate(const CertificateFiles& files, mbedtls_ssl_config& config);
   static int find_issuers(void* self, const mbedtls_x509_crt* child,
                           mbedtls_x509_crt** issuers) noexcept;
   static int on_verified(void* self, mbedtls_x509_crt*, int depth, uint32_t* flags) noexcept;
