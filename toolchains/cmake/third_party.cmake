@@ -1,7 +1,10 @@
-# Third-party libraries as targets tp_*, without our warnings. `./dev setup` downloads their
-# sources.
+# Third-party libraries as targets tp_*, without our warnings. `./dev setup` downloads the sources of the pinned ones.
 
 option(ES_PINNED_LIBRARIES "use the libraries of toolchains/third_party.list, not those of the system" OFF)
+if(NOT ES_PINNED_LIBRARIES)
+  include(system_libraries)
+  return()
+endif()
 
 if(DEFINED ENV{EDGESWARM_CACHE} AND NOT "$ENV{EDGESWARM_CACHE}" STREQUAL "")
   set(cache $ENV{EDGESWARM_CACHE})
@@ -59,18 +62,22 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL arm)
   set(debian_architecture armhf)
 elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
   set(debian_architecture arm64)
-else()
+elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set(debian_architecture amd64)
+else()
+  message(FATAL_ERROR "there are no pinned libraries for the processor ${CMAKE_SYSTEM_PROCESSOR}, only for x86_64, aarch64 and "
+                      "arm; build with the system's libraries (docs/BUILDING.md)")
 endif()
 if(ES_PRODUCT)
   include(${ES_THIRD_PARTY_CONFIG}/glibc.cmake)
 endif()
 
-foreach(name json doctest)
+foreach(name json doctest dygraphs)
   tp_directory(${name} ${name})
 endforeach()
 tp_library(json INCLUDE ${json}/single_include)
 tp_library(doctest INCLUDE ${doctest} ${doctest}/doctest)
+set(ES_DYGRAPHS ${dygraphs}/dygraph.min.js)
 
 tp_directory(yaml yaml)
 string(REGEX MATCH "^([0-9]+)\\.([0-9]+)\\.([0-9]+)" yaml_version ${yaml_version})

@@ -1,13 +1,13 @@
 # The files of the page, compressed: they take a third of the space in the binary.
+find_program(ES_ZSTD zstd REQUIRED)
 add_library(es_embedded_dashboard STATIC)
 function(embed_compressed symbol file)
   set(compressed ${CMAKE_CURRENT_BINARY_DIR}/${symbol}.zst)
-  add_custom_command(OUTPUT ${compressed} DEPENDS ${file} COMMAND zstd -q -f -19 ${file} -o ${compressed} VERBATIM)
+  add_custom_command(OUTPUT ${compressed} DEPENDS ${file} COMMAND ${ES_ZSTD} -q -f -19 ${file} -o ${compressed} VERBATIM)
   es_embed_file(es_embedded_dashboard ${symbol} ${compressed})
 endfunction()
 
-tp_directory(dygraphs dygraphs)
-embed_compressed(dygraphs ${dygraphs}/dygraph.min.js)
+embed_compressed(dygraphs ${ES_DYGRAPHS})
 embed_compressed(html ${CMAKE_CURRENT_SOURCE_DIR}/page/index.html)
 embed_compressed(css ${CMAKE_CURRENT_SOURCE_DIR}/page/dashboard.css)
 embed_compressed(script ${CMAKE_CURRENT_SOURCE_DIR}/page/dashboard.js)

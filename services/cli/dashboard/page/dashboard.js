@@ -252,8 +252,11 @@ function showEvents(events) {
 
 // --- plots
 
-// Its legend sets style attributes, which the Content-Security-Policy forbids. The page has a legend of its own.
-Dygraph.PLUGINS = Dygraph.PLUGINS.filter(plugin => plugin !== Dygraph.Plugins.Legend);
+// A build with the system's libraries may lack dygraphs.
+const hasPlots = 'Dygraph' in window;
+if (!hasPlots) setChildren(byId('plots'), [element('p muted', 'This edgeswarm was built without dygraphs, which draws the plots.')]);
+// The legend of dygraphs sets style attributes, which the Content-Security-Policy forbids. The page has a legend of its own.
+if (hasPlots) Dygraph.PLUGINS = Dygraph.PLUGINS.filter(plugin => plugin !== Dygraph.Plugins.Legend);
 
 let samples = [];
 const plots = [...document.querySelectorAll('figure')].map((figure, index) => ({figure, index, unit: index < 2 ? '%' : '°C'}));
@@ -302,7 +305,7 @@ function drawPlot(plot, colors, lineColor) {
 }
 
 function showPlots() {
-  if (!samples.length) return;
+  if (!hasPlots || !samples.length) return;
   const style = getComputedStyle(document.body);
   const colors = style.getPropertyValue('--series').trim().split(' ');
   for (const plot of plots) drawPlot(plot, colors, style.getPropertyValue('--line'));
