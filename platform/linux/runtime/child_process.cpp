@@ -8,6 +8,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "platform/linux/os/mount_calls.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::runtime {
@@ -30,9 +31,10 @@ void set_attributes(posix_spawnattr_t& attributes) {
 
 // Returns no file if this process may not mount, or Linux is older than 5.2.
 os::FileHandle create_null_device() {
-  const os::FileHandle context(fsopen("tmpfs", FSOPEN_CLOEXEC));
-  if (!context || fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0) return {};
-  const os::FileHandle root(fsmount(context.get(), FSMOUNT_CLOEXEC, 0));
+  const os::FileHandle context(os::fsopen("tmpfs", FSOPEN_CLOEXEC));
+  if (!context || os::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0)
+    return {};
+  const os::FileHandle root(os::fsmount(context.get(), FSMOUNT_CLOEXEC, 0));
   // With this name, /proc shows it as the usual device.
   if (!root || mkdirat(root.get(), "dev", 0755) != 0 ||
       mknodat(root.get(), "dev/null", S_IFCHR | 0600, makedev(1, 3)) != 0)

@@ -18,6 +18,7 @@
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/mount_calls.h"
 #include "platform/linux/os/open_inside.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -108,7 +109,7 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
                                                               {"exec", 0},
                                                               {"ro", 0},
                                                               {"", 0}};  // attach() handles "ro"
-  const os::FileHandle context(fsopen("tmpfs", FSOPEN_CLOEXEC));
+  const os::FileHandle context(os::fsopen("tmpfs", FSOPEN_CLOEXEC));
   unsigned flags = 0;
   for (size_t at = 0; context && at < options.size();) {
     const std::string option = options.substr(at, options.find(',', at) - at);
@@ -118,13 +119,13 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
     const char* value = key == option ? nullptr : &option[key.size() + 1];
     if (flag != std::end(kFlags))
       flags |= flag->second;
-    else if (fsconfig(context.get(), value != nullptr ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG,
-                      key.c_str(), value, 0) != 0)
+    else if (os::fsconfig(context.get(), value != nullptr ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG,
+                          key.c_str(), value, 0) != 0)
       return invalid("invalid option for a tmpfs: " + shortened(option));
   }
   const bool is_made =
-      context && fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
-  os::FileHandle mounted(is_made ? fsmount(context.get(), FSMOUNT_CLOEXEC, flags) : -1);
+      context && os::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
+  os::FileHandle mounted(is_made ? os::fsmount(context.get(), FSMOUNT_CLOEXEC, flags) : -1);
   if (!mounted) return os::os_error("cannot create a tmpfs");
   return mounted;
 }
@@ -481,7 +482,7 @@ Status VolumeStore::mount_tmpfs(const Volume& volume, int source) const {
   if (os::device_of(data) != os::device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
   if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));
-  if (move_mount(memory.get(), "", AT_FDCWD, data.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)
+  if (os::move_mount(memory.get(), "", AT_FDCWD, data.c_str(), MOVE_MOUNT_F_EMPTY_PATH) != 0)
     return os::os_error("cannot mount a tmpfs at " + data);
   return {};
 }
