@@ -1,6 +1,10 @@
 #include "platform/linux/layers/segment.h"
 
-#include <common/xxhash.h>
+#ifdef ES_SYSTEM_LIBRARIES
+#include <xxhash.h>
+#else
+#include <common/xxhash.h>  // zstd's own copy
+#endif
 #include <zstd.h>
 
 #include <algorithm>
