@@ -127,6 +127,38 @@ def test_public_ca_chain(lab):
             board.expect_refusal("certificate", "pull", "ghcr.io/alpine")
 
 
+def self_signed(lab, certificate, key):
+    """Writes both files below the lab's directory, and returns their paths."""
+    certificate, key = lab.write(certificate, ""), lab.write(key, "")
+    subprocess.run(["openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048", "-subj", "/CN=lab", "-addext",
+                    f"subjectAltName=IP:{SWITCH_ADDRESS}", "-keyout", key, "-out", certificate], check=True, capture_output=True)
+    return certificate, key
+
+
+def test_client_certificate(lab):
+    """A registry gets the client certificate from its directory."""
+    directory = f"certs.d/{SWITCH_ADDRESS}:6003"
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*self_signed(lab, f"{directory}/ca.crt", "mutual.key"))
+    certificate, key = self_signed(lab, f"{directory}/client.cert", f"{directory}/client.key")
+    tls.load_verify_locations(certificate)
+    tls.verify_mode = ssl.CERT_REQUIRED
+    registry = ScriptedRegistry(lab, 6003, tls)
+    lab["m1"].es("pull", registry.add("1", random_layer(10)))
+    os.remove(key)
+    expect_no_pull(lab, "cannot use the client certificate", registry.add("2", random_layer(10)))
+
+
+def test_insecure_registry_with_tls(lab):
+    """Only a node that lists a registry as insecure accepts its unknown certificate."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*self_signed(lab, "unknown.crt", "unknown.key"))
+    registry = ScriptedRegistry(lab, 6004, tls)
+    image = registry.add("1", random_layer(10))
+    expect_no_pull(lab, "ca.crt", image)
+    lab.board("trusting", "--insecure-registry", registry.address).es("pull", image)
+
+
 def test_index(lab):
     """An index gives this node's platform, and a service gets all platforms."""
     lab.fake.add("amd64", random_layer(10))
