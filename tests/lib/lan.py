@@ -1,8 +1,11 @@
 """A Lan: one switch in its own namespace, without a connection to the outside."""
+import contextlib
+import http.client
 import re
 import subprocess
 
 from .namespaces import Machine
+from .waiting import Failed
 
 PREFIX = "10.88.0"
 SWITCH_ADDRESS = f"{PREFIX}.254"  # the address of tests that talk to the boards from outside
@@ -54,6 +57,19 @@ class Lan:
 
     def replug(self, port):
         self._ip(f"link set {port} up\n")
+
+    def page_at(self, address, port):
+        """What a browser on the switch gets. Raises Failed after an error, or two seconds of silence."""
+        with contextlib.closing(http.client.HTTPConnection(address, port, timeout=2)) as connection:
+            try:
+                self.machine.in_network(connection.connect)
+                connection.request("GET", "/")
+                response = connection.getresponse()
+                if response.status != 200:
+                    raise http.client.HTTPException(f"status {response.status}")
+                return response.read().decode().strip()
+            except (OSError, http.client.HTTPException) as error:
+                raise Failed(f"http://{address}:{port}/: {error}") from None
 
     def stop(self):
         self.machine.power_off()
