@@ -14,6 +14,7 @@ from lib.lab import Lab, missing_requirement  # noqa: E402
 from lib.leftovers import process_identity, owner_of, remove_lab  # noqa: E402
 from lib.waiting import wait_for  # noqa: E402
 from screen import Step, bold, dim, rule, say  # noqa: E402
+from visitors import REQUESTS_PER_SECOND, Visitors  # noqa: E402
 
 DIRECTORY = "/tmp/edgeswarm-demo"
 STATE = os.path.join(DIRECTORY, "demo.json")
@@ -24,7 +25,7 @@ NODE_TABLE = r"table {{.Hostname}}\t{{.Status}}\t{{.Availability}}\t{{.ManagerSt
 # period.
 PROGRAM = """trap exit TERM; mkdir -p /srv; echo "Hello from $HOSTNAME" | tee /srv/index.html
 httpd -f -p 80 -h /srv & wait"""
-FETCH = "import sys, urllib.request as r; print(r.urlopen(sys.argv[1], timeout=2).read().decode())"
+SHOP_PORT, SHOP_PAGE, SHOP_TASKS = 8081, "The shop is open", 5  # as in compose.yaml
 SERVICE_TABLE = r"table {{.Name}}\t{{.Mode}}\t{{.Replicas}}\t{{.Image}}\t{{.Ports}}"
 TASK_TABLE = r"table {{.Name}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}"
 
@@ -32,7 +33,7 @@ TASK_TABLE = r"table {{.Name}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}"
 def run_and_show(step, board, *args, hide=()):
     """Runs a command on a board and shows its output. `hide`: options for the format."""
     step.command(board, *args, *(["--format", "…"] if hide else []))
-    output = board.es(*args, *hide)
+    output = board.es(*args, *hide, cwd=HERE)
     step.show(output)
     return output
 
@@ -41,13 +42,13 @@ def show_nodes(step, board):
     run_and_show(step, board, "node", "ls", hide=("--format", NODE_TABLE))
 
 
-def show_tasks(step, board):
-    run_and_show(step, board, "service", "ps", "web",
+def show_tasks(step, board, service="web"):
+    run_and_show(step, board, "service", "ps", service,
                  hide=("--filter", "desired-state=running", "--format", TASK_TABLE))
 
 
 def make_boards(lab):
-    with Step("Start five boards on one switch, each with a daemon that is in no cluster yet") as step:
+    with Step("Start five boards on one switch, with daemons that are in no cluster yet") as step:
         for name in MANAGERS + WORKERS:
             board = lab.board(name)
             step.note(f"{name}  {board.ip}   edgeswarm daemon   process {board.pid}")
@@ -91,21 +92,24 @@ def create(lab):
         show_tasks(step, manager)
 
 
-def read_page(lab, name):
-    """What a browser outside the cluster gets from a board; empty if nothing responds."""
-    return lab.lan.machine.run("python3", "-c", FETCH, f"http://{lab[name].ip}:8080/",
-                               check=False).stdout.strip()
-
-
-def show_pages(step, lab, boards):
-    for name in boards:
-        page = wait_for(f"the page of {name}", lambda name=name: read_page(lab, name))
-        step.note(f"http://{lab[name].ip}:8080/  ({name})   {page}")
+def show_pages(step, lab, boards, port):
+    for board in boards:
+        page = wait_for(f"the page of {board.name}", lambda board=board: lab.lan.page_at(board.ip, port))
+        step.note(f"http://{board.ip}:{port}/  ({board.name})   {page}")
 
 
 def publish(lab):
-    with Step("Read the page from outside: every board responds, also for the tasks of others") as step:
-        show_pages(step, lab, MANAGERS + WORKERS)
+    with Step("Read the page from outside: every board responds, also for others' tasks") as step:
+        show_pages(step, lab, lab.boards.values(), 8080)
+
+
+def deploy(lab):
+    manager = lab["pi-1"]
+    with Step("Deploy a Compose file") as step:
+        with open(os.path.join(HERE, "compose.yaml")) as file:
+            step.show(file.read())
+        run_and_show(step, manager, "stack", "deploy", "-c", "compose.yaml", "shop")
+        show_pages(step, lab, [lab["pi-2"]], SHOP_PORT)
 
 
 def kill_leader(lab):
@@ -133,22 +137,43 @@ def accepts_write(boards):
     return None
 
 
+def show_requests(step, requests, cut):
+    failed = [request for request in requests if request.error]
+    step.note(f"since the cut, {len(requests) - len(failed)} of {len(requests)} requests got the page, and {len(failed)} failed")
+    if failed:
+        step.note(f"the last that failed began {failed[-1].began - cut:.1f} s after the cut:")
+        step.show(failed[-1].error)
+        step.note("(a dead board gets its share of requests until the others notice its loss)")
+
+
 def cut_power(lab):
     manager = lab.leader()
-    victim = max(WORKERS, key=lambda name: manager.placement("web").get(name, 0))
-    lost = manager.placement("web").get(victim, 0)
-    with Step(f"Cut the power of {victim}, which runs {lost} task{'s' * (lost != 1)}") as step:
-        started = time.monotonic()
-        lab[victim].power_off()
+    victim = next((name for name in reversed(WORKERS) if name in manager.placement("shop_page")), None)
+    assert victim, "no worker runs a task of the shop"
+    others = [board for board in lab.boards.values() if board.name != victim]
 
-        def elsewhere():
-            placement = manager.placement("web")
-            return victim not in placement and sum(placement.values()) == 6
-        wait_for("six tasks without " + victim, elsewhere, 60)
-        step.note(f"six tasks run elsewhere {time.monotonic() - started:.1f} s later")
+    def runs_elsewhere(service, count):
+        placement = manager.placement(service)
+        return victim not in placement and sum(placement.values()) == count
+
+    with Step(f"Cut the power of {victim}, which runs a task of the shop, under traffic") as step:
+        step.note(f"visitors ask the other boards for the page, {REQUESTS_PER_SECOND} times a second")
+        with Visitors(lab.lan, others, SHOP_PORT, SHOP_PAGE) as visitors:
+            visitors.wait_until_all_succeed()
+            cut = time.monotonic()
+            lab[victim].power_off()
+            dead = time.monotonic()
+            wait_for(f"all tasks without {victim}", lambda: runs_elsewhere("web", 6) and runs_elsewhere("shop_page", SHOP_TASKS), 60)
+            replaced = time.monotonic()
+            step.note(f"the tasks of {victim} run elsewhere {replaced - cut:.1f} s after the cut")
+            visitors.wait_until_all_succeed()
+        show_requests(step, visitors.requests(since=cut), cut)
+        served = {request.board for request in visitors.requests(since=dead) if not request.error and request.ended < replaced}
+        for board in others:
+            assert board in served, f"{board.name} served no page until the tasks of {victim} were replaced"
         show_nodes(step, manager)
-        show_tasks(step, manager)
-        show_pages(step, lab, [name for name in MANAGERS + WORKERS if name != victim])
+        show_tasks(step, manager, "shop_page")
+        show_pages(step, lab, others, SHOP_PORT)
     with Step(f"Power on {victim}: it returns to the cluster"):
         lab[victim].power_on()
         wait_for(f"{victim} to be ready", lambda: manager.nodes()[victim]["Status"] == "Ready", 30)
@@ -173,6 +198,7 @@ def scale_and_drain(lab):
 def clean_up(lab):
     with Step("Clean up") as step:
         run_and_show(step, lab.leader(), "service", "rm", "web")
+        run_and_show(step, lab.leader(), "stack", "rm", "shop")
         lab.close()
         step.note("no process, namespace, mount or file is left")
 
@@ -187,9 +213,9 @@ def keep(lab):
     say()
     rule()
     say(bold("The cluster keeps running. Try it:"))
-    say(f"    {lab.binary} --run-dir {leader.run_dir} node ls")
+    say(f"    {lab.binary} \\\n        --run-dir {leader.run_dir} node ls")
     say(f"    export EDGESWARM_HOST=unix://{leader.socket_path}")
-    say(f"    export DOCKER_HOST=unix://{leader.socket_path}     # docker service ls")
+    say(f"    export DOCKER_HOST=unix://{leader.socket_path}   # for docker")
     say(f"Each board has its directory in {DIRECTORY}: run/docker.sock, daemon.log.")
     say("Stop it with:  ./dev demo --stop")
 
@@ -216,6 +242,7 @@ def run_steps(lab):
     create(lab)
     publish(lab)
     kill_leader(lab)
+    deploy(lab)
     cut_power(lab)
     scale_and_drain(lab)
 
@@ -240,9 +267,7 @@ def main():
     lab = Lab(DIRECTORY, persistent=kept)
     completed = False
     try:
-        size = os.path.getsize(lab.binary) / 1e6
-        subtitle = f"   one binary of {size:.1f} MB, five boards made of namespaces"
-        say(bold("edgeswarm") + dim(subtitle))
+        say(bold("edgeswarm") + dim("   five boards made of namespaces, with real daemons and containers"))
         rule()
         run_steps(lab)
         if kept:
