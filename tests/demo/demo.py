@@ -215,8 +215,8 @@ def keep(lab):
     say(bold("The cluster keeps running. Try it:"))
     say(f"    {lab.binary} \\\n        --run-dir {leader.run_dir} node ls")
     say(f"    export EDGESWARM_HOST=unix://{leader.socket_path}")
-    say(f"    export DOCKER_HOST=unix://{leader.socket_path}   # for docker")
-    say(f"Each board has its directory in {DIRECTORY}: run/docker.sock, daemon.log.")
+    say(f"    export DOCKER_HOST=unix://{leader.socket_path}")
+    say(f"Each board has its socket and its log in {DIRECTORY}/NAME.")
     say("Stop it with:  ./dev demo --stop")
 
 
