@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstdint>
+#include <new>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -79,24 +80,36 @@ class [[nodiscard]] Result {
   static_assert(!std::is_reference_v<T>, "Result holds values");
 
  public:
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(Error error) : error_(std::move(error)), ok_(false) {}
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+  {
+    construct_from(other);
+  }
+  Result(Result&& other) noexcept { construct_from(std::move(other)); }
+  Result& operator=(Result other) noexcept {
+    destroy();
+    construct_from(std::move(other));
+    return *this;
+  }
+  ~Result() { destroy(); }
 
-  bool ok() const { return state_.index() == 0; }
+  bool ok() const { return ok_; }
   explicit operator bool() const { return ok(); }
 
   // Pre: ok().
   T& value() & {
     ES_ASSERT(ok());
-    return std::get<0>(state_);
+    return value_;
   }
   const T& value() const& {
     ES_ASSERT(ok());
-    return std::get<0>(state_);
+    return value_;
   }
   T&& value() && {
     ES_ASSERT(ok());
-    return std::get<0>(std::move(state_));
+    return std::move(value_);
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
@@ -107,17 +120,32 @@ class [[nodiscard]] Result {
   // Pre: !ok().
   const Error& error() const& {
     ES_ASSERT(!ok());
-    return std::get<1>(state_);
+    return error_;
   }
   Error&& error() && {
     ES_ASSERT(!ok());
-    return std::get<1>(std::move(state_));
+    return std::move(error_);
   }
 
-  T value_or(T other) && { return ok() ? std::get<0>(std::move(state_)) : std::move(other); }
+  T value_or(T other) && { return ok() ? std::move(value_) : std::move(other); }
 
  private:
-  std::variant<T, Error> state_;
+  template <class Other>
+  void construct_from(Other&& other) {
+    ok_ = other.ok_;
+    if (ok_)
+      new (&value_) T(std::forward<Other>(other).value_);
+    else
+      new (&error_) Error(std::forward<Other>(other).error_);
+  }
+  void destroy() { ok_ ? value_.~T() : error_.~Error(); }
+
+  // A std::variant for each of the hundreds of types would be slow to compile.
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 template <>
