@@ -43,7 +43,7 @@ case ${1:-} in
   *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
-  "$root/dev" setup
+  "$root/dev" setup tests
   "$root/dev" build x86_64 edgeswarm
 fi
 export EDGESWARM=${EDGESWARM:-$root/build/x86_64/edgeswarm}

@@ -5,4 +5,5 @@
 #   --apply-only   only check that the patches apply
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
+./dev setup python3 git
 exec python3 -B tests/mutants/run.py "$@"

@@ -37,7 +37,7 @@ if [[ $(id -u) != 0 ]]; then
   say "0 passed, 0 failed, 1 skipped"
   exit 0
 fi
-./dev setup qemu-system-arm "${system_tools[@]}" >&2
+./dev setup tests qemu-system-arm "${system_tools[@]}" >&2
 
 # Arguments: architecture, targets besides the product...
 prepare_guests() {

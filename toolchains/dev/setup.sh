@@ -1,7 +1,11 @@
-# usage: ./dev setup [PACKAGE]...
+# usage: ./dev setup [GROUP|PACKAGE]...
 #
-# Install missing Debian packages (also each PACKAGE), and download the third-party sources in toolchains/third_party.list to
-# ${EDGESWARM_CACHE:-~/.cache/edgeswarm}. A second run does nothing.
+# Install missing Debian packages, and download the third-party sources in toolchains/third_party.list to
+# ${EDGESWARM_CACHE:-~/.cache/edgeswarm}. A second run does nothing. Each command of ./dev does this for what it needs.
+# Without an argument, set up all groups:
+#   PRESET   what `./dev build PRESET` needs
+#   lab      what clusters in network namespaces need, as in the demo
+#   tests    that, and what the quick tests need
 #
 # Installed packages are upgraded only if a missing one cannot be installed otherwise. If a pinned source is no longer on
 # the mirror, setup takes the current version and says so; with ES_REQUIRE_PINS=1, it fails instead.
@@ -10,18 +14,39 @@ case ${1:-} in
   -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;;
 esac
 
-packages=(
-  gcc g++ g++-aarch64-linux-gnu g++-arm-linux-gnueabihf clang-19 libclang-rt-19-dev clang-format-19 clang-tidy-19
-  lld-19 cmake ninja-build ccache make tcl dpkg-dev python3 git
-  crun runc iproute2 nftables busybox-static qemu-user-static jq tmux zstd xz-utils bzip2 psmisc procps curl ca-certificates
-  mount systemd python3-docker bind9-dnsutils python3-pytest flake8 shellcheck "$@"
-)
+build_tools=(cmake ninja-build ccache git zstd gcc libc6-dev make tcl dpkg-dev xz-utils)
+lab_tools=(python3 crun runc iproute2 nftables busybox-static mount procps)
+test_tools=(g++ clang-format-19 flake8 shellcheck python3-pytest python3-docker bind9-dnsutils curl ca-certificates psmisc systemd)
+
+[[ $# != 0 ]] || set -- dev tidy fuzz x86_64 aarch64 armv7 tests jq tmux
+packages=() needs_native_sources='' needs_all_sources=''
+for wanted; do
+  case $wanted in
+    dev) packages+=(clang-19 lld-19) needs_native_sources=1 ;;
+    tidy) packages+=(clang-19 clang-tidy-19) needs_native_sources=1 ;;
+    fuzz) packages+=(clang-19 libclang-rt-19-dev) needs_native_sources=1 ;;
+    separate | asan | tsan | cov) packages+=(g++) needs_native_sources=1 ;;
+    x86_64 | aarch64 | armv7)
+      case $wanted in
+        "$(uname -m)") packages+=(g++) ;;
+        armv7) packages+=(g++-arm-linux-gnueabihf) ;;
+        *) packages+=("g++-${wanted/_/-}-linux-gnu") ;;
+      esac
+      packages+=(lld-19 python3 qemu-user-static) needs_all_sources=1
+      ;;
+    client-*) needs_all_sources=1 ;;
+    lab) packages+=("${lab_tools[@]}") ;;
+    tests) packages+=("${lab_tools[@]}" "${test_tools[@]}") ;;
+    *) packages+=("$wanted") ;;
+  esac
+done
+[[ -z $needs_native_sources$needs_all_sources ]] || packages+=("${build_tools[@]}")
 
 # dpkg-query exits with 1 if it does not know a package, but still prints the others.
 missing_packages() {
   local known
   known=$({ dpkg-query -W -f '${db:Status-Abbrev}${Package}\n' "${packages[@]}" 2>/dev/null || true; } | sed -n 's/^ii *//p')
-  printf '%s\n' "${packages[@]}" | grep -vxF -f <(printf '%s\n' "$known") || true
+  printf '%s\n' "${packages[@]}" | sort -u | grep -vxF -f <(printf '%s\n' "$known") || true
 }
 
 apt_install() {
@@ -65,8 +90,9 @@ install_packages() {
 
 install_packages
 mkdir -p "$EDGESWARM_CACHE"
+[[ -n $needs_native_sources$needs_all_sources ]] || exit 0
 exec 9>"$EDGESWARM_CACHE/setup.lock"
 flock 9
 source "$ES_ROOT/toolchains/dev/third_party.bash"
-fetch_third_party
+if [[ -n $needs_all_sources ]]; then fetch_third_party; else fetch_third_party native_entries; fi
 link_third_party

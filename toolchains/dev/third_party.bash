@@ -15,6 +15,11 @@ debian_keyring=signed-by=/usr/share/keyrings/debian-archive-keyring.gpg
 # Prints "name kind suite use package=version kept..." lines.
 third_party_entries() { grep -v -e '^#' -e '^$' "$ES_ROOT/toolchains/third_party.list"; }
 
+# Prints those that a build for this machine needs if it is not a product.
+native_entries() {
+  third_party_entries | awk -v own=":$(dpkg --print-architecture)=" '$4 ~ /^(linked|tests)$/ && ($5 !~ /:[a-z0-9]+=/ || $5 ~ own)'
+}
+
 # zlib, 1:1.3-1 -> zlib-1.3-1. CMake computes the same name.
 third_party_directory() { printf '%s/%s-%s' "$third_party_root" "$1" "${2#*:}"; } # name, version
 
@@ -230,12 +235,12 @@ is_fetched() { # name package=version
     [[ ${ES_REQUIRE_PINS:-} != 1 || $version == "${2#*=}" ]]
 }
 
-fetch_third_party() {
+fetch_third_party() { # the function that prints the entries; by default, all
   local entry name pin wanted=()
   while read -r entry; do
     read -r name _ _ _ pin _ <<<"$entry"
     is_fetched "$name" "$pin" || wanted+=("$entry")
-  done < <(third_party_entries)
+  done < <("${1:-third_party_entries}")
   [[ ${#wanted[@]} == 0 ]] && return
   mkdir -p "$third_party_root"
   say "setup: fetching ${#wanted[@]} third-party packages"
@@ -246,14 +251,12 @@ fetch_third_party() {
   rm -rf "$private_apt"
 }
 
-# Gives each library in compile_flags.txt a path without its version, so that clangd finds its headers.
+# Gives each library a path without its version and architecture, so that clangd finds its headers (compile_flags.txt).
 link_third_party() {
-  local name pin version flags
-  flags=$(<"$ES_ROOT/compile_flags.txt")
+  local name pin version
   mkdir -p "$ES_ROOT/build/third_party"
   while read -r name _ _ _ pin _; do
-    [[ $flags == *"third_party/$name"* ]] || continue
     read -r version _ <"$(resolution_file "$name" "$pin")"
-    ln -sfn "$(third_party_directory "$name" "$version")" "$ES_ROOT/build/third_party/$name"
-  done < <(third_party_entries)
+    ln -sfn "$(third_party_directory "$name" "$version")" "$ES_ROOT/build/third_party/${name%-*}"
+  done < <(native_entries)
 }
