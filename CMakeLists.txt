@@ -14,6 +14,7 @@ find_package(Threads REQUIRED)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/toolchains/cmake)
 include(flags)       # what every file of every target is compiled with
+include(precompiled_header) # the first target, so that the libraries compile beside it
 include(third_party) # tp_*
 include(modules)     # es_module, es_unit_test, es_program
 include(embed)       # es_embed_file, es_embed_program

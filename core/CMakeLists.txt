@@ -1,4 +1,5 @@
 # The core: pure, deterministic, standard library only.
+es_omit_unwind_tables()
 es_layer(core)
 add_subdirectory(base)
 add_subdirectory(text_template)

@@ -1,3 +1,4 @@
+es_omit_unwind_tables()
 es_layer(platform)
 add_subdirectory(linux)
 # The Board for the target machine; both directories define es_board.

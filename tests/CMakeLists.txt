@@ -1,4 +1,3 @@
-es_layer(simulator)
 # The program itself is called tests/linearizability.
 add_subdirectory(linearizability linearizability.build)
 if(ES_PRODUCT) # few unit tests run with a product's flags, and the tests that run them build them by name
@@ -12,6 +11,10 @@ add_subdirectory(bench)
 if(ES_SANITIZE MATCHES fuzzer OR ES_LINT_ONLY)
   add_subdirectory(fuzz)
 endif()
-if(CMAKE_BINARY_DIR MATCHES "/(dev|test)$")
-  include(suite.cmake)
+
+include(suite/functions.cmake)
+include(suite/programs.cmake)
+if(ES_WHOLE_SUITE)
+  include(suite/development.cmake)
+  include(suite/release.cmake)
 endif()

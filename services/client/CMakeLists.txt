@@ -1,7 +1,7 @@
 # The client, which the presets client-* build in place of everything else (decision 0065). Some of these files also have
 # functions for the daemon; the linker drops those before it looks for what they call.
 
-# client_library(NAME DIRECTORY PATTERN... [EXCEPT regex]): one translation unit from the files DIRECTORY/PATTERN.cpp.
+# client_library(NAME DIRECTORY PATTERN... [EXCEPT regex]): the objects of the files DIRECTORY/PATTERN.cpp.
 function(client_library name directory)
   cmake_parse_arguments(arg "" "EXCEPT" "" ${ARGN})
   list(TRANSFORM arg_UNPARSED_ARGUMENTS REPLACE ".+" "${CMAKE_SOURCE_DIR}/${directory}/\\0.cpp")
@@ -9,7 +9,8 @@ function(client_library name directory)
   if(arg_EXCEPT)
     list(FILTER sources EXCLUDE REGEX "/(${arg_EXCEPT})\\.cpp$")
   endif()
-  add_library(client_${name} OBJECT ${sources})
+  add_library(client_${name} OBJECT)
+  es_add_sources(client_${name} ${sources})
   es_own_target(client_${name})
   target_link_libraries(client_${name} PUBLIC tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
 endfunction()

@@ -2,6 +2,7 @@
 # since one runs for each task. docs/formats/shim.md has the figures.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 unset(ES_OWN_LINK_FLAGS) # it has no relocations to pack
+set(ES_PRECOMPILED_HEADER OFF)
 get_directory_property(options COMPILE_OPTIONS)
 list(REMOVE_ITEM options --coverage) # no later option undoes it
 set_directory_properties(PROPERTIES COMPILE_OPTIONS "${options}")

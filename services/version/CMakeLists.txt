@@ -4,5 +4,4 @@ add_custom_target(es_commit BYPRODUCTS ${commit}
                   COMMAND ${CMAKE_COMMAND} -DSOURCE=${CMAKE_SOURCE_DIR} -DOUT=${commit} -P ${CMAKE_SOURCE_DIR}/toolchains/cmake/commit.cmake VERBATIM)
 add_library(es_version STATIC ${commit})
 es_own_target(es_version)
-set_target_properties(es_version PROPERTIES UNITY_BUILD OFF)
 add_dependencies(es_version es_commit)

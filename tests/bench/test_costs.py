@@ -14,7 +14,7 @@ import pytest
 
 from report import pss_mib, sent_bytes, written_bytes
 
-from lib.lab import CACHE, PRESET, ROOT, Lab
+from lib.lab import CACHE, ROOT, Lab
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
@@ -103,7 +103,7 @@ def test_allocations(lab):
     for board in lab.boards.values():
         board.power_off()
     with Lab() as lab:
-        lab.binary = os.path.join(ROOT, "build", PRESET, "edgeswarm")
+        lab.binary = os.path.join(ROOT, "build/dev/edgeswarm")
         library = os.path.join(lab.directory, "count_allocations.so")
         subprocess.run(["gcc", "-shared", "-fPIC", "-O1", "-o", library,
                         os.path.join(ROOT, "tests/tools/count_allocations.c")], check=True)
@@ -129,7 +129,7 @@ def test_allocations(lab):
 def test_instructions():
     """The instructions of the simulator's typical cluster."""
     output = subprocess.run([f"{CACHE}/valgrind/usr/bin/valgrind.bin", "--tool=cachegrind", "--cache-sim=no",
-                             "--cachegrind-out-file=/dev/null", f"{ROOT}/build/{PRESET}/tests/simulate", "--speed"],
+                             "--cachegrind-out-file=/dev/null", f"{ROOT}/build/dev/tests/simulate", "--speed"],
                             env={**os.environ, "VALGRIND_LIB": f"{CACHE}/valgrind/usr/libexec/valgrind"},
                             capture_output=True, text=True, check=True).stderr
     print(at_most(MAX_INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", output)[1].replace(",", "")) / 1e6, "million"))

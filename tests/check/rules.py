@@ -294,7 +294,7 @@ def linked_libraries(text):
         kind = None if function in ("es_module", "es_unit_test") else "LIBS"
         for word in words[named:]:
             name = word.group(0)
-            if name in ("DEPS", "LIBS", "ONLY", "EXCEPT", "SOURCES", "ALONE"):
+            if name in ("DEPS", "LIBS", "ONLY", "EXCEPT", "SOURCES"):
                 kind = name
             elif name not in ("PUBLIC", "PRIVATE", "INTERFACE") and kind in ("DEPS", "LIBS"):
                 line = text.count("\n", 0, call.start(2) + word.start()) + 1

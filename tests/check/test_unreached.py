@@ -8,7 +8,6 @@ import subprocess
 import pytest
 
 import unreached
-from object_file import ObjectFile
 from rules import without_comments_and_strings
 
 PROGRAM = {
@@ -65,16 +64,15 @@ def compiled(root):
         os.makedirs(os.path.join(root, os.path.dirname(path)), exist_ok=True)
         with open(os.path.join(root, path), "w", encoding="utf-8") as file:
             file.write(text)
-    for path in PROGRAM:
-        if path.endswith(".cpp"):
-            subprocess.run(["g++", "-O1", "-g1", "-I.", "-c", path, "-o", path + ".o"], cwd=root, check=True)
-            yield ObjectFile(os.path.join(root, path + ".o"))
+    subprocess.run(["g++", "-ffunction-sections", "-I.", "-c", "core/lamp.cpp", "services/main.cpp"], cwd=root, check=True)
+    subprocess.run(["g++", "-Wl,--gc-sections", "lamp.o", "main.o", "-o", "program"], cwd=root, check=True)
+    return f"{root}/program", [f"{root}/lamp.o"]
 
 
 @pytest.fixture(scope="module")
 def program(tmp_path_factory):
     code = {path: without_comments_and_strings(text) for path, text in PROGRAM.items()}
-    return list(compiled(str(tmp_path_factory.mktemp("program")))), code
+    return *compiled(str(tmp_path_factory.mktemp("program"))), code
 
 
 def test_finds_uncalled_functions(program):

@@ -2,8 +2,8 @@
 # usage: ./dev demo [--keep|--stop]
 #
 # Run five boards in network namespaces on this machine. Three managers and two workers form a
-# cluster and run a service. Then the leader is killed, and a worker loses power. Everything is
-# removed at the end, even after Ctrl-C.
+# cluster and run a service. Then the leader is killed, and a worker loses power while a client gets
+# the page of a Compose file. Everything is removed at the end, even after Ctrl-C.
 #   --keep   keep the cluster running, and show how to use it
 #   --stop   stop a cluster that was started with --keep
 # To use an existing binary instead of building one, set EDGESWARM=PATH.
@@ -19,12 +19,9 @@ esac
 [[ $# -le 1 ]] || { echo "demo: use only one option, --keep or --stop" >&2; exit 2; }
 
 if [[ ${1:-} != --stop && -z ${EDGESWARM:-} ]]; then
-  # The product is the binary for boards. Machines other than x86-64 build the preset dev.
-  preset=dev
-  [[ $(uname -m) != x86_64 ]] || preset=x86_64
-  "$root/dev" setup
-  "$root/dev" build "$preset" edgeswarm
-  export EDGESWARM=$root/build/$preset/edgeswarm
+  "$root/dev" setup dev lab
+  "$root/dev" build dev edgeswarm
+  export EDGESWARM=$root/build/dev/edgeswarm
 fi
 if [[ $(id -u) != 0 ]]; then
   command -v sudo >/dev/null || { echo "demo: must be root to create namespaces and containers" >&2; exit 1; }

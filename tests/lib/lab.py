@@ -13,14 +13,13 @@ from .waiting import Failed, wait_for
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 CACHE = os.environ.get("EDGESWARM_CACHE") or os.path.expanduser("~/.cache/edgeswarm")
-PRESET = os.environ.get("ES_PRESET", "dev")  # with the simulator and the other programs of tests
 
 
 def binary_path():
     """The binary under test: $EDGESWARM, or the newest build."""
     if os.environ.get("EDGESWARM"):
         return os.path.abspath(os.environ["EDGESWARM"])
-    built = [os.path.join(ROOT, "build", preset, "edgeswarm") for preset in ("x86_64", "dev", "test")]
+    built = [os.path.join(ROOT, "build", preset, "edgeswarm") for preset in ("x86_64", "dev")]
     built = [path for path in built if os.access(path, os.X_OK)]
     if built:
         return max(built, key=os.path.getmtime)

@@ -17,7 +17,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 COPY = ROOT / "build/mutants"
-PROGRAMS = COPY / "build/test/tests"
+PROGRAMS = COPY / "build/dev/tests"
 TEST_TIMEOUT_S = 900  # a mutant that makes a test hang does not count as killed
 SEEDS_PER_RUN = 10  # the first seed that fails is enough
 
@@ -89,7 +89,7 @@ def copy_checkout():
 
 def build(tests):
     """Returns the compiler's errors; empty after success."""
-    done = subprocess.run([COPY / "dev", "build", "test", *sorted({test.target for test in tests})], stdout=subprocess.PIPE,
+    done = subprocess.run([COPY / "dev", "build", "dev", *sorted({test.target for test in tests})], stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)
     return f"does not compile:\n{done.stdout[-2000:]}" if done.returncode else ""
 

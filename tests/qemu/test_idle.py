@@ -1,4 +1,4 @@
-"""Measures three idle managers with both processors. It needs a quiet machine, so even `./dev test full` omits it."""
+"""Measures three idle managers with both processors. It needs a quiet machine, so even `./dev test release` omits it."""
 import time
 
 from guests.virt import VirtGuest

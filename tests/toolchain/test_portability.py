@@ -4,16 +4,16 @@ import subprocess
 
 import pytest
 
-from lib.lab import PRESET, ROOT
+from lib.lab import ROOT
 
 EMULATORS = {"aarch64": "qemu-aarch64-static", "armv7": "qemu-arm-static"}
 # armv7 has 32-bit words and an unsigned char, which matters to code that handles bytes.
 UNITS = ["unit_base", "unit_wire", "unit_model", "unit_state", "unit_identity", "unit_third_party", "unit_json"]
 # The variants of OpenSSL's code: preset and environment. See OPENSSL_ia32cap(3); in OPENSSL_armcap, 1 is NEON.
-VARIANTS = {"x86-64": (PRESET, "OPENSSL_ia32cap=~0x1000020000000000:0"),
-            "SSSE3": (PRESET, "OPENSSL_ia32cap=~0x1000000000000000:0"),
-            "AVX": (PRESET, "OPENSSL_ia32cap=~0:0"),
-            "AVX2": (PRESET, "OPENSSL_ia32cap=~0:~0xa0210000"),
+VARIANTS = {"x86-64": ("dev", "OPENSSL_ia32cap=~0x1000020000000000:0"),
+            "SSSE3": ("dev", "OPENSSL_ia32cap=~0x1000000000000000:0"),
+            "AVX": ("dev", "OPENSSL_ia32cap=~0:0"),
+            "AVX2": ("dev", "OPENSSL_ia32cap=~0:~0xa0210000"),
             "aarch64": ("aarch64", "OPENSSL_armcap=0"),
             "aarch64-NEON": ("aarch64", "OPENSSL_armcap=1"),
             "aarch64-SHA2": ("aarch64", "QEMU_CPU=cortex-a76"),
@@ -38,7 +38,7 @@ def traces(preset):
 
 @pytest.fixture(scope="module")
 def native_traces():
-    return traces(PRESET)
+    return traces("dev")
 
 
 @pytest.mark.parametrize("preset", EMULATORS)

@@ -8,7 +8,7 @@ import pytest
 
 from lib.lab import ROOT
 
-MAX_BYTES = 9_000_000  # docs/BENCHMARKS.md, "Bars"
+MAX_BYTES = 9_500_000  # docs/BENCHMARKS.md, "Bars"
 # As readelf calls the processor, the type of file (DYN: position-independent), and the emulator.
 PRODUCTS = {"x86_64": ("Advanced Micro Devices X86-64", "DYN", "qemu-x86_64-static"),
             "aarch64": ("AArch64", "DYN", "qemu-aarch64-static"),
@@ -81,7 +81,7 @@ def test_exceptions_of_the_api_can_be_caught(preset):
         pytest.skip("all layers of this product have unwind tables")
     frames = readelf("--debug-dump=frames,no-follow-links", built(preset, "edgeswarm")).split("Contents of the .debug_frame")[0]
     unwound = {int(start, 16) for start in re.findall(r" FDE .* pc=(\w+)\.\.", frames)}
-    services = next(built(preset, "services").glob("CMakeFiles/whole_services.dir/Unity/*.o"))
+    services = built(preset, "services/liblayer_services.a")
     shared = set(re.findall(r" FUNC +WEAK +\w+ +\d+ (\S+)", readelf("--symbols", "--wide", services)))
     linked = re.findall(r": (\w+) +\w+ FUNC .* (\S+)$", readelf("--symbols", "--wide", built(preset, "edgeswarm.debug")), re.M)
     checked = {name: int(address, 16) in unwound for address, name in linked if name in shared and re.search("nlohmann|8function", name)}

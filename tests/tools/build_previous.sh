@@ -14,7 +14,7 @@ directory=build/previous
 rm -rf $directory
 git clone --quiet --shared --no-checkout . $directory/source
 git -C $directory/source checkout --quiet --detach "$commit"
-(cd $directory/source && ./dev setup && ./dev build test edgeswarm)
+(cd $directory/source && ./dev build dev edgeswarm)
 echo "$commit" >$directory/commit
-strip -o $directory/edgeswarm $directory/source/build/test/edgeswarm
+strip -o $directory/edgeswarm $directory/source/build/dev/edgeswarm
 rm -rf $directory/source

@@ -4,12 +4,12 @@ option(ES_PRODUCT "the static binary that is shipped" OFF)
 option(ES_CLIENT "only the command line, for laptops (toolchains/client.cmake)" OFF)
 option(ES_TESTS "build tests/" ON)
 option(ES_LINT_ONLY "run clang-tidy, and generate no code" OFF)
-option(ES_UNITY_BUILD "compile several files as one (modules.cmake)" ON)
-option(ES_WHOLE "compile each layer as one file (modules.cmake)" OFF)
+option(ES_WHOLE_SUITE "also register the tests that need ./dev, root or other builds (tests/suite)" OFF)
+option(ES_WARNINGS_AS_ERRORS "fail on a warning of clang or GCC 12" OFF)
+option(ES_PRECOMPILED_HEADER "use a precompiled header (precompiled_header.cmake)" OFF)
 option(ES_COVERAGE "count executed lines" OFF)
 option(ES_SAMPLE_OBJECTS "add a kind of object of the next feature level, for tests (core/state/sample.h)" OFF)
-set(ES_OPTIMIZE 1 CACHE STRING "as -O takes it; not for products")
-set(ES_DEBUG_INFO 1 CACHE STRING "1: names and lines; 2: variables too, for gdb, in half as much time again")
+set(ES_FILES_PER_UNIT 56 CACHE STRING "the most files that are compiled as one; fewer need less memory, and more time")
 set(ES_SANITIZE "" CACHE STRING "sanitizers, as -fsanitize= takes them; empty for none")
 
 # All libraries use the same width of time and file offset, also on 32-bit ARM.
@@ -19,11 +19,15 @@ add_compile_definitions(_FILE_OFFSET_BITS=64 _TIME_BITS=64)
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
-  # Checkouts and presets have different directories but compile the same code, so they share the cache.
-  # Do not set CCACHE_DEPEND: a file that includes several of ours contains their absolute paths, so
-  # other checkouts could not use the cache.
-  set(launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
+if(CCACHE_PROGRAM AND ES_PINNED_LIBRARIES)
+  if(ES_PRECOMPILED_HEADER)
+    # A precompiled header contains absolute paths, so checkouts must not share it.
+    set(launcher env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime CCACHE_DEPEND=1 ${CCACHE_PROGRAM})
+  else()
+    # Checkouts have different directories but compile the same code, so they share the cache. CCACHE_DEPEND would prevent that: a
+    # file that includes several of ours contains their absolute paths.
+    set(launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${CCACHE_PROGRAM})
+  endif()
   if(ES_CLIENT) # each build directory has its own script that runs zig, and zig's cache is not shared between checkouts
     list(INSERT launcher 1 CCACHE_COMPILERTYPE=clang "CCACHE_COMPILERCHECK=%compiler% --version")
   endif()
@@ -32,7 +36,7 @@ if(CCACHE_PROGRAM)
 endif()
 
 if(ES_PRODUCT)
-  # RTTI stays on, as in the builds that are tested. For exceptions, see es_layer().
+  # RTTI stays on, as in the builds that are tested. For exceptions, see es_omit_unwind_tables().
   add_compile_options(-Os -g1 -ffunction-sections -fdata-sections -fstack-protector-strong)
   add_compile_definitions(NDEBUG _FORTIFY_SOURCE=2) # ES_ASSERT ignores NDEBUG; third parties use it
   add_link_options(-Wl,--gc-sections,--build-id)
@@ -44,17 +48,26 @@ if(ES_PRODUCT)
     add_link_options(-static -no-pie)
   endif()
 elseif(ES_CLIENT)
-  add_compile_options(-O${ES_OPTIMIZE} -g0 -ffunction-sections -fdata-sections -fno-sanitize=undefined -fstack-protector-strong)
+  add_compile_options(-Os -g0 -ffunction-sections -fdata-sections -fno-sanitize=undefined -fstack-protector-strong)
   add_compile_definitions(ES_CLIENT NDEBUG)
   add_link_options(-Os -s $<IF:$<PLATFORM_ID:Darwin>,-Wl$<COMMA>-dead_strip,-Wl$<COMMA>--gc-sections>)
-else()
-  add_compile_options(-O${ES_OPTIMIZE} -g${ES_DEBUG_INFO})
+elseif(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CXX_FLAGS MATCHES "(^| )-O")
+  add_compile_options(-Os) # CMake's default would be too slow for a board
 endif()
+
+# es_omit_unwind_tables(): makes the modules in and below this directory smaller in the 64-bit products. Only the API catches
+# exceptions, those of nlohmann/json. services/ is linked first, so its copies of shared templates stay (decision 0043).
+function(es_omit_unwind_tables)
+  if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
+    add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")
+  endif()
+endfunction()
+
+find_program(ES_LLD ld.lld-19)
 
 # lld makes our 64-bit programs smaller: it packs the relocations of a PIE, and keeps one copy of identical functions
 # (decision 0043). So two functions may have the same address.
 if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8)
-  find_program(ES_LLD ld.lld-19)
   if(NOT ES_LLD)
     message(FATAL_ERROR "ld.lld-19 is not installed; run ./dev setup")
   endif()
@@ -117,12 +130,15 @@ if(ES_COVERAGE)
   add_link_options(--coverage)
 endif()
 
-# Warnings for our own code; third parties are compiled with -w. ccache calls the compiler with
-# paths relative to build/<preset>. The option makes __FILE__ start at the root of the repository.
-set(ES_OWN_FLAGS -Wall -Wextra -Wpedantic -Wshadow -Werror -ffile-prefix-map=../../=)
-# Each release of GCC has new warnings, and false ones. They must not stop the first build on a newer system.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-  list(REMOVE_ITEM ES_OWN_FLAGS -Werror)
+# ccache calls the compiler with paths relative to the build directory. This option makes __FILE__ start at the root of the repository.
+file(RELATIVE_PATH root ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR})
+set(ES_OWN_FLAGS -ffile-prefix-map=${root}=)
+
+# Warnings for our own code; third parties are compiled with -w. Each release of GCC has new warnings, and false ones. They must not
+# stop the first build on a newer system.
+list(APPEND ES_OWN_FLAGS -Wall -Wextra -Wpedantic -Wshadow)
+if(ES_WARNINGS_AS_ERRORS AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
+  list(APPEND ES_OWN_FLAGS -Werror)
 endif()
 
 # clang 19 warns about a function that std::stable_sort of libstdc++ 12 calls itself. GCC still reports our own uses.
@@ -130,18 +146,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
   list(APPEND ES_OWN_FLAGS -Wno-deprecated-declarations)
 endif()
 
-# GCC collects its garbage whenever its memory has doubled, which takes a tenth of its time for a whole layer.
-cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
-string(REPLACE ";" "/" mib_per_core "${machine}")
-math(EXPR mib_per_core ${mib_per_core})
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND mib_per_core GREATER 8000)
-  list(APPEND ES_OWN_FLAGS --param=ggc-min-heapsize=2000000) # KiB
-endif()
-
 # Sanitizer builds are for running: other builds show warnings, and GCC also warns about the checks
 # that sanitizers add.
 if(ES_SANITIZE AND NOT ES_SANITIZE MATCHES fuzzer)
-  set(ES_OWN_FLAGS -w -ffile-prefix-map=../../=)
+  list(APPEND ES_OWN_FLAGS -w)
 endif()
 
 # ES_LINT_ONLY replaces CMake's rules: clang-tidy checks each C++ file, and every output is an empty file.

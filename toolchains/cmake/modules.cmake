@@ -1,44 +1,44 @@
 # Functions that turn our directories into targets.
 #
-# The compiler spends most of its time on templates that many files have in common. So several files
-# are compiled as one: eight of a directory, or with ES_WHOLE, all files of a layer. The latter takes half
-# the time for everything, but a minute or two after each change. In both cases, no two files of a
-# namespace can define the same name.
+# The compiler spends most of its time on templates that many files have in common. So several files are compiled as one, and
+# no two files of a namespace can define the same name (decision 0024).
 
+# es_add_sources(TARGET FILE...): adds the files, and divides all of the target's into units of equal length.
+function(es_add_sources target)
+  target_sources(${target} PRIVATE ${ARGN})
+  get_target_property(sources ${target} SOURCES)
+  list(LENGTH sources files)
+  if(ES_FILES_PER_UNIT GREATER 1 AND files GREATER 1)
+    math(EXPR units "(${files} - 1) / ${ES_FILES_PER_UNIT} + 1")
+    math(EXPR files_per_unit "(${files} - 1) / ${units} + 1")
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${files_per_unit})
+  endif()
+endfunction()
+
+# es_own_target(TARGET [OPTIMIZED]): gives TARGET our flags. OPTIMIZED: it is optimised in a Debug build, too, and so cannot use
+# the precompiled header.
 function(es_own_target target)
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   target_compile_options(${target} PRIVATE ${ES_OWN_FLAGS})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${ES_UNITY_BUILD})
-  if(ES_WHOLE)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  if(OPTIMIZED IN_LIST ARGN)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-O1>)
+  elseif(ES_PRECOMPILED_HEADER)
+    target_precompile_headers(${target} REUSE_FROM es_precompiled_header)
   endif()
 endfunction()
 
-# es_layer(core): with ES_WHOLE, the modules in and below this directory are only names for the library
-# whole_core. The fuzz targets need too little of the other layers for this to pay.
+# es_layer(core [OPTIMIZED]): the modules that follow in and below this directory are only names for the library layer_core, so that
+# small ones share a unit. A fuzz target needs too little of a layer for this to pay.
 function(es_layer name)
-  # Only the API catches exceptions, those of nlohmann/json. It is linked before these two layers, so its copies of shared
-  # templates are the ones that stay (decision 0043).
-  if(ES_PRODUCT AND CMAKE_SIZEOF_VOID_P EQUAL 8 AND name MATCHES "^(core|platform)$")
-    add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-fno-exceptions;-fno-asynchronous-unwind-tables;-fno-unwind-tables>")
-  endif()
-  # `./dev test` builds these presets after each change, and must not wait minutes for all of the core.
-  if(name STREQUAL core AND CMAKE_BINARY_DIR MATCHES "/(test|aarch64)$")
-    set(ES_WHOLE OFF PARENT_SCOPE)
+  if(ES_SANITIZE MATCHES fuzzer)
     return()
   endif()
-  if(ES_WHOLE AND (name STREQUAL core OR NOT ES_SANITIZE MATCHES fuzzer))
-    add_library(whole_${name} STATIC)
-    es_own_target(whole_${name})
-    # Instrumented code is slow to optimise, and only the simulated clusters run long enough to gain from it.
-    if(ES_SANITIZE AND name MATCHES "^(platform|services)$")
-      target_compile_options(whole_${name} PRIVATE -O0)
-    endif()
-    set(ES_LAYER whole_${name} PARENT_SCOPE)
-  endif()
+  add_library(layer_${name} STATIC)
+  es_own_target(layer_${name} ${ARGN})
+  set(ES_LAYER layer_${name} PARENT_SCOPE)
 endfunction()
 
-# es_module(raft DEPS base model wire LIBS tp_x): the static library es_raft from the directory's *.cpp.
+# es_module(raft DEPS base model wire LIBS tp_x): the library es_raft from the directory's *.cpp.
 # DEPS: our modules. LIBS: any targets. ONLY, EXCEPT: patterns that select files.
 function(es_module name)
   cmake_parse_arguments(arg "" "" "DEPS;LIBS;ONLY;EXCEPT" ${ARGN})
@@ -54,10 +54,11 @@ function(es_module name)
   if(ES_LAYER)
     add_library(es_${name} INTERFACE)
     target_link_libraries(es_${name} INTERFACE ${ES_LAYER})
-    target_sources(${ES_LAYER} PRIVATE ${sources})
+    es_add_sources(${ES_LAYER} ${sources})
     target_link_libraries(${ES_LAYER} PUBLIC ${arg_DEPS} ${arg_LIBS})
   elseif(sources)
-    add_library(es_${name} STATIC ${sources})
+    add_library(es_${name} STATIC)
+    es_add_sources(es_${name} ${sources})
     target_link_libraries(es_${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
     es_own_target(es_${name})
   else()
@@ -66,8 +67,15 @@ function(es_module name)
   endif()
 endfunction()
 
-# es_program(NAME OUTPUT_DIR LIBS...): an executable from the directory's main.cpp, in
-# build/<preset>/OUTPUT_DIR.
+# es_optimize_files(FILE...): optimises these files of the directory's module in a Debug build, too. This is for the loops
+# that would otherwise take seconds.
+function(es_optimize_files)
+  if(CMAKE_BUILD_TYPE STREQUAL Debug AND ES_LAYER)
+    set_source_files_properties(${ARGN} TARGET_DIRECTORY ${ES_LAYER} PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+  endif()
+endfunction()
+
+# es_program(NAME OUTPUT_DIR LIBS...): an executable from the directory's main.cpp, in OUTPUT_DIR of the build directory.
 function(es_program name output_dir)
   es_executable(${name} ${output_dir} main.cpp)
   target_link_libraries(${name} PRIVATE ${ARGN})
@@ -75,34 +83,21 @@ endfunction()
 
 # es_executable(NAME OUTPUT_DIR SOURCE...)
 function(es_executable name output_dir)
-  add_executable(${name} ${ARGN})
+  add_executable(${name})
+  es_add_sources(${name} ${ARGN})
   es_own_target(${name})
+  if(ES_PRECOMPILED_HEADER)
+    target_link_libraries(${name} PRIVATE es_precompiled_code)
+  endif()
   target_link_options(${name} PRIVATE ${ES_OWN_LINK_FLAGS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/${output_dir})
 endfunction()
 
-# es_unit_test(raft LIBS es_raft): build/<preset>/tests/unit_raft from the directory's *.cpp, the files
-# after SOURCES, and doctest's main. With ES_WHOLE, this is a link to a program with all tests of the
-# layer, unless they must be ALONE. Products need only a few of them.
+# es_unit_test(raft LIBS es_raft): the program tests/unit_raft from the directory's *.cpp, the files after SOURCES, and
+# doctest's main.
 function(es_unit_test name)
-  cmake_parse_arguments(arg "ALONE" "" "LIBS;SOURCES" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LIBS;SOURCES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cpp)
-  set(program unit_${name})
-  if(ES_WHOLE AND NOT ES_PRODUCT AND NOT arg_ALONE)
-    if(name MATCHES "^(linux_|board)")
-      set(program units_of_platform)
-    elseif(IS_DIRECTORY ${CMAKE_SOURCE_DIR}/services/${name})
-      set(program units_of_services)
-    else()
-      set(program units_of_core)
-    endif()
-    file(CREATE_LINK ${program} ${CMAKE_BINARY_DIR}/tests/unit_${name} SYMBOLIC)
-    add_custom_target(unit_${name})
-    add_dependencies(unit_${name} ${program})
-  endif()
-  if(NOT TARGET ${program})
-    es_executable(${program} tests)
-  endif()
-  target_sources(${program} PRIVATE ${sources} ${arg_SOURCES})
-  target_link_libraries(${program} PRIVATE ${arg_LIBS} es_doctest_main)
+  es_executable(unit_${name} tests ${sources} ${arg_SOURCES})
+  target_link_libraries(unit_${name} PRIVATE ${arg_LIBS} es_doctest_main)
 endfunction()

@@ -128,3 +128,10 @@ if(ES_SANITIZE MATCHES thread)
     target_compile_options(tp_${name} PRIVATE -fno-sanitize=thread)
   endforeach()
 endif()
+
+# A Debug build optimises only the loops through which each byte of an image passes, and the arithmetic of handshakes.
+foreach(name mbedtls zlib zstd zstd_compress)
+  get_target_property(sources tp_${name} SOURCES)
+  list(FILTER sources INCLUDE REGEX "/(bignum|bignum_core|ecp_curves|gcm|inffast|crc32|xxhash|hist|huf_.*|zstd_(fast|.*_block|.*_sequences))\\.c$")
+  set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Debug>:-O1>)
+endforeach()

@@ -1,15 +1,16 @@
 # usage: ./dev build [PRESET] [TARGET]...
 #
-# Build PRESET in build/PRESET, and configure it first if necessary. PRESET is dev (default), test, separate, clang, asan,
-# tsan, cov, fuzz, smoke, x86_64, aarch64 or armv7; `products` builds the last three. `clients` builds the command line for laptops:
-# client-linux-amd64, client-linux-arm64, client-macos-amd64 and client-macos-arm64. `all` builds every preset. Builds of
-# the same preset wait for each other. ES_JOBS sets the number of parallel compilers (default: the number of processors).
+# Build PRESET in build/PRESET, and set it up first if necessary. PRESET is dev (default), separate, tidy, asan, tsan, cov, fuzz,
+# x86_64, aarch64 or armv7; `products` builds the last three. `clients` builds the command line for laptops: client-linux-amd64,
+# client-linux-arm64, client-macos-amd64 and client-macos-arm64. `all` builds every preset. Builds of the same preset wait for each
+# other. ES_JOBS sets the number of parallel compilers (default: one for each processor, and at most one for each 2.5 GB of memory).
 #
-# Without TARGET, `fuzz` and `smoke` build the fuzz targets, a product builds all but the unit tests, and other presets build all.
+# Without TARGET, `fuzz` builds the fuzz targets, a product builds all but the unit tests, and other presets build all.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 unset LC_ALL # which other commands set; the compiler cache would miss everything
-presets=(dev test separate clang asan tsan cov fuzz smoke)
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1 # huge pages save a compiler most of its page faults
+presets=(dev separate tidy asan tsan cov fuzz)
 products=(x86_64 aarch64 armv7)
 clients=(client-{linux,macos}-{amd64,arm64})
 
@@ -32,13 +33,16 @@ build_one() { # preset target...
   local preset=$1 directory=build/$1
   shift
   # No other program is of use with libFuzzer's instrumentation, which is slow to compile.
-  if [[ $# == 0 && $preset =~ ^(fuzz|smoke)$ ]]; then set -- fuzz_targets; fi
+  if [[ $# == 0 && $preset == fuzz ]]; then set -- fuzz_targets; fi
+  "$ES_ROOT/dev" setup "$preset"
   [[ $preset != client-* ]] || "$ES_ROOT/dev" tools zig
   mkdir -p "$directory"
   exec 8>"$directory/.lock"
   flock -n 8 || { warn "waiting for another build of $preset"; flock 8; }
-  if [[ ! -f $directory/build.ninja ]]; then
-    cmake --preset "$preset" >"$directory/configure.log" 2>&1 || { cat "$directory/configure.log" >&2; exit 1; }
+  # CMake itself does not notice that a preset has changed.
+  if [[ ! -f $directory/build.ninja ]] || ! cmp -s CMakePresets.json "$directory/presets.json"; then
+    cmake --fresh --preset "$preset" >"$directory/configure.log" 2>&1 || { cat "$directory/configure.log" >&2; exit 1; }
+    cp CMakePresets.json "$directory/presets.json"
   fi
   # Compilers must not inherit the lock: a background process could keep it.
   NINJA_STATUS='[%f/%t] ' ninja -C "$directory" -j "$ES_JOBS" -k 20 "$@" 8>&- | show_progress "$preset"
@@ -46,7 +50,6 @@ build_one() { # preset target...
 }
 
 case ${1:-} in -h | --help) help_and_exit "${BASH_SOURCE[0]}" ;; esac
-"$ES_ROOT/dev" setup
 chosen=(dev)
 case ${1:-} in
   '') ;;

@@ -6,12 +6,20 @@ cd "$ES_ROOT"
 export EDGESWARM_CACHE=${EDGESWARM_CACHE:-${HOME:?}/.cache/edgeswarm}
 # Tools that were only unpacked (packages.bash) come last, so that installed tools win.
 export PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin:$EDGESWARM_CACHE/bin
-# The build whose programs are tested. A developer's is the quickest to bring up to date, and `test` to build from nothing.
-if [[ -z ${ES_PRESET:-} ]]; then
-  if [[ -f build/dev/build.ninja ]]; then ES_PRESET=dev; else ES_PRESET='test'; fi
-fi
-export ES_PRESET
-ES_JOBS=${ES_JOBS:-$(nproc)}
+
+# One compiler for each processor, as far as the memory of the machine or the container has room for the largest one.
+default_jobs() {
+  local max_compiler_kib=2500000 memory_kib limit_bytes file jobs processors
+  read -r _ memory_kib _ </proc/meminfo
+  for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+    [[ -r $file && $(<"$file") != max ]] || continue
+    limit_bytes=$(<"$file")
+    memory_kib=$((limit_bytes / 1024 < memory_kib ? limit_bytes / 1024 : memory_kib))
+  done
+  processors=$(nproc) jobs=$((memory_kib / max_compiler_kib))
+  echo $((jobs < 1 ? 1 : jobs < processors ? jobs : processors))
+}
+ES_JOBS=${ES_JOBS:-$(default_jobs)}
 
 say() { printf '%s\n' "$*"; }
 warn() { printf 'dev: %s\n' "$*" >&2; }

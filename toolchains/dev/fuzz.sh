@@ -5,12 +5,10 @@
 # Build the libFuzzer target tests/fuzz/TARGET.cpp with clang and the address and undefined behaviour sanitizers, and
 # run it for 60 s, or with the libFuzzer options ARGUMENT... Its corpus is in build/fuzz/corpus/TARGET. Without TARGET,
 # list all targets.
-#   --smoke      run each target for ES_FUZZ_SECONDS (default: 10), starting with the saved inputs; built with -O0
+#   --smoke      run each target for ES_FUZZ_SECONDS (default: 10), starting with the saved inputs
 #   --minimise   copy inputs that cover more code from the corpus to tests/fuzz/TARGET
 # If an input makes the target fail, it is saved as build/fuzz/TARGET-*.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
-
-preset=fuzz
 
 all_targets() {
   local file
@@ -22,12 +20,12 @@ max_len() { if [[ $1 == archive ]]; then say 20000; else say 4096; fi; }
 
 build_targets() {
   local targets=("$@")
-  ./dev build "$preset" "${targets[@]/#/fuzz_}"
+  ./dev build fuzz "${targets[@]/#/fuzz_}"
 }
 
 # Prints one line per target, and 'N passed, N failed' at the end.
 smoke() {
-  local target log passed=0 failed=0 seeds preset=smoke
+  local target log passed=0 failed=0 seeds
   build_targets "$@" >&2
   for target in "$@"; do
     log=build/fuzz/smoke-$target.log
@@ -35,7 +33,7 @@ smoke() {
     seeds=("build/fuzz/corpus/$target")
     [[ ! -d tests/fuzz/$target ]] || seeds+=("tests/fuzz/$target")
     # With seed 1, every smoke run of one build is the same.
-    if timeout --kill-after=10 120 "build/smoke/tests/fuzz_$target" -seed=1 -max_len="$(max_len "$target")" -timeout=20 -rss_limit_mb=2048 \
+    if timeout --kill-after=10 120 "build/fuzz/tests/fuzz_$target" -seed=1 -max_len="$(max_len "$target")" -timeout=20 -rss_limit_mb=2048 \
       -max_total_time="${ES_FUZZ_SECONDS:-10}" -artifact_prefix="build/fuzz/$target-" "${seeds[@]}" >"$log" 2>&1; then
       passed=$((passed + 1))
       say "ok     $target: $(grep -a '^Done' "$log" || true)"

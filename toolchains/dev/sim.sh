@@ -10,7 +10,7 @@ case ${1:-} in
     say "to repeat this run: ./dev sim $*"
     ;;
 esac
-./dev build "$ES_PRESET" simulate >&2
+./dev build dev simulate >&2
 jobs=(--jobs "$(nproc)")
 for argument in "$@"; do [[ $argument == --jobs || $argument == --trace ]] && jobs=(); done
-exec nice "$ES_ROOT/build/$ES_PRESET/tests/simulate" "${jobs[@]}" "$@"
+exec nice "$ES_ROOT/build/dev/tests/simulate" "${jobs[@]}" "$@"

@@ -16,7 +16,7 @@ from lib.chaos import Chaos
 from lib.clients import Clients, random_service
 from lib.membership import MembershipTracker
 from lib.history import HistoryRecorder, service_digest
-from lib.lab import PRESET, ROOT
+from lib.lab import ROOT
 from lib.waiting import Failed, wait_for
 
 SECONDS = float(os.environ.get("ES_CHAOS_SECONDS", "60"))
@@ -95,7 +95,7 @@ def check_linearizability(history):
     os.makedirs(directory, exist_ok=True)
     path = os.path.join(directory, f"chaos-{SEED}.history")
     history.write(path)
-    result = subprocess.run([f"{ROOT}/build/{PRESET}/tests/linearizability", path], capture_output=True, text=True,
+    result = subprocess.run([f"{ROOT}/build/dev/tests/linearizability", path], capture_output=True, text=True,
                             timeout=300, check=False)
     assert result.returncode == 0, (f"a linearizable history ({path})", result.stdout + result.stderr)
     return result.stdout.strip()

@@ -1,1 +1,1 @@
-es_unit_test(json ALONE LIBS es_json)
+es_unit_test(json LIBS es_json)

@@ -1,1 +1,1 @@
-es_unit_test(raft LIBS es_raft es_raft_sim es_raft_scenario)
+es_unit_test(raft LIBS es_raft_sim es_raft_scenario)

@@ -1,2 +1,1 @@
-# These tests replace operator new.
-es_unit_test(wire ALONE LIBS es_wire)
+es_unit_test(wire LIBS es_wire)

@@ -1,0 +1,52 @@
+# The rest of the quick tier, and the full tier. Both use only the preset dev.
+
+foreach(group docker e2e qemu lint)
+  es_fixture(tools.${group} COMMAND ${dev} tools ${group})
+  set_tests_properties(tools.${group} PROPERTIES RESOURCE_LOCK tools)
+endforeach()
+
+# The daemon comes first, so that real clusters, which mostly wait, run while the rest compiles.
+list(TRANSFORM units PREPEND unit_ OUTPUT_VARIABLE unit_programs)
+es_build(dev dev edgeswarm)
+es_build(simulator dev simulate scenario linearizability)
+es_build(units dev ${unit_programs})
+set_tests_properties(build.simulator PROPERTIES DEPENDS build.dev)
+set_tests_properties(build.units PROPERTIES DEPENDS build.simulator)
+
+set(tier quick)
+es_test(check.rules COMMAND ${python} tests/check/rules.py)
+es_test(check.format USES background COMMAND ${dev} format --check)
+es_test(check.headers USES background COMMAND ${python} tests/check/headers.py ${CMAKE_BINARY_DIR})
+es_test(check.changed_files USES background COMMAND ${python} tests/check/changed_files.py ${CMAKE_BINARY_DIR})
+es_test(check.unreached USES background NEEDS build.dev COMMAND ${python} tests/check/unreached.py ${CMAKE_BINARY_DIR})
+es_test(check.scripts USES background COMMAND ${pytest} tests/check)
+
+# The files that find most in the least time, and pass on a busy machine.
+set(quick_e2e operate.readme cluster.forming clients.docker_cli network.service_discovery storage.volumes tasks.containers
+              tasks.runtimes tasks.services images.byte_counts)
+foreach(file ${quick_e2e})
+  es_e2e_test(e2e.${file} ${file} dev)
+endforeach()
+es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client=oldest)
+
+set(tier full)
+foreach(unit daemon distribution gossip growth linux_mirrors linux_store node state) # check.scripts fails if another one has such cases
+  es_test(unit.${unit}.slow FIRST USES background NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
+endforeach()
+es_test(scenario.cluster.slow FIRST ${simulation} ${programs}/scenario cluster ${slow_scenarios})
+es_test(sim.random.cluster ${simulation} ${dev} sim --random --seeds 100 --jobs 1)
+es_test(sim.random.raft ${simulation} ${dev} sim --random --raft --seeds 20000)
+es_test(sim.nodes ${simulation} ${programs}/simulate --nodes 300)
+es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
+
+foreach(file outages.postgresql outages.whole_site outages.failover operate.alerts board.system_update_cuts)
+  set(options_of_${file} FIRST TIMEOUT 1800)
+endforeach()
+list(APPEND options_of_outages.postgresql ENVIRONMENT ES_OUTAGE_EVENTS=4) # each kind once; the release tier has the long series
+set(options_of_cluster.chaos NEEDS build.simulator)
+file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*/test_*.py)
+list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
+list(REMOVE_ITEM files ${quick_e2e})
+foreach(file ${files})
+  es_e2e_test(e2e.${file} ${file} dev NEEDS tools.e2e ${options_of_${file}})
+endforeach()

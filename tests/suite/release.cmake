@@ -1,0 +1,133 @@
+# The release tier: all that needs another build or an emulator, and the long series. Each part is planned for at most 100 minutes
+# on two processors with empty caches (docs/TESTING.md).
+
+foreach(preset x86_64 aarch64 armv7)
+  es_build(${preset} ${preset} edgeswarm crun)
+endforeach()
+foreach(client linux-amd64 linux-arm64 macos-amd64 macos-arm64)
+  es_build(client-${client} client-${client})
+endforeach()
+
+# es_preset_test(PRESET...): each preset builds all its programs.
+function(es_preset_test)
+  foreach(preset ${ARGN})
+    es_test(presets.${preset} USES builds TIMEOUT 21600 COMMAND ${dev} build ${preset})
+  endforeach()
+endfunction()
+
+# --- sanitizers
+
+set(asan_units ${units})
+set(tsan_units) # the core has no threads
+foreach(unit ${units})
+  if(IS_DIRECTORY ${CMAKE_SOURCE_DIR}/services/${unit} OR
+     (NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|linearizability|growth)$"))
+    list(APPEND tsan_units ${unit})
+  endif()
+endforeach()
+# One file of each subject, and all that reach networks, registries, volumes and exec.
+set(sanitized_e2e board.bundles clients.docker_cli cluster.failures images.distribution images.registries
+                  network.service_discovery storage.volumes tasks.containers)
+# die_after_fork: the tests of adoption fork a daemon, which starts threads.
+set(options TIMEOUT 2400 ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_SOURCE_DIR}/toolchains/tsan.supp:die_after_fork=0 ES_TIMEOUT_SCALE=3)
+foreach(preset asan tsan)
+  set(tier release.${preset})
+  es_build(${preset} ${preset})
+  foreach(unit ${${preset}_units})
+    es_test(${preset}.unit.${unit} ${options} NEEDS build.${preset} tools.docker
+            COMMAND ${CMAKE_SOURCE_DIR}/build/${preset}/tests/unit_${unit} --test-case-exclude=slow:*)
+  endforeach()
+  foreach(file ${sanitized_e2e})
+    es_e2e_test(${preset}.e2e.${file} ${file} ${preset} ${options} NEEDS tools.e2e)
+  endforeach()
+endforeach()
+
+# --- other builds
+
+set(tier release.fuzz)
+es_build(fuzz fuzz)
+es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.fuzz COMMAND ${dev} fuzz --smoke)
+
+set(tier release.mutants)
+es_test(mutants.all USES builds COMMAND ${dev} mutants)
+
+set(tier release.tidy)
+es_preset_test(tidy cov dev)
+
+set(tier release.separate)
+es_preset_test(separate)
+
+# --- the products, and what makes them
+
+set(tier release.products)
+es_preset_test(x86_64 aarch64 armv7)
+foreach(preset x86_64 aarch64 armv7)
+  es_test(products.${preset} NEEDS build.${preset} COMMAND ${pytest} tests/toolchain/test_products.py -k ${preset})
+endforeach()
+es_test(products.portability USES builds NEEDS build.aarch64 build.armv7 build.simulator COMMAND ${pytest} tests/toolchain/test_portability.py)
+foreach(file tasks.containers tasks.runtimes) # with the crun that is shipped
+  es_e2e_test(products.e2e.${file} ${file} x86_64)
+endforeach()
+es_test(costs.all FIRST USES labs TIMEOUT 1800 NEEDS build.x86_64 build.dev build.simulator tools.e2e
+        ENVIRONMENT EDGESWARM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm COMMAND ${pytest} tests/bench/test_costs.py)
+
+set(tier release.toolchain)
+es_test(toolchain.client NEEDS build.client-linux-amd64
+        COMMAND tests/toolchain/client_smoke.sh ${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
+es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
+es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
+es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
+es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
+es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
+es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
+        build.client-linux-amd64 build.client-linux-arm64 build.client-macos-amd64 build.client-macos-arm64
+        COMMAND ${pytest} tests/toolchain/test_release.py)
+
+# --- long series, and clusters with a second program
+
+set(tier release.series)
+# It has 20 outages of up to a minute, each followed by up to two minutes until tasks move back.
+es_e2e_test(series.postgresql outages.postgresql dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e)
+es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
+set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
+es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous
+            ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/edgeswarm)
+if(CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
+  es_e2e_test(products.laptop operate.laptop dev NEEDS build.client-linux-amd64 tools.e2e
+              ENVIRONMENT ES_CLIENT=${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
+endif()
+
+# --- other systems; each test builds and tests the program itself, and so has the machine for itself
+
+set(tier release.bare)
+foreach(release bookworm trixie)
+  es_test(bare.${release} ALONE TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/tests/bare/run ${release})
+endforeach()
+
+set(tier release.systems)
+
+# --- virtual boards
+
+set(qemu FIRST USES emulators TIMEOUT 4800 NEEDS tools.qemu build.aarch64)
+
+set(tier release.boards)
+es_test(qemu.smoke.aarch64 ${qemu} COMMAND ${dev} qemu smoke aarch64)
+es_test(qemu.smoke.armv7 ${qemu} build.armv7 COMMAND ${dev} qemu smoke armv7)
+foreach(name units power_cuts cluster)
+  es_test(qemu.${name} ${qemu} build.armv7 COMMAND ${dev} qemu ${name})
+endforeach()
+es_test(qemu.cross_build ${qemu} build.armv7 build.x86_64 tools.e2e COMMAND ${dev} qemu cross_build)
+
+set(tier release.features)
+foreach(name network tasks package devices usb_disks lost_disk memory time)
+  es_test(qemu.${name} ${qemu} COMMAND ${dev} qemu ${name})
+endforeach()
+
+set(tier release.image)
+es_test(qemu.slots ${qemu} COMMAND ${dev} qemu slots)
+foreach(name pi site)
+  es_test(qemu.${name} ${qemu} build.x86_64 COMMAND ${dev} qemu ${name})
+endforeach()
+
+# `./dev test arm` runs these for each change.
+set_property(TEST products.aarch64 qemu.smoke.aarch64 APPEND PROPERTY LABELS arm)
