@@ -17,11 +17,27 @@ jobs:
     with:
       command: test
 
+  arm:
+    needs: test
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: test arm
+
   full:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/dev.yml
     with:
       command: test full
+
+  release-tier:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [asan, tsan, fuzz, mutants, tidy, separate, products, toolchain, series, bare, systems, boards, features, image]
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: test release ${{ matrix.part }}
 
   clients:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -41,12 +57,6 @@ jobs:
           name: client
       - run: chmod +x edgeswarm && tests/toolchain/client_smoke.sh "$PWD/edgeswarm"
 
-  mutants:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    uses: ./.github/workflows/dev.yml
-    with:
-      command: mutants
-
   audit:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/dev.yml
@@ -55,7 +65,7 @@ jobs:
 
   release:
     if: github.event_name == 'push' && startsWith(github.ref, 'refs/tags/v')
-    needs: test
+    needs: arm
     uses: ./.github/workflows/dev.yml
     with:
       command: release

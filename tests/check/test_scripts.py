@@ -6,7 +6,7 @@ import sys
 
 from lib.lab import ROOT
 
-SUITE = pathlib.Path(ROOT, "tests/suite.cmake").read_text()
+SUITE = "".join(path.read_text() for path in pathlib.Path(ROOT, "tests/suite").iterdir())
 
 
 def shell_scripts():
@@ -39,3 +39,12 @@ def test_slow_unit_tests_run_in_the_full_tier():
 
 def test_toolchain_tests_are_registered():
     assert [path.name for path in pathlib.Path(ROOT, "tests/toolchain").glob("test_*.py") if path.name not in SUITE] == []
+
+
+def test_each_part_of_the_release_tier_can_be_named():
+    """`./dev test release`, its help and the workflow know the same parts as the suite."""
+    script = pathlib.Path(ROOT, "toolchains/dev/test.sh").read_text()
+    parts = re.search(r"^parts=\((.*)\)", script, re.M)[1]
+    assert set(parts.split()) == {"asan", "tsan", *re.findall(r"set\(tier release\.(\w+)", SUITE)}
+    assert script.count(parts) == 2
+    assert f"[{parts.replace(' ', ', ')}]" in pathlib.Path(ROOT, ".github/workflows/ci.yml").read_text()
