@@ -20,7 +20,7 @@ client_library(core core base/* text_template/* model/* wire/* state/* identity/
 client_library(platform platform/linux
   board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
   crypto/aead crypto/ca crypto/calendar crypto/certificate
-  crypto/keyed_hash_portable crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
+  crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record

@@ -1,6 +1,2 @@
-if(ES_PINNED_LIBRARIES)
-  es_module(linux_crypto DEPS base model linux_os LIBS tp_mbedtls tp_openssl EXCEPT keyed_hash_portable.cpp)
-else()
-  es_module(linux_crypto DEPS base model linux_os LIBS tp_mbedtls EXCEPT keyed_hash_openssl.cpp)
-endif()
+es_module(linux_crypto DEPS base model linux_os LIBS tp_mbedtls tp_openssl)
 es_optimize_files(scrypt.cpp)

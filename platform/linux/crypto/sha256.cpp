@@ -1,6 +1,6 @@
 #include "platform/linux/crypto/sha256.h"
 
-#if defined(ES_CLIENT) || defined(ES_SYSTEM_LIBRARIES)
+#ifdef ES_CLIENT
 #include "platform/linux/crypto/mbedtls.h"
 #else
 // The replacement of these functions, EVP, would link most of the library.
@@ -17,8 +17,8 @@
 
 namespace es::crypto {
 
-#if defined(ES_CLIENT) || defined(ES_SYSTEM_LIBRARIES)
-// These builds have no OpenSSL. A hash uses no global state, so it needs no PsaGuard.
+#ifdef ES_CLIENT
+// The client has no OpenSSL. A hash uses no global state, so it needs no PsaGuard.
 struct Sha256::State {
   psa_hash_operation_t native = psa_hash_operation_init();
   ~State() { psa_hash_abort(&native); }
@@ -36,9 +36,11 @@ struct Sha256::State {
   }
 };
 #else
+#ifndef ES_SYSTEM_LIBRARIES
 // toolchains/third_party/vector_chachapoly.c declares internal functions of the library by hand.
 static_assert(OPENSSL_VERSION_MAJOR == 3 && OPENSSL_VERSION_MINOR == 5,
               "compare those declarations with this version of OpenSSL, and then change this line");
+#endif
 
 // OpenSSL selects the fastest code for the processor when the program starts (decision 0043).
 struct Sha256::State {
