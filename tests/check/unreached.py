@@ -22,6 +22,7 @@ from rules import source_files, without_comments_and_strings
 # Functions that only tests call, and the reason.
 KEPT = {
     "core/base/prng.h: chance": "for random choices in the simulator",
+    "core/identity/authorization.cpp: rules": "to see that each kind of message has a rule",
     "core/node/local_node.h: refused_messages": "to see that a message was refused",
     "core/raft/raft.cpp: set_election_timeout": "for the command `timeout` of scenarios",
     "core/raft/raft.h: ignored_messages": "to see that a message was ignored",
