@@ -42,9 +42,7 @@ case ${1:-} in
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
   *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
-if [[ -z ${EDGESWARM:-} && ! -x $root/build/x86_64/edgeswarm ]]; then
-  "$root/dev" setup tests
-  "$root/dev" build x86_64 edgeswarm
-fi
+"$root/dev" setup tests
+[[ -n ${EDGESWARM:-} || -x $root/build/x86_64/edgeswarm ]] || "$root/dev" build x86_64 edgeswarm
 export EDGESWARM=${EDGESWARM:-$root/build/x86_64/edgeswarm}
 exec "$here/$1.py" "${@:2}"
