@@ -5,7 +5,7 @@ import shutil
 import stat
 import subprocess
 
-from .lab import CACHE, ROOT, binary_path
+from .lab import CACHE, ROOT
 from .namespaces import Machine
 from .systemd_board import SystemdBoard, missing_for_systemd
 from .waiting import TIMEOUT_SCALE, wait_for
@@ -68,10 +68,13 @@ class Laptop:
 
     def build_package(self):
         """Packs the binary under test as `./dev package` does, into the laptop's directory."""
+        programs = os.path.dirname(self.lab.write("programs/crun", ""))  # the boards are set to use runc
+        subprocess.run(["strip", "-o", f"{programs}/edgeswarm", self.lab.binary], check=True)
+        build = "build/dev" if os.path.exists(f"{ROOT}/build/dev/edgeswarm") else "build/x86_64"  # for the other files
         architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
         path = f"{self.directory}/edgeswarm_{architecture}.deb"
         subprocess.run([f"{ROOT}/toolchains/package/build", architecture, path], check=True,
-                       env={**os.environ, "ES_ROOT": ROOT, "ES_BUILD": os.path.dirname(binary_path())})
+                       env={**os.environ, "ES_ROOT": ROOT, "ES_BUILD": build, "ES_PROGRAMS": programs})
         return path
 
     def start(self, line, **options):
