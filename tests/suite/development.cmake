@@ -44,6 +44,8 @@ foreach(file outages.postgresql outages.whole_site outages.failover operate.aler
 endforeach()
 list(APPEND options_of_outages.postgresql ENVIRONMENT ES_OUTAGE_EVENTS=4) # each kind once; the release tier has the long series
 set(options_of_cluster.chaos NEEDS build.simulator)
+# The kernel counts a page again after each flush of the file system, which other labs cause.
+set(options_of_storage.write_cost ALONE)
 file(GLOB files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/e2e e2e/*/test_*.py)
 list(TRANSFORM files REPLACE "/test_(.*)\\.py" ".\\1")
 list(REMOVE_ITEM files ${quick_e2e})
