@@ -57,6 +57,12 @@ jobs:
           name: client
       - run: chmod +x edgeswarm && tests/toolchain/client_smoke.sh "$PWD/edgeswarm"
 
+  mutants:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/dev.yml
+    with:
+      command: mutants
+
   audit:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/dev.yml

@@ -49,7 +49,9 @@ es_build(fuzz fuzz)
 es_test(fuzz.smoke TIMEOUT 1800 NEEDS build.fuzz COMMAND ${dev} fuzz --smoke)
 
 set(tier release.mutants)
-es_test(mutants.all USES builds COMMAND ${dev} mutants)
+# One for each kind of test, and for each of the parts whose bugs lose data. `./dev mutants` runs all, each in a minute or two.
+es_test(mutants.five USES builds COMMAND ${dev} mutants
+        commit_by_counting_old_terms vote_before_sync snapshot_misses_tasks scheduler_overcommits_a_byte write_reply_before_apply)
 
 set(tier release.tidy)
 es_preset_test(tidy cov dev)
