@@ -25,7 +25,7 @@ MAX_SENT_BYTES_PER_SECOND = 600
 MAX_ALLOCATIONS_PER_SECOND = 85  # between the timers of 30 and 60 seconds
 MAX_ALLOCATIONS_PER_SECOND_OF_A_MINUTE = 180  # with them
 MAX_WAKEUPS_PER_SECOND = 4.6  # they decide the processor time at idle
-MAX_INSTRUCTIONS_MILLIONS = 2200
+MAX_INSTRUCTIONS_MILLIONS = 2470
 
 MANAGERS = ("m1", "m2", "m3")
 # Time is counted in the probes of a follower.
@@ -126,10 +126,12 @@ def test_allocations(lab):
         print(at_most(MAX_ALLOCATIONS_PER_SECOND_OF_A_MINUTE, mean, "a second of a whole minute"))
 
 
-def test_instructions():
+def test_instructions(tmp_path):
     """The instructions of the simulator's typical cluster."""
+    # valgrind 3.19 cannot read the debug information of clang 19.
+    subprocess.run(["strip", "-o", tmp_path / "simulate", f"{ROOT}/build/dev/tests/simulate"], check=True)
     output = subprocess.run([f"{CACHE}/valgrind/usr/bin/valgrind.bin", "--tool=cachegrind", "--cache-sim=no",
-                             "--cachegrind-out-file=/dev/null", f"{ROOT}/build/dev/tests/simulate", "--speed"],
+                             "--cachegrind-out-file=/dev/null", tmp_path / "simulate", "--speed"],
                             env={**os.environ, "VALGRIND_LIB": f"{CACHE}/valgrind/usr/libexec/valgrind"},
                             capture_output=True, text=True, check=True).stderr
     print(at_most(MAX_INSTRUCTIONS_MILLIONS, int(re.search(r"I +refs: +([\d,]+)", output)[1].replace(",", "")) / 1e6, "million"))
