@@ -1,10 +1,14 @@
 #pragma once
-// The system calls of Linux's newer mount API. glibc 2.34, as in RHEL 9 and conda-forge, has their
-// constants, but no functions for them. Each returns -1 and sets errno if it fails.
+// The system calls of Linux's newer mount API. glibc has them only since 2.36, and conda-forge builds
+// against 2.34. Each returns -1 and sets errno if it fails.
 
 #include <sys/mount.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#ifndef FSOPEN_CLOEXEC
+#include <linux/mount.h>
+#endif
 
 namespace es::os {
 
