@@ -5,6 +5,7 @@
 #include "core/base/assert.h"
 
 #ifdef ES_SYSTEM_LIBRARIES
+#define OPENSSL_SUPPRESS_DEPRECATED  // for sha256.cpp, which may follow in the same unit
 #include <openssl/evp.h>
 #else
 // OpenSSL's vector code (decision 0043). libcrypto.a installs no header for these, and its public
