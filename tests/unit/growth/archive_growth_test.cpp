@@ -71,11 +71,13 @@ TEST_CASE("an extended header of a layer") {
       (void)layers::unpack_layer(source, dir.path(), {});
     };
   };
+#ifndef ES_SYSTEM_LIBRARIES  // a known limit of that build (docs/BUILDING.md)
   check_growth("access control lists", 1'000, 4, [&](size_t size) {
     std::string entries;
     for (size_t i = 0; i < size; ++i) entries += "user:" + std::to_string(i) + ":rwx,";
     return unpacking("SCHILY.acl.access", entries);
   });
+#endif
   check_growth("maps of a sparse file", 1'000, 4, [&](size_t size) {
     std::string map;
     for (size_t i = 0; i < size; ++i) map += (i == 0 ? "" : ",") + std::to_string(i * 2) + ",1";
