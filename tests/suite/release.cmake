@@ -79,6 +79,7 @@ es_test(toolchain.client NEEDS build.client-linux-amd64
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
 es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
 es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
+es_test(toolchain.libraries NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_libraries.py)
 es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
 es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
@@ -107,6 +108,10 @@ foreach(release bookworm trixie)
 endforeach()
 
 set(tier release.systems)
+foreach(system debian13 conda) # without optimisation, which would take most of the time
+  es_test(packager.${system} ALONE TIMEOUT 3600 NEEDS build.x86_64 ENVIRONMENT ES_PINNED_PROGRAM=${CMAKE_SOURCE_DIR}/build/x86_64/edgeswarm
+          COMMAND tests/packager/run ${system} -DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -g0")
+endforeach()
 
 # --- virtual boards
 
