@@ -1,6 +1,6 @@
 # The rest of the quick tier, and the full tier. Both use only the preset dev.
 
-foreach(group docker e2e qemu lint)
+foreach(group docker e2e qemu engines lint)
   es_fixture(tools.${group} COMMAND ${dev} tools ${group})
   set_tests_properties(tools.${group} PROPERTIES RESOURCE_LOCK tools)
 endforeach()

@@ -106,6 +106,8 @@ set(tier release.bare)
 foreach(release bookworm trixie)
   es_test(bare.${release} ALONE TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/tests/bare/run ${release})
 endforeach()
+es_test(toolchain.container ALONE TIMEOUT 5400 NEEDS tools.engines
+        COMMAND ${pytest} -o faulthandler_timeout=3600 tests/toolchain/test_container.py)
 
 set(tier release.systems)
 foreach(system debian13 conda) # without optimisation, which would take most of the time

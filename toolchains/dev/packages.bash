@@ -109,6 +109,15 @@ fetch_podman() {
   fetch_packages "$EDGESWARM_CACHE/podman" podman conmon "${libraries[@]}"
 }
 
+# Both engines with all that they need, for tests/lib/workstation.py, and the tools for its network and its base image.
+fetch_engines() {
+  local needed programs=(docker.io iptables podman uidmap)
+  ./dev setup lab mmdebstrap slirp4netns
+  ! apt-cache show docker-cli 2>/dev/null | grep . >/dev/null || programs+=(docker-cli) # Debian 13 has it in a package of its own.
+  mapfile -t needed < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" | awk '/^Inst/ && $3 !~ /^\[/ { print $2 }')
+  fetch_packages "$EDGESWARM_CACHE/engines" "${programs[@]}" "${needed[@]}"
+}
+
 # A registry, and the tools to fill it.
 fetch_registry() {
   ./dev setup openssl skopeo

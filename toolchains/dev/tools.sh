@@ -1,4 +1,4 @@
-# usage: ./dev tools docker|e2e|qemu|lint|zig
+# usage: ./dev tools docker|e2e|qemu|engines|lint|zig
 #
 # Fetch programs that only tests need. `./dev test` does this by itself.
 #   docker   the newest client of Docker that can be had, and the oldest that edgeswarm supports; to get a newer one, remove
@@ -7,12 +7,13 @@
 #            share a board with edgeswarm, such as NetworkManager, ufw and dockerd
 #   qemu     the emulator, and the Debian system of its guests for arm64
 #   lint     clangd, actionlint and pkg-config
+#   engines  Docker and Podman, in which ./dev itself is tested
 #   zig      the compiler of the client
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/debian.bash
 source toolchains/dev/packages.bash
 
-# The tests that use the first three need root, and are skipped without it.
+# The tests that use the first four need root, and are skipped without it.
 case $#:${1:-}:$(id -u) in
   *:-h:* | *:--help:*) help_and_exit "${BASH_SOURCE[0]}" ;;
   1:docker:0) fetch_docker_clients ;;
@@ -22,11 +23,12 @@ case $#:${1:-}:$(id -u) in
     board_system arm64
     fetch_chrony || warn "cannot fetch chrony"
     ;;
-  1:docker:* | 1:e2e:* | 1:qemu:*) ;;
+  1:engines:0) fetch_engines || die "cannot fetch Docker and Podman; check the network, and run apt-get update" ;;
+  1:docker:* | 1:e2e:* | 1:qemu:* | 1:engines:*) ;;
   1:zig:*) fetch_zig || die "cannot fetch zig from conda-forge; install micromamba, or unpack zig 0.15 so that it is $EDGESWARM_CACHE/zig/bin/zig" ;;
   1:lint:*)
     ./dev setup clangd-19 pkgconf
     fetch_from_conda actionlint actionlint "$EDGESWARM_CACHE/bin" || warn "cannot fetch actionlint"
     ;;
-  *) die "invalid arguments '$*'; use docker, e2e, qemu, lint or zig" ;;
+  *) die "invalid arguments '$*'; use docker, e2e, qemu, engines, lint or zig" ;;
 esac
