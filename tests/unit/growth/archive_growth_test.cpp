@@ -86,6 +86,7 @@ TEST_CASE("an extended header of a layer") {
 }
 
 TEST_CASE("names of an image") {
+  if (!layers::is_root()) return;  // the files of its layer belong to root
   const auto archive = [](size_t names) {
     images::TestImage image;
     for (size_t i = 0; i < names; ++i) image.name += "\",\"n" + std::to_string(i) + ":1";

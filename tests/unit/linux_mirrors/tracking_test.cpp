@@ -21,16 +21,20 @@ struct TrackedTree : MirroredTree {
     write_at(table, 0, noise(random, kTableBytes));
     settling_delay = {};  // so that the first writes are forgotten
     for (int i = 0; i < 2; ++i) REQUIRE(pass() == "ok");
+    write_at(table, 0, "probe");  // a pass without a change reads nothing, tracked or not
     REQUIRE(pass() == "ok");
-    if (!sent.full_read_reason.empty())
-      MESSAGE("SKIP: writes cannot be tracked: ", sent.full_read_reason);
+    full_read_reason = sent.full_read_reason;
+    REQUIRE(pass() == "ok");
+    REQUIRE(pass() == "ok");
+    if (!full_read_reason.empty()) MESSAGE("SKIP: writes cannot be tracked: ", full_read_reason);
   }
-  bool is_tracked() const { return sent.full_read_reason.empty(); }
+  bool is_tracked() const { return full_read_reason.empty() && sent.full_read_reason.empty(); }
   bool is_equal() const {
     return os::read_file(table, 1 << 30).value() == os::read_file(mirrored, 1 << 30).value();
   }
 
   Prng random{1};
+  std::string full_read_reason;  // of the probe
   std::string table = source + "/table";
   std::string mirrored = mirror.data_path() + "/table";
 };
