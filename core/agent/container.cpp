@@ -207,6 +207,7 @@ Result<ports::ContainerConfig> make_container_config(
   if (config.args.empty()) {
     return invalid("no command: neither the service nor image \"" + spec.image + "\" has one");
   }
+  if (spec.labels.contains(kOneOffLabel)) config.args.insert(config.args.begin(), kPauseArgument);
   if (image.volumes.size() > kMaxImageVolumes)
     return invalid("image " + spec.image + " declares more than " +
                    std::to_string(kMaxImageVolumes) + " volumes");

@@ -45,7 +45,14 @@ std::string last_output(const Health& health) {
   std::string output = health.log.empty() ? "" : health.log.back().output;
   std::ranges::replace_if(output, [](char c) { return c == '\n' || c == '\r' || c == '\t'; }, ' ');
   output.erase(output.find_last_not_of(' ') + 1);
-  return output.empty() ? "" : ": " + shortened(one_line(output), kMaxOutputBytes);
+  output = one_line(output);
+  // The message of an error is above its stack trace in some languages, and below it in others.
+  if (output.size() > kMaxOutputBytes) {
+    const size_t tail =
+        std::min(output.find(' ', output.size() - kMaxOutputBytes / 2), output.size());
+    output = shortened(output, kMaxOutputBytes - (output.size() - tail)) + output.substr(tail);
+  }
+  return output.empty() ? "" : ": " + output;
 }
 
 void HealthChecks::watch(TaskId task, HealthCheck check, bool is_advisory) {

@@ -20,7 +20,7 @@ namespace es::agent {
 std::optional<HealthCheck> effective_check(const std::optional<HealthCheck>& of_service,
                                            const ports::ImageConfig& image);
 
-// Returns ": " and the start of the last probe's output, in one line; nothing if it had none.
+// Returns ": " and both ends of the last probe's output, in one line; nothing if it had none.
 std::string last_output(const Health& health);
 
 class HealthChecks {

@@ -32,8 +32,8 @@ bool must_wait_locally(const Task& task, const Dependency& dependency,
   }
   if (has_unmet) return !has_met || dependency.condition == DependencyCondition::kCompleted;
   // A task that has failed may have a successor on another node, unless the leader said otherwise.
-  return !has_met && has_failed &&
-         task.waits_for.starts_with(wait_message(dependency).append(kWaitObstacle));
+  return !has_met && has_failed && task.waits_for->service == dependency.service &&
+         task.waits_for->obstacle != Obstacle::kNone;
 }
 
 }  // namespace
@@ -49,12 +49,11 @@ Instant limit_dependency_wait(Instant now, LocalTask& local) {
   return local.ignores_dependencies ? kNever : local.dependency_deadline;
 }
 
-std::optional<std::string> local_dependency_to_wait_for(const Task& task,
-                                                        const std::map<TaskId, LocalTask>& tasks) {
+TaskWait local_dependency_to_wait_for(const Task& task, const std::map<TaskId, LocalTask>& tasks) {
   for (const Dependency& dependency : dependencies_of(task.spec->container.labels)) {
-    if (must_wait_locally(task, dependency, tasks)) return wait_message(dependency);
+    if (must_wait_locally(task, dependency, tasks)) return TaskWait::of(dependency);
   }
-  return std::nullopt;
+  return {};
 }
 
 }  // namespace es::agent

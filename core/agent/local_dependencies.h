@@ -17,8 +17,7 @@ constexpr Duration kMaxDependencyWait = minutes(2);
 // Sets LocalTask::ignores_dependencies when that time has passed. Returns when to call it again.
 Instant limit_dependency_wait(Instant now, LocalTask& local);
 
-// Returns the status message of `task` if it must wait for one of `tasks`, those of the node.
-std::optional<std::string> local_dependency_to_wait_for(const Task& task,
-                                                        const std::map<TaskId, LocalTask>& tasks);
+// Returns for which of `tasks`, those of the node, `task` must wait; empty if for none.
+TaskWait local_dependency_to_wait_for(const Task& task, const std::map<TaskId, LocalTask>& tasks);
 
 }  // namespace es::agent

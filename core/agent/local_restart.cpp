@@ -75,6 +75,7 @@ void interrupt(WallTime wall, LocalTask& local, std::string message) {
   status.message = std::move(message);
   status.err.clear();
   status.reason = TaskReason::kNone;
+  status.wait = {};
   status.container = {.container_id = std::move(status.container.container_id),
                       .health = HealthState::kStarting,
                       .storage = status.container.storage};

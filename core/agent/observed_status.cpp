@@ -23,6 +23,7 @@ void update_status(WallTime wall, LocalTask& local, TaskState state, std::string
   local.status.message = std::move(message);
   local.status.err = std::move(err);
   local.status.reason = reason;
+  local.status.wait = {};
   local.mark_unreported();
 }
 
@@ -46,8 +47,8 @@ void record_exit(WallTime wall, LocalTask& local, const ports::ContainerExited& 
     update_status(wall, local, TaskState::kFailed, "started",
                   "task: evicted: " + local.eviction_reason, TaskReason::kNodePressure);
   } else if (local.is_stopped_by_shutdown) {
-    update_status(wall, local, TaskState::kFailed, "started",
-                  "task: ended when the node shut down");
+    update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node shut down",
+                  TaskReason::kNodeShutdown);
   } else if (was_stopped) {
     // Forgotten, and assigned again before it ended; exit code 0 is no success here
     update_status(wall, local, TaskState::kFailed, "started",

@@ -152,7 +152,8 @@ void TaskController::recover_from_reboot(WallTime wall, LocalTask& local) {
   // Its processes may, too, if the runtime has lost its own records of them
   effects_.push_back(StopContainer{local.task.id});
   local.status.container.pid = 0;
-  update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node restarted");
+  update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node restarted",
+                TaskReason::kNodeShutdown);
   save(local);
 }
 
@@ -167,6 +168,7 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
       if (shutdown_ != ShutdownPhase::kNone) break;
       local.container = ContainerPhase::kPreparing;
       local.is_stopped_by_shutdown = false;
+      local.status.wait = {};
       local.status.reason = TaskReason::kNone;
       if (is_interrupted(local.status)) local.status.message = "restarting";
       update_status(wall, local, TaskState::kPreparing, "preparing");
@@ -178,10 +180,7 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
     case ContainerPhase::kPrepared:
       if (!is_desired_to_work(local.task) || shutdown_ != ShutdownPhase::kNone) break;
       if (local.task.may_resume() && !is_offline_) break;  // it may have been replaced
-      if (auto obstacle = obstacle_to_start(local))
-        update_status(wall, local, local.status.state, std::move(*obstacle));
-      else
-        start(wall, local);
+      start_or_wait(wall, local);
       break;
     case ContainerPhase::kRunning:  // an earlier daemon may have begun to stop it
       if (is_stopped_as_unhealthy(local.task, local.status)) request_stop(wall, local);
@@ -191,14 +190,24 @@ void TaskController::reconcile(WallTime wall, LocalTask& local) {
   }
 }
 
-// Returns what a prepared task waits for; nothing if it can start.
-std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& local) const {
-  if (is_offline_ && !local.ignores_dependencies) {
-    if (auto dependency = local_dependency_to_wait_for(local.task, tasks_.assigned))
-      return dependency;
-  } else if (!local.task.waits_for.empty() && !local.ignores_dependencies) {
-    return local.task.waits_for;
-  }
+void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
+  TaskWait wait = is_offline_ ? local_dependency_to_wait_for(local.task, tasks_.assigned)
+                              : *local.task.waits_for;
+  std::optional<std::string> message;
+  if (!wait.empty() && !local.ignores_dependencies)
+    message = wait.message();
+  else if ((message = wait_for_data(local)))
+    wait = {WaitKind::kData};
+  else if ((message = wait_for_devices(local)))
+    wait = {WaitKind::kDevice};
+  else
+    return start(wall, local);
+  update_status(wall, local, local.status.state, std::move(*message));
+  local.status.wait = std::move(wait);
+}
+
+// Returns the status message of a prepared task that cannot open its data yet.
+std::optional<std::string> TaskController::wait_for_data(const LocalTask& local) const {
   for (const std::string& volume : local.volumes) {
     if (auto obstacle = volumes_.obstacle_to_open(volume)) return obstacle;
     // With start-first, and among replicas, the other task is not stopping when this one starts.
@@ -211,6 +220,10 @@ std::optional<std::string> TaskController::obstacle_to_start(const LocalTask& lo
            anonymous->name + "` on this node";
   if (const BindSource* const lost = volumes_.paths().lost_source(local))
     return "waiting for " + lost->path + ", which is missing; is its disk connected?";
+  return std::nullopt;
+}
+
+std::optional<std::string> TaskController::wait_for_devices(const LocalTask& local) const {
   const DeviceList& wanted = local.devices.named;
   if (wanted.empty()) return std::nullopt;
   const DeviceMapping* const absent = unreported_device(devices_.inventory(), wanted);
@@ -243,6 +256,8 @@ void TaskController::prepared(WallTime wall, TaskId id, Result<Prepared> outcome
     local.container = ContainerPhase::kExited;
     if (!wants_to_run(local.task)) return request_stop(wall, local);
     update_status(wall, local, TaskState::kRejected, "preparing", outcome.error().message);
+    if (outcome.error().code == Errc::kUnavailable)
+      local.status.wait = TaskWait{WaitKind::kRegistry};
     save(local);
     return;
   }
@@ -338,6 +353,7 @@ void TaskController::on_started(WallTime wall, LocalTask& local,
   local.status.container.container_id = local.task.id.to_string();
   local.status.container.pid = container.pid;
   local.status.container.storage = container.storage;
+  local.status.container.has_health_check = container.health_check.has_value();
   if (container.health_check) {
     if (local.container == ContainerPhase::kRunning)
       health_.watch(local.task.id, *container.health_check, has_advisory_health(local.task));

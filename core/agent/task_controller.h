@@ -84,7 +84,9 @@ class TaskController {
  private:
   void note_needs(LocalTask& local) const;
   void recover_from_reboot(WallTime wall, LocalTask& local);
-  std::optional<std::string> obstacle_to_start(const LocalTask& local) const;
+  void start_or_wait(WallTime wall, LocalTask& local);
+  std::optional<std::string> wait_for_data(const LocalTask& local) const;
+  std::optional<std::string> wait_for_devices(const LocalTask& local) const;
   void start(WallTime wall, LocalTask& local);
   void request_stop(WallTime wall, LocalTask& local);
   void stop_container(LocalTask& local);

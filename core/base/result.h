@@ -45,6 +45,7 @@ enum class Reason : uint8_t {
   kNoSuchTask = 5,     // no task, container or service has the name
   kShuttingDown = 6,   // the node shuts down
   kFenced = 7,         // another board has the node's identity
+  kInterrupted = 8,    // the user has pressed Ctrl-C; only the command line has this reason
 };
 constexpr auto enum_names(Reason) {
   using enum Reason;
@@ -55,7 +56,8 @@ constexpr auto enum_names(Reason) {
                     EnumName{kOutOfSequence, "out-of-sequence"},
                     EnumName{kNoSuchTask, "no-such-task"},
                     EnumName{kShuttingDown, "shutting-down"},
-                    EnumName{kFenced, "fenced"}};
+                    EnumName{kFenced, "fenced"},
+                    EnumName{kInterrupted, "interrupted"}};
 }
 
 struct Error {

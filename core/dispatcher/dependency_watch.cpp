@@ -17,16 +17,8 @@ struct ServiceRuns {
   bool has_one_completed = false;
   bool has_completed = false;  // in all its slots
   bool is_troubled = false;    // a task has failed, or finds no node
-  const char* obstacle = "";   // follows kWaitObstacle; empty: it may still get there
+  Obstacle obstacle = Obstacle::kNone;
 };
-
-// The number of slots; 1 stands for those of a global service.
-uint64_t slot_count_of(const ServiceMode& mode) {
-  if (mode.replicated) return mode.replicated->replicas.value_or(1);
-  if (!mode.replicated_job) return 1;
-  return mode.replicated_job->total_completions.value_or(
-      mode.replicated_job->max_concurrent.value_or(1));
-}
 
 ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>& tasks) {
   // Such a service gets a new task whenever one completes.
@@ -68,19 +60,21 @@ ServiceRuns runs_of(const Service& service, const std::vector<state::Ref<Task>>&
                                                   complete_count >= std::max<uint64_t>(wanted, 1));
   runs.has_one_completed = runs.has_one_completed || complete_count > 0;
   if (wanted == 0 || (newest.empty() && service.spec.mode.global))
-    runs.obstacle = "has no tasks";
+    runs.obstacle = Obstacle::kNoTasks;
   else if (!is_active && failed_count > 0)
-    runs.obstacle = "has failed";
+    runs.obstacle = Obstacle::kFailed;
   else if (runs.has_completed && !repeats)
-    runs.obstacle = "has exited";
+    runs.obstacle = Obstacle::kExited;
   return runs;
 }
 
 // Returns false for a service that has been removed, and for a scheduled job that has completed
-// before. Waiting for those would stop others at the next power cut, maybe for months.
-bool delays_restarts(const state::Tables& tables, const std::string& name) {
-  const state::Ref<Service> service = tables.service_by_name(name);
+// before. Waiting for those would stop others at the next power cut, maybe for months. The old
+// version of a service does not wait for the step of a new release either.
+bool delays_restarts(const state::Tables& tables, const Dependency& dependency) {
+  const state::Ref<Service> service = tables.service_by_name(dependency.service);
   if (!service) return false;
+  if (service->rollout && dependency.condition == DependencyCondition::kCompleted) return false;
   if (!service->spec.labels.contains(kScheduleLabel)) return true;
   for (const state::Ref<Task>& task : tables.tasks_of_service(service->id)) {
     if (task->status.state == TaskState::kComplete) return false;
@@ -126,11 +120,12 @@ bool DependencyWatch::is_known_to_run(const Task& task) const {
          (tasks == unconfirmed_.end() || !tasks->second.contains(task.id));
 }
 
-std::string DependencyWatch::unmet_reason(const state::Tables& tables,
-                                          const Dependency& dependency) const {
+TaskWait DependencyWatch::unmet_reason(const state::Tables& tables,
+                                       const Dependency& dependency) const {
   using enum DependencyCondition;
-  ServiceRuns runs{.obstacle = "does not exist"};
+  ServiceRuns runs{.obstacle = Obstacle::kMissing};
   if (const state::Ref<Service> service = tables.service_by_name(dependency.service)) {
+    if (service->is_skipped) return {};
     const std::vector<state::Ref<Task>> tasks = tables.tasks_of_service(service->id);
     const auto meets_condition = [&](const state::Ref<Task>& task) {
       return is_known_to_run(*task) &&
@@ -142,11 +137,9 @@ std::string DependencyWatch::unmet_reason(const state::Tables& tables,
   }
   if (dependency.condition == kStarted && runs.has_one_completed) return {};
   if (dependency.condition == kCompleted && runs.has_completed) return {};
-  const bool has_obstacle = *runs.obstacle != '\0';
+  const bool has_obstacle = runs.obstacle != Obstacle::kNone;
   if (!dependency.is_required && (has_obstacle || runs.is_troubled)) return {};
-  std::string reason = wait_message(dependency);
-  if (has_obstacle) reason.append(kWaitObstacle).append(runs.obstacle);
-  return reason;
+  return TaskWait::of(dependency, runs.obstacle);
 }
 
 bool DependencyWatch::has_spec_run(const state::Tables& tables, const Task& task) {
@@ -179,19 +172,28 @@ bool DependencyWatch::is_on_lost_nodes(const state::Tables& tables,
 }
 
 // A dependency with an obstacle is named first, because the user must act on it.
-const std::string& DependencyWatch::reason_for(const state::Tables& tables, const Task& task) {
+const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const Task& task) {
   const Labels& labels = task.spec->container.labels;
   const bool starts_again = has_spec_run(tables, task);
-  const auto [known, is_new] =
-      reasons_.try_emplace({std::string(label_value(labels, kDependsOnLabel)), starts_again});
-  std::string& reason = known->second;
+  const state::Ref<Service> own = tables.service(task.service_id);
+  const bool is_in_release = own && own->rollout && !own->job_status;
+  const auto [known, is_new] = reasons_.try_emplace(
+      {std::string(label_value(labels, kDependsOnLabel)), starts_again, is_in_release});
+  TaskWait& reason = known->second;
   if (!is_new) return reason;
-  for (const Dependency& dependency : dependencies_of(labels)) {
-    if (starts_again && (!delays_restarts(tables, dependency.service) ||
-                         is_on_lost_nodes(tables, dependency.service)))
+  for (Dependency& dependency : dependencies_of(labels)) {
+    // A release does not wait for the start of a broken service that it does not change.
+    const state::Ref<Service> other = tables.service_by_name(dependency.service);
+    if (is_in_release && dependency.condition == DependencyCondition::kStarted && other &&
+        (!other->rollout || other->rollout->state == RolloutState::kUndone)) {
+      if (is_on_lost_nodes(tables, dependency.service)) continue;
+      dependency.is_required = false;
+    }
+    if (starts_again &&
+        (!delays_restarts(tables, dependency) || is_on_lost_nodes(tables, dependency.service)))
       continue;
-    std::string one = unmet_reason(tables, dependency);
-    const bool has_obstacle = one.find(kWaitObstacle) != std::string::npos;
+    TaskWait one = unmet_reason(tables, dependency);
+    const bool has_obstacle = one.obstacle != Obstacle::kNone;
     if (reason.empty() || has_obstacle) reason = std::move(one);
     if (has_obstacle) break;
   }
@@ -230,7 +232,7 @@ std::vector<state::Ref<Task>> DependencyWatch::outdated(const state::Tables& tab
       continue;
     }
     // A container that runs is never stopped for a dependency, so its node need not know.
-    const std::string& reason = reason_for(tables, *task);
+    const TaskWait& reason = reason_for(tables, *task);
     if (reason != sent->second && (reason.empty() || !container_runs(task->status)))
       tasks.push_back(std::move(task));
     ++sent;

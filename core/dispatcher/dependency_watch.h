@@ -31,15 +31,16 @@ class DependencyWatch {
                                          const state::Liveness& liveness);
 
  private:
-  const std::string& reason_for(const state::Tables& tables, const Task& task);
+  const TaskWait& reason_for(const state::Tables& tables, const Task& task);
   bool has_spec_run(const state::Tables& tables, const Task& task);
   bool is_on_lost_nodes(const state::Tables& tables, const std::string& service) const;
-  std::string unmet_reason(const state::Tables& tables, const Dependency& dependency) const;
+  TaskWait unmet_reason(const state::Tables& tables, const Dependency& dependency) const;
   bool is_known_to_run(const Task& task) const;
 
-  std::map<TaskId, std::string> sent_;  // Task::waits_for of the watched tasks
-  // By the value of kDependsOnLabel, and has_spec_run(); valid until the next change
-  std::map<std::pair<std::string, bool>, std::string> reasons_;
+  std::map<TaskId, TaskWait> sent_;  // Task::waits_for of the watched tasks
+  // By the value of kDependsOnLabel, has_spec_run(), and whether a release changes the service;
+  // valid until the next change
+  std::map<std::tuple<std::string, bool, bool>, TaskWait> reasons_;
   std::map<std::pair<ServiceId, Version>, bool> specs_run_;  // as long as `reasons_`
   std::set<NodeId> down_;
   std::map<NodeId, std::set<TaskId>> unconfirmed_;  // no set is empty

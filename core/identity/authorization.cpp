@@ -34,7 +34,7 @@ constexpr size_t kKiB = 1024;
 constexpr size_t kShort = 4 * kKiB;      // a few numbers and addresses
 constexpr size_t kFrame = 4'096 * kKiB;  // the largest message (platform/linux/transport/frame.h)
 
-// A list of small items needs more bytes in memory than on the wire: a reported task three times as
+// A list of small items needs more bytes in memory than on the wire: a reported task five times as
 // many, an assigned task or a label eight to sixteen times. Short messages get a small budget.
 // These are values for Rule::memory_base.
 constexpr size_t kSmall = 64 * kKiB;
@@ -52,7 +52,7 @@ constexpr Rule kRules[] = {
     {K::kRegister, "Register", kFromMembers, kToManagers, 32 * kKiB, kSmall, 4},
     {K::kSessionInfo, "SessionInfo", kFromManagers, kToAll, 512 * kKiB, kLarge, 8},
     {K::kAssignments, "Assignments", kFromLeader, kToAll, kFrame, kLarge, 16},
-    {K::kStatusReport, "StatusReport", kFromMembers, kToLeader, kFrame, kSmall, 5},
+    {K::kStatusReport, "StatusReport", kFromMembers, kToLeader, kFrame, kSmall, 6},
     {K::kStatusAck, "StatusAck", kFromLeader, kToAll, kShort, kSmall, 4},
     {K::kCommandRequest, "CommandRequest", kFromManagers, kToManagers, kFrame, 4 * kLarge, 8},
     {K::kCommandReply, "CommandReply", kFromAnyManager, kToManagers, 512 * kKiB, kLarge, 8},

@@ -51,12 +51,6 @@ std::vector<Dependency> dependencies_of(const Labels& container_labels) {
   return parse_dependencies(label->second).value_or({});
 }
 
-std::string wait_message(const Dependency& dependency) {
-  constexpr std::array kGoals{" to start", " to be healthy", " to complete"};
-  return std::string(kWaitPrefix) + dependency.service +
-         kGoals[static_cast<size_t>(dependency.condition)];
-}
-
 // A depth-first search without recursion, because a chain may be as long as the table of services.
 Status append_in_start_order(const DependencyGraph& graph, const std::string& service,
                              std::vector<std::string>& order) {

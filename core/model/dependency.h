@@ -38,12 +38,6 @@ Result<std::vector<Dependency>> parse_dependencies(std::string_view text);
 // Returns none if the label is missing, or is a malformed one that an earlier version has stored.
 std::vector<Dependency> dependencies_of(const Labels& container_labels);
 
-// The status message of a task that waits: "waiting for service db to be healthy". kWaitObstacle
-// and a reason follow if that cannot happen unless a user acts.
-constexpr std::string_view kWaitPrefix = "waiting for service ";
-constexpr std::string_view kWaitObstacle = ", but it ";
-std::string wait_message(const Dependency& dependency);
-
 // The dependencies of services, by their names.
 using DependencyGraph = std::map<std::string, std::vector<Dependency>>;
 // Appends `service` and all that it needs to `order`, each after its own dependencies. Leaves out

@@ -18,7 +18,7 @@
 namespace es {
 
 // The level of this version.
-constexpr uint32_t kFeatureLevel = 10;
+constexpr uint32_t kFeatureLevel = 11;
 // The oldest supported level. The levels below it were never released, and their data and nodes are
 // refused. Fields and labels that this level knows are not marked with any level.
 constexpr uint32_t kMinFeatureLevel = 9;

@@ -15,9 +15,6 @@ namespace es {
 
 // With the value "shared": the bind mounts of the container are the same on all nodes.
 constexpr const char* kBindsLabel = "edgeswarm.binds";
-// Of a service: its first task waits a while for the service with this name to be created, because
-// they share data, and must go to a node that suits both.
-constexpr const char* kPlaceAfterLabel = "edgeswarm.place-after";
 constexpr uint32_t kHostPathsFeatureLevel = 10;
 // Bounds the paths that a node examines. Those beyond it tie no task.
 constexpr size_t kMaxHostPaths = 1'024;

@@ -66,6 +66,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
     {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
+    {kOneOffLabel, LabelPlace::kContainer, nullptr, since(11)},
     {kDevicesLabel, LabelPlace::kContainer, check_task_setting},
     {kSharedDevicesLabel, LabelPlace::kContainer, check_task_setting},
     {kDeviceRulesLabel, LabelPlace::kContainer, check_task_setting},
@@ -84,14 +85,13 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleConcurrencyLabel, LabelPlace::kService, check_schedule_label},
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
-    {kPlaceAfterLabel, LabelPlace::kService, nullptr, since(10)},
     {kAddressesLabel, LabelPlace::kService, check_address_list, since(10)},
 
     // Of networks
     {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list, since(10)},
 
     // Of the cluster
-    {"edgeswarm.bundle.", LabelPlace::kCluster},
+    {kBundleLabelPrefix, LabelPlace::kCluster},
     {kFailoverSettings[0].label, LabelPlace::kCluster},
     {kFailoverSettings[1].label, LabelPlace::kCluster},
     {kFailoverSettings[2].label, LabelPlace::kCluster},

@@ -34,10 +34,23 @@ inline bool condition_allows_restart(const RestartPolicy& policy, TaskState stat
   return state != TaskState::kComplete || (policy.condition == RestartCondition::kAny && !is_job);
 }
 
+// Returns true if the task may end, and has ended with exit code 0.
+inline bool has_done_its_work(const Task& task) {
+  return task.status.state == TaskState::kComplete &&
+         !condition_allows_restart(task.spec->restart, task.status.state, is_of_job(task));
+}
+
 // Returns true if `docker restart` has ended the task. It gets a successor, whatever its restart
 // policy says.
 inline bool was_restart_requested(const TaskStatus& status) {
   return status.state == TaskState::kShutdown && status.reason == TaskReason::kRestartRequested;
+}
+
+// Returns true if the task has failed because of its node or the network, and not by its own fault.
+inline bool has_failed_in_outage(const TaskStatus& status) {
+  using enum TaskReason;
+  return status.reason == kAdmission || status.reason == kEvicted ||
+         status.reason == kNodeShutdown || status.wait->kind == WaitKind::kRegistry;
 }
 
 // The Restarts::failure_streak of whatever follows a container that ended with `status`. An exit

@@ -14,6 +14,8 @@
 #include "core/model/endpoint.h"
 #include "core/model/meta.h"
 #include "core/model/node_device.h"
+#include "core/model/rollout.h"
+#include "core/model/stack.h"
 #include "core/model/task_spec.h"
 
 namespace es {
@@ -190,6 +192,12 @@ struct ServiceSpec {
   bool operator==(const ServiceSpec&) const = default;
 };
 
+enum class StoppedBy : uint8_t { kNobody = 0, kUser = 1, kRelease = 2 };
+constexpr auto enum_names(StoppedBy) {
+  using enum StoppedBy;
+  return std::array{EnumName{kNobody, ""}, EnumName{kUser, "user"}, EnumName{kRelease, "release"}};
+}
+
 struct Service {
   ServiceId id;
   Meta meta;
@@ -209,22 +217,29 @@ struct Service {
   std::vector<DeviceBinding> device_bindings = {};  // the newest last
   // No task of `previous_spec` has outlasted its monitor period, so nothing rolls back to it.
   bool has_previous_failed = false;
-  // If the present update fails, it rolls back, whatever the failure action of `spec` is.
-  bool rolls_back_on_failure = false;
+  bool unused = false;  // the tables of feature level 10 may have this field
+  std::optional<Rollout> rollout = {};
+  StoppedBy stopped_by = StoppedBy::kNobody;
+  // The service is a step that a rollback has passed. It does not run, and counts as complete.
+  bool is_skipped = false;
+  bool has_spec_failed = false;  // a release has failed before `spec` had shown that it works
 
   static constexpr auto fields() {
     using S = Service;
-    return field_list(field(1, "ID", &S::id), field(2, "Meta", &S::meta),
-                      field(3, "Spec", &S::spec), field(4, "SpecVersion", &S::spec_version),
-                      field(5, "PreviousSpec", &S::previous_spec),
-                      field(6, "UpdateStatus", &S::update_status),
-                      field(7, "PreviousSpecVersion", &S::previous_spec_version),
-                      field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint),
-                      field(10, "Rebalancing", &S::is_rebalancing),
-                      field(11, "SpecRepeated", &S::is_spec_repeated),
-                      field(15, "DeviceBindings", &S::device_bindings),
-                      field(16, "PreviousFailed", &S::has_previous_failed, since(10)),
-                      field(17, "RollsBackOnFailure", &S::rolls_back_on_failure, since(10)));
+    return field_list(
+        field(1, "ID", &S::id), field(2, "Meta", &S::meta), field(3, "Spec", &S::spec),
+        field(4, "SpecVersion", &S::spec_version), field(5, "PreviousSpec", &S::previous_spec),
+        field(6, "UpdateStatus", &S::update_status),
+        field(7, "PreviousSpecVersion", &S::previous_spec_version),
+        field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint),
+        field(10, "Rebalancing", &S::is_rebalancing),
+        field(11, "SpecRepeated", &S::is_spec_repeated),
+        field(15, "DeviceBindings", &S::device_bindings),
+        field(16, "PreviousFailed", &S::has_previous_failed, since(10)),
+        field(17, "Unused", &S::unused, since(10)), field(18, "Rollout", &S::rollout, since(11)),
+        field(19, "StoppedBy", &S::stopped_by, since(11)),
+        field(20, "Skipped", &S::is_skipped, since(11)),
+        field(21, "SpecFailed", &S::has_spec_failed, since(11)));
   }
   bool operator==(const Service&) const = default;
 };
@@ -247,6 +262,35 @@ inline bool is_update_in_progress(const Service& service) {
 inline bool is_update_paused(const Service& service) {
   return is_in_state(service, UpdateState::kPaused) ||
          is_in_state(service, UpdateState::kRollbackPaused);
+}
+
+// Returns true if a release judges the service's update, and decides what follows from a failure.
+inline bool is_rolling_out(const Service& service) {
+  return service.rollout && service.rollout->state != RolloutState::kDone;
+}
+
+// Returns true if the service is to run no tasks for now.
+inline bool is_suspended(const Service& service) {
+  return service.stopped_by != StoppedBy::kNobody || service.is_skipped;
+}
+
+inline bool is_one_off(const TaskSpec& spec) {
+  return spec.container.labels.contains(kOneOffLabel);
+}
+
+// Returns the number of slots; 1 stands for those of a global service.
+inline uint64_t slot_count_of(const ServiceMode& mode) {
+  if (mode.replicated) return mode.replicated->replicas.value_or(1);
+  if (!mode.replicated_job) return 1;
+  return mode.replicated_job->total_completions.value_or(
+      mode.replicated_job->max_concurrent.value_or(1));
+}
+
+inline bool same_mode(const ServiceMode& a, const ServiceMode& b) {
+  return a.replicated.has_value() == b.replicated.has_value() &&
+         a.global.has_value() == b.global.has_value() &&
+         a.replicated_job.has_value() == b.replicated_job.has_value() &&
+         a.global_job.has_value() == b.global_job.has_value();
 }
 
 }  // namespace es

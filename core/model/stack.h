@@ -13,6 +13,22 @@ constexpr const char* kStackLabel = "com.docker.stack.namespace";
 // that the specifications of its users still have.
 constexpr const char* kFormerNameLabel = "edgeswarm.stack.former-name";
 
+// A container label of the service that `stack run` creates for one command. The value is the prefix
+// of the anonymous volumes that it shares with the original; empty if it has its own.
+constexpr const char* kOneOffLabel = "edgeswarm.one-off";
+
+// In front of the command of such a container, this makes its init only wait (services/shim/init.h).
+// The client then starts the command with `exec`, so that it gets all output and the exit code.
+constexpr const char* kPauseArgument = "--pause";
+
+// The leader removes such a service if the manager of its client has not renewed it for this long.
+constexpr Duration kOneOffTtl = seconds(45);
+
+// The cluster's label for a series of bundles is this prefix and its name. The other labels of the
+// series continue with a dot; the one with this suffix says why its last bundle has failed.
+constexpr const char* kBundleLabelPrefix = "edgeswarm.bundle.";
+constexpr const char* kBundleFailureSuffix = "failure";
+
 // Returns the value of a label; empty if it is not set.
 inline std::string label_value(const Labels& labels, const char* key) {
   const auto found = labels.find(key);

@@ -1,6 +1,6 @@
 #pragma once
-// StackRelease: the services of a stack as one deploy has asked for them. `stack rollback` returns
-// to one (docs/decisions/0063).
+// StackRelease: the services of a stack as one deploy has asked for them. The leader applies, judges
+// and undoes it, and `stack rollback` returns to it (docs/decisions/0076).
 
 #include <array>
 #include <cstdint>
@@ -16,37 +16,115 @@ namespace es {
 
 constexpr size_t kMaxReleasesPerStack = 5;
 
-// Whether a specification, or all those of a release, has shown that it works.
-enum class DeployOutcome : uint8_t { kIncomplete = 0, kSucceeded = 1, kFailed = 2 };
-constexpr auto enum_names(DeployOutcome) {
-  using enum DeployOutcome;
-  return std::array{EnumName{kIncomplete, "incomplete"}, EnumName{kSucceeded, "succeeded"},
-                    EnumName{kFailed, "failed"}};
+enum class ReleasePhase : uint8_t {
+  kReplaced = 0,     // a newer release or another command has taken over before the verdict
+  kSucceeded = 1,    // all changed services have outlasted their monitor period
+  kFailed = 2,       // all that can go back has gone back
+  kPulling = 3,      // the nodes fetch the images, and no service has changed
+  kUpdating = 4,     // the steps run, and then the other services are updated
+  kRollingBack = 5,  // it has failed, and its services go back
+};
+constexpr auto enum_names(ReleasePhase) {
+  using enum ReleasePhase;
+  return std::array{EnumName{kReplaced, "replaced"}, EnumName{kSucceeded, "succeeded"},
+                    EnumName{kFailed, "failed"},     EnumName{kPulling, "pulling"},
+                    EnumName{kUpdating, "updating"}, EnumName{kRollingBack, "rolling back"}};
 }
+
+constexpr bool is_under_way(ReleasePhase phase) { return phase >= ReleasePhase::kPulling; }
+
+// How far the tasks of a service are with its present specification.
+enum class ServiceState : uint8_t {
+  kStarting,  // also while old tasks stop, and while a step runs
+  kWaiting,   // for a node, a registry, a disk, a device or another service
+  kFailing,   // a task has failed, or is unhealthy
+  kRunning,   // in all slots that have a node
+  kComplete,  // it has done its work, or has none
+};
+constexpr auto enum_names(ServiceState) {
+  using enum ServiceState;
+  return std::array{EnumName{kStarting, "starting"}, EnumName{kWaiting, "waiting"},
+                    EnumName{kFailing, "failing"}, EnumName{kRunning, "running"},
+                    EnumName{kComplete, "complete"}};
+}
+
+// What a release does with one of its services.
+struct ServicePlan {
+  // The client sets these three, because a specification does not tell a default from a choice.
+  bool sets_order = false;
+  bool sets_rollback_order = false;
+  bool sets_failure_action = false;
+  bool is_orphan = false;   // the stack has the service, but its files do not name it
+  bool is_step = false;     // also set at the end, for any service that has run to completion
+  bool is_changed = false;  // the release acts on the service
+  bool is_judged = false;   // the service can fail the release, or make it wait
+
+  static constexpr auto fields() {
+    using P = ServicePlan;
+    return field_list(field(1, "SetsOrder", &P::sets_order),
+                      field(2, "SetsRollbackOrder", &P::sets_rollback_order),
+                      field(3, "SetsFailureAction", &P::sets_failure_action),
+                      field(4, "Orphan", &P::is_orphan), field(5, "Step", &P::is_step),
+                      field(6, "Changed", &P::is_changed), field(7, "Judged", &P::is_judged));
+  }
+  bool operator==(const ServicePlan&) const = default;
+};
+
+// Who has asked for a release. The client chooses all members.
+struct ReleaseOrigin {
+  // A repeated request with this ID has no effect. The releases of one request succeed or go back
+  // together. For a bundle, the ID is its sequence number, a space and its digest.
+  std::string request_id;
+  std::string user = {};
+  std::string commit = {};  // of the project's git repository
+  std::string bundle = {};  // the name of the series; empty unless the release is from a bundle
+
+  static constexpr auto fields() {
+    using O = ReleaseOrigin;
+    return field_list(field(1, "RequestID", &O::request_id), field(2, "User", &O::user),
+                      field(3, "Commit", &O::commit), field(4, "Bundle", &O::bundle));
+  }
+  bool operator==(const ReleaseOrigin&) const = default;
+};
+
+using StackReleaseId = Id<struct StackReleaseTag>;
 
 struct StackRelease {
   static constexpr uint32_t kSince = 10;
 
-  Id<struct StackReleaseTag> id;
+  StackReleaseId id;
   Meta meta;
   std::string stack;
   uint64_t number = 0;                // from 1 in each stack
-  std::vector<ServiceSpec> services;  // in start order, without registry logins
-  // The newest release of a stack stays incomplete here until a service changes again, so that no
-  // write follows a deploy. Use orchestrator::outcome_of().
-  DeployOutcome outcome = DeployOutcome::kIncomplete;
+  std::vector<ServiceSpec> services;  // in start order; with registry logins only while under way
+  ReleasePhase phase = ReleasePhase::kReplaced;
   std::vector<std::string> loaded_images;  // the references that no registry can supply
   uint64_t restored_number = 0;            // of the release that a rollback has returned to
+  std::vector<ServicePlan> plans;          // one for each service; none from feature level 10
+  std::vector<std::string> pruned;         // the services that go when the release has succeeded
+  ReleaseOrigin origin;
+  bool is_first = false;          // no version of the stack has worked yet
+  std::string cause;              // why the release has failed, or was replaced
+  TaskId failed_task;             // the task whose output explains the failure; empty if none
+  std::vector<std::string> kept;  // the services that have not gone back after the failure
 
   static constexpr auto fields() {
     using R = StackRelease;
-    return field_list(field(1, "ID", &R::id), field(2, "Meta", &R::meta),
-                      field(3, "Stack", &R::stack), field(4, "Number", &R::number),
-                      field(5, "Services", &R::services), field(6, "Outcome", &R::outcome),
-                      field(7, "LoadedImages", &R::loaded_images),
-                      field(8, "RestoredNumber", &R::restored_number));
+    return field_list(
+        field(1, "ID", &R::id), field(2, "Meta", &R::meta), field(3, "Stack", &R::stack),
+        field(4, "Number", &R::number), field(5, "Services", &R::services),
+        field(6, "Phase", &R::phase), field(7, "LoadedImages", &R::loaded_images),
+        field(8, "RestoredNumber", &R::restored_number), field(9, "Plans", &R::plans, since(11)),
+        field(10, "Pruned", &R::pruned, since(11)), field(11, "Origin", &R::origin, since(11)),
+        field(12, "First", &R::is_first, since(11)), field(13, "Cause", &R::cause, since(11)),
+        field(14, "FailedTask", &R::failed_task, since(11)),
+        field(15, "Kept", &R::kept, since(11)));
   }
   bool operator==(const StackRelease&) const = default;
 };
+
+// The name in the place of a service's, for the tasks that only fetch the images of a release. No
+// service can have it.
+constexpr const char* kPullTaskName = "_pull";
 
 }  // namespace es

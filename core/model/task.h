@@ -16,6 +16,7 @@
 #include "core/model/network.h"
 #include "core/model/stack.h"
 #include "core/model/task_spec.h"
+#include "core/model/task_wait.h"
 
 namespace es {
 
@@ -76,13 +77,15 @@ struct ContainerStatus {
   HealthState health = HealthState::kHealthy;
   Storage storage = Storage::kUnknown;
   bool has_kept_volumes = false;  // its slot has anonymous volumes on this node
+  bool has_health_check = false;  // from its service or its image
 
   static constexpr auto fields() {
     using C = ContainerStatus;
     return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
                       field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
                       field(5, "Health", &C::health), field(6, "Storage", &C::storage),
-                      field(7, "KeptVolumes", &C::has_kept_volumes, since(10)));
+                      field(7, "KeptVolumes", &C::has_kept_volumes, since(10)),
+                      field(8, "HealthCheck", &C::has_health_check, since(11)));
   }
   bool operator==(const ContainerStatus&) const = default;
 };
@@ -137,6 +140,7 @@ struct TaskStatus {
   // The command that the scheduler recommends for a pending task; empty if it recommends none. Few
   // tasks have one, and an empty Shared is smaller than an empty string.
   Shared<std::string> advice = {};
+  Shared<TaskWait> wait = {};
 
   static constexpr auto fields() {
     using T = TaskStatus;
@@ -144,7 +148,7 @@ struct TaskStatus {
                       field(3, "Message", &T::message), field(4, "Err", &T::err),
                       field(5, "ContainerStatus", &T::container),
                       field(6, "Restarts", &T::restarts), field(7, "Advice", &T::advice),
-                      field(8, "Reason", &T::reason));
+                      field(8, "Reason", &T::reason), field(9, "Wait", &T::wait, since(11)));
   }
   bool operator==(const TaskStatus&) const = default;
 };
@@ -210,10 +214,13 @@ struct Task {
   NodeId home_node;
   // For a task that moves its slot to another node: the task that stops when this one serves
   TaskId replaces;
-  // Only in assignments: why no container may start yet (core/model/dependency.h); empty: it may
-  std::string waits_for = {};
+  // Only in assignments: the dependency for which no container may start yet; empty: it may
+  Shared<TaskWait> waits_for = {};
   // Only in assignments, with `waits_for`: a task with this specification has run before.
   bool has_spec_run = false;
+  // The task was shut down because its service was stopped. It gets a successor when the service
+  // starts again, whatever its restart policy says.
+  bool is_suspended = false;
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -232,7 +239,9 @@ struct Task {
         field(14, "ServiceLabels", &T::service_labels), field(15, "Addresses", &T::addresses),
         field(16, "HostPorts", &T::host_ports), field(17, "Connectivity", &T::connectivity),
         field(18, "HomeNodeID", &T::home_node), field(19, "Replaces", &T::replaces),
-        field(24, "WaitsFor", &T::waits_for), field(25, "SpecHasRun", &T::has_spec_run, since(10)));
+        field(25, "SpecHasRun", &T::has_spec_run, since(10)),
+        field(26, "WaitsFor", &T::waits_for, since(11)),
+        field(27, "Suspended", &T::is_suspended, since(11)));
   }
   bool operator==(const Task&) const = default;
 };

@@ -25,11 +25,14 @@ bool mounts_data(const TaskSpec& spec) {
 }
 
 bool keeps_anonymous_volumes(const Task& task) {
-  return !task.job_iteration && task.spec->container.labels.contains(kStackLabel);
+  const Labels& labels = task.spec->container.labels;
+  return task.job_iteration ? !label_value(labels, kOneOffLabel).empty()
+                            : labels.contains(kStackLabel);
 }
 
 std::string anonymous_volume_prefix(const Task& task) {
   if (!keeps_anonymous_volumes(task)) return task.id.to_string() + "-";
+  if (task.job_iteration) return label_value(task.spec->container.labels, kOneOffLabel);
   return task.service_id.to_string() + "-" + std::to_string(task.slot) + "-";
 }
 

@@ -117,11 +117,12 @@ TEST_CASE("a task whose restart began without a leader does not serve until it r
   bench.open(kSession);
 
   SUBCASE("it has to wait for a dependency") {
-    logged.waits_for = "waiting for service db";
+    logged.waits_for = TaskWait::of({"db"});
     REQUIRE(bench.assign({logged}));
     CHECK(taken<MountImage>(bench.agent).empty());
     bench.prepare(1);
-    CHECK(status.message == std::exchange(logged.waits_for, ""));
+    CHECK(status.message == "waiting for service db to start");
+    CHECK(status.wait == std::exchange(logged.waits_for, {}));
   }
   SUBCASE("its container is starting") {
     bench.prepare(1);

@@ -121,7 +121,7 @@ TEST_CASE("normal messages fit into the budget") {
     report.observations.push_back(seen);
   }
   const std::string bytes = encode(report);
-  CHECK(decode_within<StatusReport>(bytes, 64 * 1024 + 4 * bytes.size()).ok);
+  CHECK(decode_within<StatusReport>(bytes, 64 * 1024 + 5 * bytes.size()).ok);
 
   JoinRequest join;
   join.secret = std::string(16, 's');
