@@ -97,6 +97,26 @@ uint32_t choose_port(const Draft& draft, const Service& service, const Published
   return 0;
 }
 
+// A port that a release drops stays until the release ends. One with another target keeps the old
+// one while only old tasks serve.
+void keep_old_ports(const Draft& draft, const Service& service,
+                    std::vector<PublishedPort>& chosen) {
+  const auto serves = [&](bool is_new) {
+    return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const Ref<Task>& task) {
+      return is_serving(task->status) && task->desired_state <= TaskState::kRunning &&
+             (task->spec == service.spec.task) == is_new;
+    });
+  };
+  const bool keeps_targets = is_rolling_out(service) && serves(false) && !serves(true);
+  for (const PublishedPort& old : service.endpoint.ports) {
+    if (old.mode != PublishMode::kIngress) continue;
+    if (const auto same = std::ranges::find(chosen, key_of(old), key_of); same == chosen.end())
+      chosen.push_back(old);
+    else if (keeps_targets)
+      *same = old;
+  }
+}
+
 size_t count_ingress_ports(const EndpointSpec& spec) {
   return static_cast<size_t>(
       std::ranges::count(spec.ports, PublishMode::kIngress, &PublishedPort::mode));
@@ -149,13 +169,13 @@ Status check_ports(const Draft& draft, ServiceId id, const EndpointSpec& spec) {
 
 std::vector<PublishedPort> choose_ports(const Draft& draft, const Service& service) {
   std::vector<PublishedPort> chosen;
-  if (!service.spec.endpoint) return chosen;
+
   const auto is_free = [&](const PortKey& key) {
     return std::ranges::find(chosen, key, key_of) == chosen.end() &&
            !ingress_owner_of(draft, key, service.id);
   };
   // Those that the user has chosen first, because the others can use any.
-  std::vector<PublishedPort> wanted = service.spec.endpoint->ports;
+  std::vector<PublishedPort> wanted = service.spec.endpoint.value_or(EndpointSpec()).ports;
   std::stable_partition(wanted.begin(), wanted.end(),
                         [](const PublishedPort& port) { return port.published != 0; });
   for (PublishedPort& port : wanted) {
@@ -166,6 +186,7 @@ std::vector<PublishedPort> choose_ports(const Draft& draft, const Service& servi
     if (port.published == 0) port.published = choose_port(draft, service, port, is_free);
     if (port.published != 0 && is_free(key_of(port))) chosen.push_back(port);
   }
+  if (service.rollout) keep_old_ports(draft, service, chosen);
   return chosen;
 }
 

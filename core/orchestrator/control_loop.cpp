@@ -8,10 +8,13 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
+#include "core/orchestrator/one_off.h"
 #include "core/orchestrator/orphans.h"
 #include "core/orchestrator/reaper.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/reconnect.h"
+#include "core/orchestrator/releases/image_pulls.h"
+#include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/scheduled_job.h"
@@ -28,6 +31,8 @@ struct ControlLoop::Impl {
   UpdateSupervisor updates;
   OrphanTracker orphans;
   VolumeSupervisor volumes;
+  ReleaseSupervisor releases;
+  OneOffSupervisor one_offs;
 
   WorkQueue<ServiceId> services;
   WorkQueue<NodeId> nodes;
@@ -71,10 +76,15 @@ struct ControlLoop::Impl {
     if (task.before && task.after && task.before->may_resume() && !task.after->may_resume())
       nodes.add(task.after->node_id);
   }
+  void track(const state::Altered<StackRelease>& release) {
+    releases.mark_dirty();
+    services.add(pull_owner(release.object()));
+  }
   template <class T>
   void track(const state::Altered<T>&) {}
 
   void add_everything(const state::Draft& draft) {
+    releases.mark_dirty();
     for (const state::Ref<VolumeCopy>& copy : draft.all<VolumeCopy>()) volumes.track(*copy);
     for (const state::Ref<Node>& node : draft.nodes()) nodes.add(node->id);
     for (const state::Ref<Service>& service : draft.services()) services.add(service->id);
@@ -98,9 +108,12 @@ struct ControlLoop::Impl {
 
   void reconcile_service(Round& round, ServiceId id) {
     round.wake = kNever;
+    one_offs.supervise(round, id);
     const state::Ref<Service> service = round.draft.service(id);
-    if (service) {
-      reconcile_disconnected(round, *service);
+    const bool is_active = service && !is_suspended(*service);
+    if (service) reconcile_disconnected(round, *service);
+    if (service && !is_active) suspend_tasks(round, id);
+    if (is_active) {
       bind_volumes_in_use(round.draft, *service);
       enforce_on_service(round, restarts, id);
       reconcile_devices(round, restarts, id);
@@ -110,7 +123,7 @@ struct ControlLoop::Impl {
       device_users.insert(id);
     else
       device_users.erase(id);
-    if (const auto schedule = service ? schedule_of(service->spec) : std::nullopt) {
+    if (const auto schedule = is_active ? schedule_of(service->spec) : std::nullopt) {
       scheduled_jobs.insert(id);
       if (start_due_run(round, id, *schedule)) reconcile_mode(round, *service);
     } else {
@@ -124,6 +137,17 @@ struct ControlLoop::Impl {
     restarts.prune(round, id);
     updates.prune(round, id);
     services.set_deadline(id, round.wake);
+  }
+
+  // The tasks stay in the history of their slots, which says where their data is.
+  static void suspend_tasks(Round& round, ServiceId id) {
+    for (const state::Ref<Task>& task : round.draft.tasks_of_service(id)) {
+      if (!may_still_complete(*task)) continue;
+      Task suspended = *task;
+      suspended.desired_state = TaskState::kShutdown;
+      suspended.is_suspended = !is_terminal(task->status.state);
+      round.draft.put(std::move(suspended));
+    }
   }
 
   void reconcile_mode(Round& round, const Service& service) {
@@ -184,6 +208,8 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   const std::set<NodeId> nodes = impl.nodes.take(now);
   for (const NodeId id : nodes) impl.reconcile_node(round, id);
   if (!nodes.empty()) impl.volumes.mark_dirty();
+  if (impl.releases.run(round))
+    draft.each_change([&](const auto& altered) { impl.track(altered); });
   // Before the services: the tasks of a drained node stay while their volumes are copied.
   for (const NodeId id : impl.volumes.run(round)) {
     for (const state::Ref<Task>& task : draft.tasks_of_node(id))
@@ -196,8 +222,8 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
   }
   for (const ServiceId id : impl.services.take(now)) impl.reconcile_service(round, id);
   impl.restart_decisions = std::move(round.restart_decisions);
-  return std::min(
-      {impl.nodes.next_deadline(), impl.services.next_deadline(), impl.volumes.next_deadline()});
+  return std::min({impl.nodes.next_deadline(), impl.services.next_deadline(),
+                   impl.volumes.next_deadline(), impl.releases.next_deadline()});
 }
 
 }  // namespace es::orchestrator

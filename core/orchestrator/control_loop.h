@@ -12,6 +12,7 @@
 //     a node, or its liveness            the node, and the services that have tasks there, are
 //                                        global, or are being updated
 //     the cluster's settings             everything
+//     anything                           the releases that are under way
 //
 // The caller must wait until the writes are applied before the next run, and then pass the draft to
 // the scheduler.

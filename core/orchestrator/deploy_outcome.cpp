@@ -1,6 +1,6 @@
 #include "core/orchestrator/deploy_outcome.h"
 
-#include "core/model/job_schedule.h"
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/updater.h"
 
@@ -17,9 +17,7 @@ bool has_passed(WallTime from, WallTime to, Duration period) {
 // for it, unless the updater has doubts about the specification.
 bool has_outlasted(const Task& task, Duration monitor, bool is_doubted, WallTime wall) {
   const TaskStatus& status = task.status;
-  if (status.state == TaskState::kComplete &&
-      (task.job_iteration || task.spec->restart.condition != RestartCondition::kAny))
-    return true;
+  if (has_done_its_work(task)) return true;
   if (task.job_iteration) return false;
   if (is_doubted) return is_serving(status) && has_passed(task.meta.updated_at, wall, monitor);
   if (task.attempt > status.restarts.failure_streak)
@@ -39,15 +37,16 @@ bool is_rolled_back(const Service& service) {
 
 DeployOutcome outcome_of(const state::Draft& draft, const Service& service, WallTime wall) {
   const UpdateConfig update = service.spec.update.value_or(UpdateConfig());
-  if (is_rolled_back(service) || schedule_of(service.spec) ||
-      (is_in_state(service, UpdateState::kCompleted) &&
-       update.failure_action != FailureAction::kContinue))
+  if (!service.has_spec_failed &&
+      (is_rolled_back(service) || service.job_status || service.is_skipped ||
+       (is_in_state(service, UpdateState::kCompleted) &&
+        update.failure_action != FailureAction::kContinue)))
     return DeployOutcome::kSucceeded;
   // A rollback to this specification would judge it by its own period.
   const Duration monitor = std::min(
       update.monitor.value_or(kDefaultMonitorPeriod),
       service.spec.rollback.value_or(UpdateConfig()).monitor.value_or(Duration{INT64_MAX}));
-  const bool is_paused = is_in_state(service, UpdateState::kPaused);
+  const bool is_paused = is_in_state(service, UpdateState::kPaused) || service.has_spec_failed;
   const bool is_doubted = is_paused || is_in_state(service, UpdateState::kUpdating);
   DeployOutcome outcome = is_paused    ? DeployOutcome::kFailed
                           : is_doubted ? DeployOutcome::kIncomplete
@@ -63,23 +62,6 @@ DeployOutcome outcome_of(const state::Draft& draft, const Service& service, Wall
       outcome = DeployOutcome::kIncomplete;
   }
   return outcome;
-}
-
-DeployOutcome outcome_of(const state::Draft& draft, const StackRelease& release, WallTime wall) {
-  if (release.outcome != DeployOutcome::kIncomplete) return release.outcome;
-  DeployOutcome all = DeployOutcome::kSucceeded;
-  for (ServiceSpec wanted : release.services) {
-    const state::Ref<Service> service = draft.service_by_name(wanted.name);
-    if (service) wanted.task.own().container.login = service->spec.task->container.login;
-    DeployOutcome one = DeployOutcome::kIncomplete;
-    if (service && service->spec == wanted)
-      one = outcome_of(draft, *service, wall);
-    else if (service && is_rolled_back(*service))
-      one = DeployOutcome::kFailed;
-    if (one == DeployOutcome::kFailed) return one;
-    if (one == DeployOutcome::kIncomplete) all = one;
-  }
-  return all;
 }
 
 }  // namespace es::orchestrator

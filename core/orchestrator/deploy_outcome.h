@@ -7,11 +7,10 @@
 
 namespace es::orchestrator {
 
+enum class DeployOutcome : uint8_t { kIncomplete, kSucceeded, kFailed };
+
 // The present specification has succeeded once one of its tasks has outlasted the monitor period,
 // or has completed its work. `wall`: the leader's clock, or that of another manager.
 DeployOutcome outcome_of(const state::Draft& draft, const Service& service, WallTime wall);
-
-// Pre: `release` is the newest of its stack.
-DeployOutcome outcome_of(const state::Draft& draft, const StackRelease& release, WallTime wall);
 
 }  // namespace es::orchestrator

@@ -63,8 +63,10 @@ void trim_history(Round& round, const Slot& slot, uint64_t limit, bool keeps_las
 
 void reap(Round& round, ServiceId id, bool above_high_water) {
   const Ref<Service> service = round.draft.service(id);
+  const Ref<StackRelease> release = round.draft.find<StackRelease>({id.bits});  // see image_pulls.h
+  const bool has_owner = service || (release && release->phase == ReleasePhase::kPulling);
   for (const Ref<Task>& task : round.draft.tasks_of_service(id))
-    finalize_task(round, *task, !service);
+    finalize_task(round, *task, !has_owner);
   const Ref<Cluster> cluster = round.draft.cluster();
   if (!cluster || !service) return;
   const std::optional<uint64_t> limit = history_limit(*cluster, *service, above_high_water);

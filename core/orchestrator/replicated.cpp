@@ -109,6 +109,17 @@ void remove_all(Round& round, const Slot& slot) {
   for (const Ref<Task>& task : slot.tasks) round.set_desired(*task, TaskState::kRemove);
 }
 
+// New slots wait for this in a release, or a bad version could take the room of the good one.
+bool awaits_first_handover(const Round& round, const Service& service,
+                           const std::vector<Slot>& slots) {
+  return is_rolling_out(service) && service.rollout->starts_first && !slots.empty() &&
+         std::ranges::all_of(slots, [&](const Slot& slot) {
+           const Task& oldest = *slot.tasks.front();
+           return is_serving(oldest.status) &&
+                  is_dirty(service, oldest, round.draft.node(oldest.node_id).get());
+         });
+}
+
 // Returns the numbers that are in use afterwards.
 std::set<uint64_t> fill_free_slots(Round& round, const Service& service,
                                    const std::vector<Slot>& taken, uint64_t wanted) {
@@ -151,6 +162,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
     occupied.resize(wanted);
   }
   updates.advance(round, *service, without_moves(round, occupied));
+  if (occupied.size() < wanted && awaits_first_handover(round, *service, occupied)) return;
   const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, wanted);
   // The history of a slot is removed with the slot.
   for (const Slot& slot : free) {

@@ -6,6 +6,7 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
+#include "core/orchestrator/releases/handover.h"
 #include "core/state/prefetch.h"
 
 namespace es::orchestrator {
@@ -104,6 +105,7 @@ bool ended_by_itself(const Task& task) {
 }  // namespace
 
 void finish_prefetches(Round& round, const Service& service) {
+  if (is_rolling_out(service)) return finish_handovers(round, service);
   for (const state::Prefetch& one : state::prefetches_of(round.draft, service)) {
     const Task& successor = *one.successor;
     const bool has_ended = is_terminal(successor.status.state);
@@ -148,7 +150,12 @@ void RestartSupervisor::record(const Service& service, const Task& successor, In
 bool RestartSupervisor::should_restart(const Round& round, const Service& service,
                                        const Task& task) {
   const RestartPolicy& policy = task.spec->restart;
-  if (is_restart_requested(round, task)) return true;
+  if (is_restart_requested(round, task) || task.is_suspended) return true;
+  // A release needs a verdict, and the loss of a node or a registry is none.
+  const TaskState state = task.status.state;
+  if (is_rolling_out(service) && (has_failed_in_outage(task.status) || !is_terminal(state) ||
+                                  state == TaskState::kShutdown || state == TaskState::kOrphaned))
+    return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;
   const Duration window = window_of(policy);
@@ -190,7 +197,9 @@ void RestartSupervisor::restart(Round& round, const Service& service, const Task
       round.liveness.of(task.node_id) == NodeState::kDown)
     successor.home_node = task.node_id;
   // The delay slows down repeated failures. A task whose node was drained or died did not fail.
-  if (!is_requested && !is_on_invalid_node(round, task)) {
+  // In a release, the failure of one version does not delay another.
+  if (!is_requested && !is_on_invalid_node(round, task) &&
+      (task.spec == successor.spec || !is_rolling_out(service))) {
     uint64_t& streak = successor.status.restarts.failure_streak;
     streak = next_failure_streak(task.status);
     if (!(task.spec == successor.spec)) streak = std::min<uint64_t>(streak, 1);

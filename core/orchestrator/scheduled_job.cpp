@@ -111,6 +111,9 @@ Status start_run_now(state::Draft& draft, ServiceId id, WallTime wall) {
                                           " is not a job; to replace its tasks, use `service "
                                           "update --force`"};
   }
+  if (before->stopped_by != StoppedBy::kNobody)
+    return Error{Errc::kPrecondition,
+                 "job " + name + " is stopped; run `stack start`, or wait for the stack's release"};
   const state::Ref<Service> stored = draft.base().service(id);
   const bool is_running =
       has_run_in_progress(draft, id) ||
@@ -121,6 +124,7 @@ Status start_run_now(state::Draft& draft, ServiceId id, WallTime wall) {
                  "job " + name + " is still running; see `service ps " + name + "`, and try again"};
   }
   Service after = *before;
+  after.is_skipped = false;
   begin_iteration(*after.job_status, wall);
   draft.put(std::move(after));
   return {};

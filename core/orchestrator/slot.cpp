@@ -61,10 +61,10 @@ NodeId inherited_home(const Task& task) {
 }
 
 bool may_roll_back(const Service& service) {
-  return is_in_state(service, UpdateState::kUpdating) && service.previous_spec &&
-         !service.has_previous_failed &&
-         (service.rolls_back_on_failure ||
-          (service.spec.update && service.spec.update->failure_action == FailureAction::kRollback));
+  if (!service.previous_spec || service.has_previous_failed) return false;
+  if (service.rollout) return service.rollout->undo == UndoAction::kRollBack;
+  return is_in_state(service, UpdateState::kUpdating) && service.spec.update &&
+         service.spec.update->failure_action == FailureAction::kRollback;
 }
 
 }  // namespace es::orchestrator

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "core/model/restart_policy.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
@@ -14,6 +15,9 @@ namespace es::orchestrator {
 namespace {
 
 using state::Ref;
+
+// In a release, an old task stays if its successor was rejected. The slot is tried again after this.
+constexpr Duration kRejectedRetryDelay = minutes(1);
 
 bool is_dirty_now(const Round& round, const Service& service, const Task& task) {
   return is_dirty(service, task, round.draft.node(task.node_id).get());
@@ -63,7 +67,7 @@ void stop_predecessors(Round& round, const Service& service, const Slot& slot,
                        const Task& updated) {
   bool may_keep = !state::starts_first(service);
   for (const Ref<Task>& task : slot.tasks) {
-    if (may_keep && is_serving(task->status) && state::is_prefetch(*task, updated))
+    if (may_keep && is_serving(task->status) && state::is_prefetch(service, *task, updated))
       may_keep = false;
     else if (task->id != updated.id)
       round.set_desired(*task, TaskState::kShutdown);
@@ -139,7 +143,7 @@ void UpdateSupervisor::refresh_monitored(const Round& round, const Service& serv
 void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
   const auto it = progress_.find(service.id);
   if (it == progress_.end() || it->second.spec_version != service.spec_version ||
-      is_update_paused(service))
+      is_update_paused(service) || it->second.is_of_release || is_rolling_out(service))
     return;
   const UpdateConfig& config = config_of(service);
   if (config.failure_action == FailureAction::kContinue) return;
@@ -171,8 +175,7 @@ void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
 
 void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_task) {
   const bool rolling_back = is_in_state(service, UpdateState::kRollbackStarted);
-  const bool roll_back = service.rolls_back_on_failure ||
-                         config_of(service).failure_action == FailureAction::kRollback;
+  const bool roll_back = config_of(service).failure_action == FailureAction::kRollback;
   const std::string because =
       " due to failure or early termination of task " + failed_task.to_string();
   Service changed = service;
@@ -185,7 +188,7 @@ void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_
     changed.spec_version = service.previous_spec_version;
     changed.previous_spec.reset();
     changed.previous_spec_version = {};
-    changed.is_spec_repeated = changed.rolls_back_on_failure = false;
+    changed.is_spec_repeated = changed.has_spec_failed = false;
     progress_.erase(service.id);
   } else {
     // A rollback is never rolled back, and without a previous spec there is nothing to go back to.
@@ -201,6 +204,7 @@ UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, cons
                                                         const std::vector<Slot>& slots) {
   Progress progress;
   progress.spec_version = service.spec_version;
+  progress.is_of_release = is_rolling_out(service);
   std::vector<SlotKey> to_wait_for;  // last, because tasks that are out of date may do harm
   for (const Slot& slot : slots) {
     const Task& last = *slot.tasks.back();
@@ -254,7 +258,8 @@ void UpdateSupervisor::advance(Round& round, const Service& service,
   const bool paused = is_update_paused(service);
   // Failures are then counted from 0 again
   const bool resumed = it != progress_.end() && it->second.is_paused && !paused;
-  if (it != progress_.end() && (it->second.spec_version != service.spec_version || resumed)) {
+  if (it != progress_.end() && (it->second.spec_version != service.spec_version || resumed ||
+                                it->second.is_of_release != is_rolling_out(service))) {
     progress_.erase(it);
     it = progress_.end();
   }
@@ -276,6 +281,12 @@ void UpdateSupervisor::advance(Round& round, const Service& service,
   if (paused || !progress.queue.empty() || !progress.idle.empty() || !progress.active.empty())
     return;
 
+  if (progress.is_of_release) {  // the next scan finds the slots whose successor has ended
+    progress_.erase(it);
+    const auto is_old = [&](const Slot& slot) { return is_slot_dirty(round, service, slot); };
+    if (std::ranges::any_of(slots, is_old)) round.wake_at(round.now + seconds(1));
+    return;
+  }
   // Monitor once more after the last slot.
   if (!progress.monitor_until) {
     progress.monitor_until =
@@ -328,13 +339,20 @@ void UpdateSupervisor::run_workers(Round& round, const Service& service, Progres
 bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot* slot,
                                Worker& worker, bool spec_works) const {
   if (!worker.delay_until) {
-    if (!finish_slot(round, service, slot, worker)) {
+    if (!finish_slot(round, service, slot, worker, spec_works)) {
       const bool is_old_node_lost =
           !worker.old_node.empty() && is_node_lost(round, worker.old_node);
       return is_unschedulable(round, worker.updated) &&
              (is_old_node_lost || (worker.old_node.empty() && spec_works));
     }
-    worker.delay_until = round.now + config_of(service).delay;
+    Duration delay = config_of(service).delay;
+    if (const Ref<Task> task = round.draft.task(worker.updated); task && is_rolling_out(service)) {
+      if (task->status.state == TaskState::kRejected)
+        delay = kRejectedRetryDelay;
+      else if (was_stopped(service, *task) && !has_done_its_work(*task))
+        delay = kDefaultRestartDelay;
+    }
+    worker.delay_until = round.now + delay;
   }
   if (round.now >= *worker.delay_until) return true;
   round.wake_at(*worker.delay_until);
@@ -343,7 +361,8 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                                   const Slot& slot) {
-  const bool start_first = config_of(service).order == UpdateOrder::kStartFirst &&
+  const bool start_first = state::starts_first(service) &&
+                           (!is_rolling_out(service) || has_running_task(slot)) &&
                            !awaits_stateful_original(round, service, slot.key) &&
                            !holds_needed_device(round.draft, service, slot);
   Worker& worker = progress.active[slot.key];
@@ -383,10 +402,22 @@ void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress
 // Returns true if the slot needs no more waiting: its new task runs, or never will. With
 // start-first, the old tasks are stopped now.
 bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const Slot* slot,
-                                   const Worker& worker) const {
+                                   Worker& worker, bool spec_works) const {
   const Ref<Task> updated = round.draft.task(worker.updated);
   if (!slot || !updated || updated->desired_state > working_state(service)) return true;
   if (may_serve_later(*updated)) return false;
+  // The first new task of a release is a canary: if it crashes soon, the old one still serves.
+  if (service.rollout && service.rollout->state == RolloutState::kStarted && !spec_works &&
+      slot->tasks.size() > 1 && state::starts_first(service)) {
+    worker.serving_since = earlier(worker.serving_since, round.now);
+    const Instant due =
+        worker.serving_since +
+        std::min(config_of(service).monitor.value_or(kDefaultMonitorPeriod), kDefaultMonitorPeriod);
+    if (round.now < due) {
+      round.wake_at(due);
+      return false;
+    }
+  }
   if (updated->status.state == TaskState::kRunning) shut_down_others(round, *slot, updated->id);
   return true;
 }

@@ -49,6 +49,7 @@ class UpdateSupervisor {
     TaskId updated;                      // the new task; the worker waits until it runs
     std::optional<Instant> delay_until;  // set when the slot is done
     NodeId old_node;                     // of the running task that it replaces; empty: none
+    Instant serving_since = kNever;      // of the new task, while the old one stays beside it
   };
   // A new task that has not failed yet, but may still do so.
   struct Monitored {
@@ -67,6 +68,7 @@ class UpdateSupervisor {
     std::map<SlotKey, Monitored> monitored;
     uint64_t failure_count = 0;
     bool is_paused = false;
+    bool is_of_release = false;  // which monitors the new tasks itself
     std::optional<Instant> monitor_until;
   };
 
@@ -80,8 +82,8 @@ class UpdateSupervisor {
   void begin_slot(Round& round, const Service& service, Progress& progress, const Slot& slot);
   bool is_done(Round& round, const Service& service, const Slot* slot, Worker& worker,
                bool spec_works) const;
-  bool finish_slot(Round& round, const Service& service, const Slot* slot,
-                   const Worker& worker) const;
+  bool finish_slot(Round& round, const Service& service, const Slot* slot, Worker& worker,
+                   bool spec_works) const;
   void fail(Round& round, const Service& service, TaskId failed_task);
   void complete(Round& round, const Service& service);
 

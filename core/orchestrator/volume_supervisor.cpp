@@ -147,7 +147,7 @@ bool VolumeSupervisor::may_stop_tasks(Round& round, const VolumeCopies& copies) 
   for (const Ref<VolumeCopy>& copy : copies) {
     for (const Ref<Task>& task : state::tasks_using(round.draft, *copy)) {
       const Ref<Service> service = round.draft.service(task->service_id);
-      if (!service) continue;
+      if (!service || is_one_off(*task->spec)) continue;
       if (!service->spec.mode.replicated) return false;
       if (round.now >= deadline || !lacks_image(round, *target, service->id)) continue;
       round.wake_at(deadline);

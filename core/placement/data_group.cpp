@@ -129,4 +129,8 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
          why_ineligible(first_failure(request, home).value_or(Filter::kVolumes), request, home);
 }
 
+bool shares_data(const TaskSpec& first, const TaskSpec& second) {
+  return overlap(data_of(first), data_of(second));
+}
+
 }  // namespace es::placement

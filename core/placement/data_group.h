@@ -16,4 +16,7 @@ namespace es::placement {
 std::string keep_with_group(const state::Draft& draft, const Task& task,
                             const Candidates& candidates, std::vector<size_t>& passing);
 
+// Returns true if one of the two may write to a volume or a host path that the other mounts.
+bool shares_data(const TaskSpec& first, const TaskSpec& second);
+
 }  // namespace es::placement

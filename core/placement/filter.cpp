@@ -162,6 +162,13 @@ bool may_stay(const Request& request, const Candidate& candidate,
          !first_failure_outside(only_for_new_tasks | mask_of(skipped), request, candidate);
 }
 
+bool fits_in_place_of(const state::Draft& draft, const Task& task, const Task& old) {
+  const state::Ref<Node> node = draft.node(old.node_id);
+  return node && state::holds_reservation(old) &&
+         !first_failure(request_for(draft, task), candidate_without(draft, node, old),
+                        {Filter::kFreeDevices, Filter::kDataPath});
+}
+
 bool suits_platform(const Placement& placement, const Node& node) {
   const Platform& own = node.description.platform;
   const auto runs_named = [&](const Platform& named) {

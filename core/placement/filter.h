@@ -63,6 +63,9 @@ std::optional<Filter> first_failure(const Request& request, const Candidate& can
 bool may_stay(const Request& request, const Candidate& candidate,
               std::initializer_list<Filter> skipped = {});
 
+// Returns true if `task` could run on the node of `old` as soon as that has ended.
+bool fits_in_place_of(const state::Draft& draft, const Task& task, const Task& old);
+
 // Filter::kPlatform, for callers that have no task.
 bool suits_platform(const Placement& placement, const Node& node);
 

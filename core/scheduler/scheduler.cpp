@@ -34,17 +34,8 @@ using state::TaskGroup;
 
 // A node reports on a new device name within a round trip and a scan.
 constexpr Duration kDeviceReportTimeout = seconds(3);
-// A deploy creates its next service within this time, even if it must ask a registry.
-constexpr Duration kPeerServiceTimeout = seconds(20);
-
 // Each placement of such a slot looks at all tasks of its service, so their number has a bound.
 constexpr uint64_t kMaxKeptSlots = 32;
-
-// What new tasks wait for, because it has not timed out.
-struct Waits {
-  bool for_reports = false;
-  bool for_peers = false;
-};
 
 // The node on which the task holds a reservation, whether the spread counts the task there, and
 // whether it keeps new tasks away.
@@ -134,13 +125,13 @@ class PendingQueue {
 class Round {
  public:
   Round(Draft& draft, const state::Liveness& liveness, const FailureTracker& failures, Instant now,
-        WallTime wall, Waits waits)
+        WallTime wall, bool awaits_reports)
       : draft_(draft),
         liveness_(liveness),
         failures_(failures),
         now_(now),
         wall_(wall),
-        waits_(waits),
+        awaits_reports_(awaits_reports),
         candidates_(draft, liveness) {}
 
   bool finds_node(const Task& task) const { return !filter_nodes(task).passing.empty(); }
@@ -241,7 +232,9 @@ class Round {
                               (!home.is_available() || state::holds_reservation(*last));
     if (std::ranges::count(found.passing, *index) > 0) {
       found.passing = {*index};
-    } else if (is_undecided && last->desired_state > TaskState::kComplete &&
+    } else if (is_undecided &&
+               (last->desired_state > TaskState::kComplete ||
+                request.task.desired_state == TaskState::kReady) &&
                !first_failure(request, home, {kAvailable, kResources, kHostPorts, kMaxReplicas})) {
       found.passing.clear();
       found.pending_reason.text =
@@ -249,15 +242,9 @@ class Round {
     }
   }
 
-  // Returns true if a node has yet to say whether it has the task's bind sources, or if a service
-  // that shares the task's data is about to be created.
+  // Returns true if a node has yet to say whether it has the task's bind sources.
   bool awaits_data(const Task& task) const {
-    if (candidates_.all().size() < 2) return false;
-    if (const Ref<Service> service = waits_.for_peers ? draft_.service(task.service_id) : nullptr) {
-      const std::string peer = label_value(service->spec.labels, kPlaceAfterLabel);
-      if (!peer.empty() && !draft_.service_by_name(peer)) return true;
-    }
-    if (!waits_.for_reports) return false;
+    if (candidates_.all().size() < 2 || !awaits_reports_) return false;
     return std::ranges::any_of(bind_sources(*task.spec), [&](const BindSource& source) {
       return std::ranges::any_of(candidates_.all(), [&](const Candidate& one) {
         return one.is_available() && one.node->feature_level >= kHostPathsFeatureLevel &&
@@ -412,7 +399,7 @@ class Round {
       return found;
     }
     const bool is_tied = !request.volumes.copies.empty();
-    if (waits_.for_reports && request.devices.awaits_report(candidates_.all())) return found;
+    if (awaits_reports_ && request.devices.awaits_report(candidates_.all())) return found;
     if (!is_tied && awaits_data(task)) return found;
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
     if (found.passing.empty()) stay_without_data_path(request, found);
@@ -447,7 +434,7 @@ class Round {
   const FailureTracker& failures_;
   Instant now_;
   WallTime wall_;
-  Waits waits_;
+  bool awaits_reports_;  // on new devices and bind sources, because that has not timed out
   placement::Candidates candidates_;
 };
 
@@ -467,9 +454,6 @@ void Scheduler::track(const state::Altered<Service>& service) {
   if ((names_devices(spec) || has_bind_sources(spec)) &&
       !(service.before && service.before->spec.task == service.after->spec.task))
     has_new_names_ = true;
-  if (service.before) return;
-  has_new_peers_ = has_new_peers_ || service.after->spec.labels.contains(kPlaceAfterLabel);
-  needs_resync_ = needs_resync_ || peers_due_ != kNever;
 }
 
 void Scheduler::track(const state::Altered<Task>& task) {
@@ -490,10 +474,8 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   if (std::exchange(seen_liveness_changes_, liveness.changes()) != liveness.changes())
     needs_resync_ = true;
   if (std::exchange(has_new_names_, false)) reports_due_ = now + kDeviceReportTimeout;
-  if (std::exchange(has_new_peers_, false)) peers_due_ = now + kPeerServiceTimeout;
-  for (Instant* due : {&reports_due_, &peers_due_}) {
-    if (now < *due) continue;
-    *due = kNever;
+  if (now >= reports_due_) {
+    reports_due_ = kNever;
     needs_resync_ = true;
   }
   for (const TaskGroup& group : std::exchange(shrunk_groups_, {})) {
@@ -504,8 +486,7 @@ void Scheduler::run(Draft& draft, const state::Liveness& liveness, Instant now, 
   const std::set<TaskGroup> groups =
       std::exchange(needs_resync_, false) ? queue.groups() : queue.drafted_groups();
   if (groups.empty()) return;
-  Round round(draft, liveness, failures_, now, wall,
-              {reports_due_ != kNever, peers_due_ != kNever});
+  Round round(draft, liveness, failures_, now, wall, reports_due_ != kNever);
   ServiceId discounted;  // the groups are sorted by service
   for (const TaskGroup& group : groups) {
     if (std::exchange(discounted, group.service) != group.service)

@@ -37,7 +37,7 @@ class Scheduler {
   void run(state::Draft& draft, const state::Liveness& liveness, Instant now, WallTime wall,
            const state::Successors& successors = {});
   // When run() must be called even if nothing changes.
-  Instant next_deadline() const { return earlier(reports_due_, peers_due_); }
+  Instant next_deadline() const { return reports_due_; }
 
  private:
   template <class T>
@@ -56,9 +56,6 @@ class Scheduler {
   // them, but not beyond this time. Otherwise, the quickest node would get them all, and keep them.
   Instant reports_due_ = kNever;
   bool has_new_names_ = false;  // since the last run
-  // A task waits for the service that its kPlaceAfterLabel names, but not beyond this time.
-  Instant peers_due_ = kNever;
-  bool has_new_peers_ = false;  // since the last run
   uint64_t seen_liveness_changes_ = 0;
 };
 

@@ -9,18 +9,20 @@ namespace {
 
 // A restart is no prefetch: without a leader, its node would start it beside the old task.
 bool may_prefetch(const Task& task) {
-  return task.desired_state == TaskState::kReady && task.attempt == 0 && task.start_delay.ns == 0 &&
-         task.spec->container.image.find('@') != std::string::npos;
+  return task.desired_state == TaskState::kReady && task.attempt == 0 && task.start_delay.ns == 0;
 }
 
 }  // namespace
 
-bool is_prefetch(const Task& old, const Task& successor) {
-  return old.desired_state == TaskState::kRunning && may_prefetch(successor) &&
-         old.spec->container.image != successor.spec->container.image;
+bool is_prefetch(const Service& service, const Task& old, const Task& successor) {
+  if (old.desired_state != TaskState::kRunning || !may_prefetch(successor)) return false;
+  if (is_rolling_out(service)) return old.spec_version != successor.spec_version;
+  const std::string& image = successor.spec->container.image;
+  return image.find('@') != image.npos && image != old.spec->container.image;
 }
 
 bool starts_first(const Service& service) {
+  if (is_rolling_out(service)) return service.rollout->starts_first;
   const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
                                                                            : service.spec.update;
   return config && config->order == UpdateOrder::kStartFirst;
@@ -40,7 +42,7 @@ std::vector<Prefetch> prefetches_of(const Draft& draft, const Service& service) 
   std::vector<Prefetch> found;
   for (const Ref<Task>& old : tasks) {
     const auto successor = successors.find(slot_key(*old));
-    if (successor != successors.end() && is_prefetch(*old, *successor->second))
+    if (successor != successors.end() && is_prefetch(service, *old, *successor->second))
       found.push_back({old, successor->second});
   }
   return found;

@@ -262,6 +262,17 @@ struct DraftDescriber {
     }
   }
 
+  void describe(const state::Altered<StackRelease>& altered) {
+    if (!altered.after || (altered.before && altered.before->phase == altered.after->phase)) return;
+    const StackRelease& release = *altered.after;
+    const LogFields fields{{"stack", release.stack},
+                           {"release", release.number},
+                           {"phase", to_string(release.phase)},
+                           {"reason", release.cause}};
+    add({LogLevel::kInfo, "orchestrator", "release changed its phase", fields},
+        {object_id(release.id)});
+  }
+
   template <class T>
   void describe(const state::Altered<T>&) {}
 };

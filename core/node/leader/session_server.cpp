@@ -5,6 +5,7 @@
 
 #include "core/base/hash.h"
 #include "core/model/floating_address.h"
+#include "core/model/limits.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
@@ -76,6 +77,7 @@ bool SessionServer::report(Step& step, NodeId from, const wire::StatusReport& re
     // The order among the ends means nothing.
     received.is_exempt = received.is_exempt ||
                          (status.state > task->status.state && !is_terminal(task->status.state));
+    if (status.wait->service.size() > kMaxWordBytes) status.wait = {};
     for (std::string* text : {&status.message, &status.err, &status.container.container_id}) {
       if (text->size() > kMaxObservedTextBytes) text->resize(kMaxObservedTextBytes);
     }

@@ -32,14 +32,11 @@ struct UpdateService {
   Version version;  // that the update is based on
   ServiceSpec spec;
   bool rollback = false;  // go back to the previous spec; `spec` is ignored
-  // Sets Service::rolls_back_on_failure, unless the service has data or an update configuration.
-  bool rolls_back_if_stateless = false;
 
   static constexpr auto fields() {
     using U = UpdateService;
     return field_list(field(1, "ID", &U::id), field(2, "Version", &U::version),
-                      field(3, "Spec", &U::spec), field(4, "Rollback", &U::rollback),
-                      field(5, "RollsBackIfStateless", &U::rolls_back_if_stateless));
+                      field(3, "Spec", &U::spec), field(4, "Rollback", &U::rollback));
   }
   bool operator==(const UpdateService&) const = default;
 };
@@ -255,21 +252,67 @@ struct StartUpgrade {
   bool operator==(const StartUpgrade&) const = default;
 };
 
-// Adds a release to the history of a stack, unless the newest one has the same services. Send it
-// before the services change. The result's `id` is the number of the release.
-struct RecordRelease {
-  static constexpr uint32_t kSince = StackRelease::kSince;
+// Begins a release of each of the stacks, or of none. Of a StackRelease, the client sets the stack,
+// the services, their plans and the origin. The result's `id` is the request ID to watch: that of
+// the last release if nothing changes.
+struct SubmitRelease {
+  static constexpr uint32_t kSince = 11;
 
-  std::string stack;
-  std::vector<ServiceSpec> services;
-  uint64_t restored_number = 0;  // see StackRelease
+  std::vector<StackRelease> releases;
+  bool prunes = false;    // remove the services that a release does not name
+  Labels locations = {};  // the prefix for messages about a service, by its name
 
   static constexpr auto fields() {
-    using R = RecordRelease;
-    return field_list(field(1, "Stack", &R::stack), field(2, "Services", &R::services),
-                      field(3, "RestoredNumber", &R::restored_number));
+    using S = SubmitRelease;
+    return field_list(field(1, "Releases", &S::releases), field(2, "Prunes", &S::prunes),
+                      field(3, "Locations", &S::locations));
   }
-  bool operator==(const RecordRelease&) const = default;
+  bool operator==(const SubmitRelease&) const = default;
+};
+
+// Begins a release with the services of an earlier one. The result is that of SubmitRelease.
+struct RollBackStack {
+  static constexpr uint32_t kSince = 11;
+
+  std::string stack;
+  uint64_t number = 0;  // 0: see rollback_target()
+  ReleaseOrigin origin = {};
+
+  static constexpr auto fields() {
+    using R = RollBackStack;
+    return field_list(field(1, "Stack", &R::stack), field(2, "Number", &R::number),
+                      field(3, "Origin", &R::origin));
+  }
+  bool operator==(const RollBackStack&) const = default;
+};
+
+// Stops all services of a stack, or starts them again. A release that is under way pauses meanwhile.
+struct StopStack {
+  static constexpr uint32_t kSince = 11;
+
+  std::string stack;
+  bool starts = false;
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Stack", &StopStack::stack), field(2, "Starts", &StopStack::starts));
+  }
+  bool operator==(const StopStack&) const = default;
+};
+
+// Creates the service `name` for `stack run`, as a copy of the service `id`. If `id` is such a copy
+// itself, renews it for kOneOffTtl.
+struct RunOneOff {
+  static constexpr uint32_t kSince = 11;
+
+  ServiceId id;
+  std::string name = {};
+  std::vector<std::string> args = {};  // in place of those of the service; empty: these stay
+
+  static constexpr auto fields() {
+    return field_list(field(1, "ID", &RunOneOff::id), field(2, "Name", &RunOneOff::name),
+                      field(3, "Args", &RunOneOff::args));
+  }
+  bool operator==(const RunOneOff&) const = default;
 };
 
 // Changes the cluster's AlertSettings. The API checks the URL, the headers and the template.
@@ -293,14 +336,16 @@ struct UpdateAlerts {
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts,
-                 SetBackupSchedule, RequestBackup, RecordBackup, CreateSample>;
+                 RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
+                 SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
+                 RunOneOff, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
-                 RestoreVolume, FinishRestore, StartUpgrade, RecordRelease, UpdateAlerts,
-                 SetBackupSchedule, RequestBackup, RecordBackup>;
+                 RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
+                 SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
+                 RunOneOff>;
 #endif
 
 using Command =

@@ -22,6 +22,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_commands.h"
 #include "core/orchestrator/commands/volume_release.h"
+#include "core/orchestrator/one_off.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
@@ -101,12 +102,24 @@ Outcome run(const UpdateService& command, Draft& draft, const CommandContext& co
   return update_service(command, draft, context);
 }
 
-Outcome run(const RemoveService& command, Draft& draft, const CommandContext& context) {
-  return remove_service(command, draft, context.wall);
+Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
+  return remove_service(command, draft);
 }
 
-Outcome run(const RecordRelease& command, Draft& draft, const CommandContext& context) {
-  return record_release(command, draft, context);
+Outcome run(const SubmitRelease& command, Draft& draft, const CommandContext& context) {
+  return submit_release(command, draft, context);
+}
+
+Outcome run(const RollBackStack& command, Draft& draft, const CommandContext& context) {
+  return roll_back_stack(command, draft, context);
+}
+
+Outcome run(const StopStack& command, Draft& draft, const CommandContext&) {
+  return stop_stack(command, draft);
+}
+
+Outcome run(const RunOneOff& command, Draft& draft, const CommandContext& context) {
+  return run_one_off(command, draft, context);
 }
 
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {

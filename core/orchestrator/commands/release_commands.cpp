@@ -1,12 +1,15 @@
 #include "core/orchestrator/commands/release_commands.h"
 
 #include <algorithm>
-#include <set>
 
+#include "core/base/text.h"
 #include "core/model/config_archive.h"
-#include "core/model/stack.h"
+#include "core/model/job_schedule.h"
+#include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
-#include "core/orchestrator/deploy_outcome.h"
+#include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/release_supervisor.h"
+#include "core/orchestrator/releases/service_changes.h"
 #include "core/state/bounds.h"
 #include "core/state/image_catalog.h"
 #include "core/wire/codec.h"
@@ -15,8 +18,11 @@ namespace es::orchestrator {
 
 namespace {
 
-// A change may hold two releases beside the largest service.
-constexpr size_t kMaxReleaseBytes = 256 << 10;
+using state::Draft;
+using state::Ref;
+
+// A release must fit into one change of the log, also with what the leader adds to it later.
+constexpr size_t kMaxReleaseBytes = 1 << 20;
 constexpr size_t kMaxReleases = 1'024;
 
 std::vector<std::string> loaded_images_of(const state::Draft& draft,
@@ -31,75 +37,260 @@ std::vector<std::string> loaded_images_of(const state::Draft& draft,
   return {loaded.begin(), loaded.end()};
 }
 
-// The last release that has succeeded stays, however many have failed since.
-void remove_oldest(state::Draft& draft, const std::vector<state::Ref<StackRelease>>& releases) {
-  const auto has_succeeded = [](const state::Ref<StackRelease>& one) {
-    return one->outcome == DeployOutcome::kSucceeded;
-  };
-  const bool keeps_first =
-      has_succeeded(releases[0]) && std::ranges::count_if(releases, has_succeeded) == 1;
-  draft.remove<StackRelease>(releases[keeps_first ? 1 : 0]->id);
+// A service that the files do not name belongs to the release, too, unless it is pruned. One that
+// only a replaced release has added is always pruned.
+void add_orphans(const Draft& draft, bool prunes, StackRelease& release) {
+  for (const Ref<Service>& service : services_of(draft, release.stack)) {
+    const ServiceSpec& spec = service->spec;
+    if (is_one_off(*spec.task) ||
+        std::ranges::count(release.services, spec.name, &ServiceSpec::name) > 0)
+      continue;
+    if (prunes || (service->rollout && service->rollout->undo == UndoAction::kRemove)) {
+      release.pruned.push_back(spec.name);
+    } else {
+      release.services.push_back(spec);
+      release.plans.push_back({.is_orphan = true, .is_step = service->is_skipped});
+    }
+  }
+}
+
+Status sort_in_start_order(StackRelease& release) {
+  DependencyGraph graph;
+  for (const ServiceSpec& spec : release.services) {
+    if (!graph.emplace(spec.name, dependencies_of(spec.task->container.labels)).second)
+      return invalid("the release has service " + spec.name + " twice");
+  }
+  std::vector<std::string> order;
+  for (const ServiceSpec& spec : release.services)
+    ES_CHECK(append_in_start_order(graph, spec.name, order));
+  for (size_t to = 0; to < order.size(); ++to) {
+    size_t from = to;
+    while (release.services[from].name != order[to]) ++from;
+    std::swap(release.services[to], release.services[from]);
+    std::swap(release.plans[to], release.plans[from]);
+  }
+  return {};
+}
+
+// `good`: the last good release; null if there is none.
+void plan_services(const Draft& draft, const StackRelease* good, StackRelease& release) {
+  std::set<std::string> awaited;
+  for (const ServiceSpec& spec : release.services) {
+    for (const Dependency& one : dependencies_of(spec.task->container.labels)) {
+      if (one.condition == DependencyCondition::kCompleted) awaited.insert(one.service);
+    }
+  }
+  const bool is_rollback = release.restored_number != 0;
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    ServiceSpec& spec = release.services[i];
+    ServicePlan& plan = release.plans[i];
+    const Ref<Service> service = draft.service_by_name(spec.name);
+    // Clients never see the login, so a service keeps its own unless they send another one.
+    if (service && spec.task->container.login.empty())
+      spec.task.own().container.login = service->spec.task->container.login;
+    const bool is_a_job = spec.mode.replicated_job || spec.mode.global_job;
+    const bool is_same = service && is_same_version(spec, service->spec) &&
+                         spec.task->container.login == service->spec.task->container.login;
+    plan.is_step = plan.is_step || (is_same && service->is_skipped) ||
+                   (!schedule_of(spec) && (is_a_job || awaited.contains(spec.name)));
+    plan.is_judged =
+        !plan.is_orphan && !(is_rollback && plan.is_step) && !(good && has_version(*good, spec));
+    plan.is_changed = !is_same || plan.is_judged || service->rollout ||
+                      (!plan.is_orphan &&
+                       (service->stopped_by != StoppedBy::kNobody || is_update_paused(*service) ||
+                        (is_a_job && plan.is_step && !is_rollback)));
+    for (size_t step = 0; step < i; ++step)
+      plan.is_changed = plan.is_changed || stops_for_step(release, i, step);
+  }
+}
+
+// Applies all services at once to `trial`, so that the release is refused whole if any would be.
+Status try_services(Draft& trial, const CommandContext& context, const SubmitRelease& command,
+                    const StackRelease& release, std::vector<std::string>& warnings) {
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    const ServiceSpec& spec = release.services[i];
+    const auto known = command.locations.find(spec.name);
+    const std::string location =
+        known == command.locations.end() ? "service " + spec.name + ": " : known->second;
+    const Ref<Service> before = trial.service_by_name(spec.name);
+    if (const Status valid = validate(spec); !valid.ok()) return prefixed(location, valid.error());
+    if (label_value(spec.labels, kStackLabel) != release.stack)
+      return invalid(location + "it lacks the label of stack " + release.stack);
+    if (before && label_value(before->spec.labels, kStackLabel) != release.stack)
+      return prefixed(location, name_conflict("service", spec.name));
+    if (before && !same_mode(spec.mode, before->spec.mode))
+      return invalid(location + "the mode of a service cannot change; run `edgeswarm service rm " +
+                     spec.name + "` first");
+    if (!release.plans[i].is_changed) continue;
+    const Result<CommandResult> applied = apply_service(trial, context, release, i);
+    if (!applied.ok()) return prefixed(location, applied.error());
+    for (const std::string& warning : applied->warnings) warnings.push_back(location + warning);
+  }
+  return {};
+}
+
+// `earlier`: the releases of its stack.
+Result<StackRelease> plan_release(const Draft& draft, const Releases& earlier, StackRelease release,
+                                  bool prunes) {
+  if (release.stack.empty() || release.services.empty() || release.origin.request_id.empty())
+    return invalid("a release needs the name of its stack, a service and a request ID");
+  const Ref<StackRelease> good = last_good_release(earlier);
+  release.number = earlier.empty() ? 1 : earlier.back()->number + 1;
+  release.phase = ReleasePhase::kPulling;
+  release.is_first = services_of(draft, release.stack).empty() ||
+                     (!good && !earlier.empty() && earlier.back()->is_first);
+  release.plans.resize(release.services.size());
+  add_orphans(draft, prunes, release);
+  ES_CHECK(sort_in_start_order(release));
+  plan_services(draft, good.get(), release);
+  release.loaded_images = loaded_images_of(draft, release.services);
+  return release;
+}
+
+// A stopped stack starts with its new versions, each in its turn.
+void begin_release(Draft& draft, StackRelease release) {
+  const Releases earlier = releases_of(draft, release.stack);
+  if (!earlier.empty() && is_under_way(earlier.back()->phase)) {
+    StackRelease last = *earlier.back();
+    const bool has_failed = last.phase == ReleasePhase::kRollingBack;
+    if (!has_failed) last.cause = "release " + std::to_string(release.number) + " has replaced it";
+    end_release(last, has_failed ? ReleasePhase::kFailed : ReleasePhase::kReplaced);
+    draft.put(std::move(last));
+  }
+  if (earlier.size() >= kMaxReleasesPerStack) {
+    const auto oldest = std::ranges::find_if(earlier, [&](const Ref<StackRelease>& one) {
+      return one != last_good_release(earlier) &&
+             (one != rollback_target(earlier) || !has_same_versions(release, *earlier.back()));
+    });
+    draft.remove<StackRelease>((*oldest)->id);
+  }
+  for (const Ref<Service>& service : services_of(draft, release.stack)) {
+    if (service->stopped_by == StoppedBy::kUser && !is_one_off(*service->spec.task))
+      edit_service(draft, service->id, [](Service& one) { one.stopped_by = StoppedBy::kRelease; });
+  }
+  draft.put(std::move(release));
+}
+
+// The bundle counts as the last of its series from now on, so that nobody tries it again.
+void record_bundle(Draft& draft, const ReleaseOrigin& origin) {
+  Cluster cluster = *draft.cluster();
+  const std::string series = kBundleLabelPrefix + origin.bundle;
+  std::erase_if(cluster.spec.labels,
+                [&](const auto& label) { return label.first.starts_with(series + "."); });
+  cluster.spec.labels[series] = origin.request_id;
+  draft.put(std::move(cluster));
+}
+
+bool is_repeated(const Releases& earlier, const ReleaseOrigin& origin) {
+  return origin.bundle.empty() && std::ranges::any_of(earlier, [&](const Ref<StackRelease>& one) {
+           return one->origin.request_id == origin.request_id;
+         });
 }
 
 }  // namespace
 
-std::vector<state::Ref<StackRelease>> releases_of(const state::Draft& draft,
-                                                  const std::string& stack) {
-  std::vector<state::Ref<StackRelease>> releases = draft.all<StackRelease>();
-  std::erase_if(releases, [&](const auto& one) { return one->stack != stack; });
-  std::ranges::sort(releases, {}, [](const auto& one) { return one->number; });
-  return releases;
-}
-
-Result<CommandResult> record_release(const RecordRelease& command, state::Draft& draft,
+Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
                                      const CommandContext& context) {
-  if (command.stack.empty() || command.services.empty())
-    return invalid("a release needs the name of its stack, and a service");
-  StackRelease release;
-  release.stack = command.stack;
-  release.services = command.services;
-  release.restored_number = command.restored_number;
-  for (ServiceSpec& spec : release.services) spec.task.own().container.login = {};
-  const std::vector<state::Ref<StackRelease>> earlier = releases_of(draft, command.stack);
-  if (!earlier.empty() && earlier.back()->services == release.services)
-    return CommandResult{std::to_string(earlier.back()->number), {}};
-  release.number = earlier.empty() ? 1 : earlier.back()->number + 1;
-  release.loaded_images = loaded_images_of(draft, release.services);
-  const size_t bytes = wire::encoded_size(release);
-  if (bytes > kMaxReleaseBytes || draft.count<StackRelease>() >= kMaxReleases)
-    return Error{Errc::kLimit, "the history holds 1024 releases, each with up to 256 KiB"};
-  ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
-  if (!earlier.empty()) {
-    StackRelease last = *earlier.back();
-    last.outcome = outcome_of(draft, last, context.wall);
-    draft.put(std::move(last));
+  if (command.releases.empty()) return invalid("a release needs a stack");
+  const ReleaseOrigin& origin = command.releases.front().origin;
+  CommandResult result{origin.request_id, {}};
+  Draft trial = draft;
+  std::map<std::string, StackRelease> accepted;
+  for (const StackRelease& requested : command.releases) {
+    const Releases earlier = releases_of(draft, requested.stack);
+    if (is_repeated(earlier, origin)) return result;
+    ES_TRY(StackRelease release, plan_release(draft, earlier, requested, command.prunes));
+    ES_CHECK(try_services(trial, context, command, release, result.warnings));
+    if (!earlier.empty() && earlier.back()->phase == ReleasePhase::kSucceeded &&
+        !earlier.back()->plans.empty() && has_same_versions(release, *earlier.back()) &&
+        release.pruned.empty() && std::ranges::none_of(release.plans, &ServicePlan::is_changed)) {
+      if (origin.bundle.empty()) result.id = earlier.back()->origin.request_id;
+      continue;
+    }
+    const size_t bytes = wire::encoded_size(release);
+    if (bytes > kMaxReleaseBytes)
+      return Error{Errc::kLimit, "the services of stack " + release.stack +
+                                     " have more than 1 MiB together; divide the stack"};
+    if (earlier.size() < kMaxReleasesPerStack && draft.count<StackRelease>() >= kMaxReleases)
+      return Error{Errc::kLimit,
+                   "the cluster has 1024 releases; remove a stack that you do not need"};
+    ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
+    release.id = StackReleaseId::draw(context.prng);
+    accepted[requested.stack] = std::move(release);
   }
-  if (earlier.size() >= kMaxReleasesPerStack)
-    remove_oldest(draft, releases_of(draft, command.stack));
-  release.id = decltype(release.id)::draw(context.prng);
-  CommandResult result{std::to_string(release.number), {}};
-  draft.put(std::move(release));
+  for (auto& [stack, release] : accepted) begin_release(draft, std::move(release));
+  if (!origin.bundle.empty()) record_bundle(draft, origin);
   return result;
 }
 
-void store_release_success(state::Draft& draft, const Service& service, WallTime wall) {
-  const auto releases = releases_of(draft, label_value(service.spec.labels, kStackLabel));
-  if (releases.empty() || releases.back()->outcome != DeployOutcome::kIncomplete ||
-      outcome_of(draft, *releases.back(), wall) != DeployOutcome::kSucceeded)
-    return;
-  StackRelease last = *releases.back();
-  last.outcome = DeployOutcome::kSucceeded;
-  draft.put(std::move(last));
+Result<CommandResult> roll_back_stack(const RollBackStack& command, Draft& draft,
+                                      const CommandContext& context) {
+  const Releases earlier = releases_of(draft, command.stack);
+  if (is_repeated(earlier, command.origin)) return CommandResult{command.origin.request_id, {}};
+  Ref<StackRelease> target = command.number == 0 ? rollback_target(earlier) : nullptr;
+  for (const Ref<StackRelease>& one : earlier) {
+    if (one->number == command.number) target = one;
+  }
+  const std::string see = "; see `edgeswarm stack history " + command.stack + "`";
+  const std::string subject = "release " + std::to_string(target ? target->number : command.number);
+  if (!target)
+    return not_found("stack " + command.stack + " has no " +
+                     (command.number == 0
+                          ? "earlier release that has succeeded and was not rolled back"
+                          : subject) +
+                     see);
+  if (target->phase != ReleasePhase::kSucceeded)
+    return precondition(subject + " has never succeeded; choose another one" + see);
+  if (const std::vector<std::string> missing = missing_parts(draft, *target); !missing.empty())
+    return precondition(subject +
+                        " needs what the cluster no longer has: " + joined_with(missing, ", ") +
+                        "; deploy its files again, or choose another one");
+  StackRelease release;
+  release.stack = command.stack;
+  release.services = target->services;
+  release.plans = target->plans;
+  release.restored_number = target->number;
+  release.origin = {command.origin.request_id, command.origin.user, target->origin.commit};
+  return submit_release({{std::move(release)}, true}, draft, context);
 }
 
-void remove_unused_releases(state::Draft& draft) {
-  if (draft.count<StackRelease>() == 0) return;
-  std::set<std::string> stacks;
-  for (const state::Ref<Service>& service : draft.services())
-    stacks.insert(label_value(service->spec.labels, kStackLabel));
-  for (const state::Ref<StackRelease>& release : draft.all<StackRelease>()) {
-    if (!stacks.contains(release->stack)) draft.remove<StackRelease>(release->id);
+Result<CommandResult> stop_stack(const StopStack& command, Draft& draft) {
+  const std::vector<Ref<Service>> services = services_of(draft, command.stack);
+  if (services.empty() || command.stack.empty())
+    return not_found("nothing found in stack: " + command.stack);
+  // A service that a release has stopped stays so until its turn, if there is another to mark the stack.
+  const bool has_others = std::ranges::any_of(services, [](const Ref<Service>& one) {
+    return one->stopped_by != StoppedBy::kRelease && !is_one_off(*one->spec.task);
+  });
+  for (const Ref<Service>& service : services) {
+    if (command.starts ? service->stopped_by != StoppedBy::kUser || is_one_off(*service->spec.task)
+                       : service->stopped_by == StoppedBy::kRelease && has_others)
+      continue;
+    edit_service(draft, service->id, [&](Service& one) {
+      one.stopped_by = command.starts ? StoppedBy::kNobody : StoppedBy::kUser;
+    });
   }
+  return CommandResult();
+}
+
+void leave_release(Draft& draft, const Service& service) {
+  const Releases releases = releases_of(draft, label_value(service.spec.labels, kStackLabel));
+  if (releases.empty() || !is_under_way(releases.back()->phase)) return;
+  StackRelease release = *releases.back();
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    if (release.services[i].name != service.spec.name) continue;
+    const bool has_passed =
+        service.rollout && service.rollout->release == release.number && !is_rolling_out(service);
+    if (std::exchange(release.plans[i].is_changed, false) && !has_passed && release.cause.empty())
+      release.cause = "another command has changed or removed service " + service.spec.name;
+  }
+  draft.put(std::move(release));
+}
+
+void remove_unused_releases(Draft& draft, const std::string& stack) {
+  if (stack.empty() || !services_of(draft, stack).empty()) return;
+  for (const Ref<StackRelease>& release : releases_of(draft, stack))
+    draft.remove<StackRelease>(release->id);
 }
 
 }  // namespace es::orchestrator

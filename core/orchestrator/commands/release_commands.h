@@ -1,25 +1,21 @@
 #pragma once
-// Keeps the last releases of each stack (docs/decisions/0063).
-
-#include <string>
-#include <vector>
+// The commands for stacks (docs/decisions/0076). Results and errors are those of execute().
 
 #include "core/orchestrator/commands/command.h"
 
 namespace es::orchestrator {
 
-// The oldest first.
-std::vector<state::Ref<StackRelease>> releases_of(const state::Draft& draft,
-                                                  const std::string& stack);
-
-Result<CommandResult> record_release(const RecordRelease& command, state::Draft& draft,
+Result<CommandResult> submit_release(const SubmitRelease& command, state::Draft& draft,
                                      const CommandContext& context);
+Result<CommandResult> roll_back_stack(const RollBackStack& command, state::Draft& draft,
+                                      const CommandContext& context);
+Result<CommandResult> stop_stack(const StopStack& command, state::Draft& draft);
 
-// Call this before `service` changes. It stores the success of its stack's newest release, which
-// could not be seen afterwards.
-void store_release_success(state::Draft& draft, const Service& service, WallTime wall);
+// Call this when another command changes or removes the service. A release that is under way then
+// goes on without it, but cannot succeed unless the service had passed.
+void leave_release(state::Draft& draft, const Service& service);
 
-// Removes the releases of the stacks that have no service.
-void remove_unused_releases(state::Draft& draft);
+// Removes the releases of the stack if it has no service.
+void remove_unused_releases(state::Draft& draft, const std::string& stack);
 
 }  // namespace es::orchestrator

@@ -20,6 +20,7 @@
 #include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/deploy_outcome.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/bounds.h"
@@ -52,18 +53,8 @@ Status check_dependencies(const state::Draft& draft, const ServiceSpec& spec) {
   return append_in_start_order(graph, spec.name, order);
 }
 
-bool same_mode(const ServiceMode& a, const ServiceMode& b) {
-  return a.replicated.has_value() == b.replicated.has_value() &&
-         a.global.has_value() == b.global.has_value() &&
-         a.replicated_job.has_value() == b.replicated_job.has_value() &&
-         a.global_job.has_value() == b.global_job.has_value();
-}
-
 uint64_t replicas_of(const ServiceSpec& spec) {
-  if (spec.mode.replicated) return spec.mode.replicated->replicas.value_or(1);
-  if (!spec.mode.replicated_job) return 0;
-  const ReplicatedJobMode& job = *spec.mode.replicated_job;
-  return job.total_completions.value_or(job.max_concurrent.value_or(1));
+  return spec.mode.global || spec.mode.global_job ? 0 : slot_count_of(spec.mode);
 }
 
 // Returns the size of the parts that can have any length. Scaling does not change it.
@@ -110,40 +101,6 @@ Status check_networks(const Draft& draft, const ServiceSpec& spec) {
   return {};
 }
 
-Result<CommandResult> roll_back(const Service& before, Draft& draft,
-                                const CommandContext& context) {
-  if (!before.previous_spec)
-    return precondition("service " + before.spec.name + " does not have a previous spec");
-  if (before.has_previous_failed)
-    return precondition("the previous spec of service " + before.spec.name +
-                        " has never run for its monitor period; update the service instead");
-  ES_CHECK(check_replica_limit(draft, before.id, *before.previous_spec));
-  ES_CHECK(check_files(draft, *before.previous_spec));
-  ES_CHECK(check_dependencies(draft, *before.previous_spec));
-  if (before.previous_spec->endpoint)
-    ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
-  Service after = before;
-  std::swap(after.spec, *after.previous_spec);
-  std::swap(after.spec_version, after.previous_spec_version);
-  after.is_spec_repeated = after.rolls_back_on_failure = false;
-  after.has_previous_failed = !is_job(before) && before.spec.task != after.spec.task &&
-                              outcome_of(draft, before, context.wall) != DeployOutcome::kSucceeded;
-  if (after.job_status) {
-    on_job_changed(draft, &before, after, context.wall);
-  } else {
-    after.update_status = UpdateStatus{.state = UpdateState::kRollbackStarted,
-                                       .started_at = context.wall,
-                                       .completed_at = {},
-                                       .message = "manually requested rollback"};
-  }
-  ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
-  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
-  store_release_success(draft, before, context.wall);
-  apply_mirror_labels(draft, &before, after);
-  draft.put(std::move(after));
-  return result;
-}
-
 // Continues a paused update, like Docker.
 void resume_update(Service& service) {
   if (!is_update_paused(service)) return;
@@ -151,23 +108,6 @@ void resume_update(Service& service) {
   const bool rolls_back = status.state == UpdateState::kRollbackPaused;
   status.state = rolls_back ? UpdateState::kRollbackStarted : UpdateState::kUpdating;
   status.message = rolls_back ? "rollback in progress" : "update in progress";
-}
-
-// Returns true if the old program might not read what the new one writes. Only a node knows whether
-// a bind mount is a directory, and whether the image declares a volume.
-bool has_data(const Draft& draft, const Service& service, const TaskSpec& next) {
-  bool is_known = false;
-  for (const Ref<Task>& task : draft.tasks_of_service(service.id)) {
-    if (!container_runs(task->status)) continue;
-    if (is_stateful(*task)) return true;
-    is_known = is_known || task->spec->container.mounts == next.container.mounts;
-  }
-  for (const Mount& mount : next.container.mounts) {
-    for (const Ref<VolumeCopy>& copy : draft.copies_named(mount.source)) {
-      if (!mount.read_only && copy->state == CopyState::kBound) return true;
-    }
-  }
-  return !is_known && may_be_stateful(next);
 }
 
 // A new spec starts an update, and the old one is kept for a rollback. The kept one stays if the
@@ -187,6 +127,7 @@ void apply_spec(Service& service, const ServiceSpec& spec, DeployOutcome outcome
   if (spec == service.spec) return resume_update(service);
   service.update_status.reset();
   if (!keeps_task) service.is_rebalancing = false;  // the update places all tasks anew
+  if (!keeps_task) service.has_spec_failed = false;
   ServiceSpec before = std::exchange(service.spec, spec);
   const Version before_version = std::exchange(service.spec_version, service.meta.version);
   if (keeps_previous) return;
@@ -241,56 +182,100 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   return result;
 }
 
+Result<CommandResult> roll_back(const Service& before, Draft& draft,
+                                const CommandContext& context) {
+  if (!before.previous_spec)
+    return precondition("service " + before.spec.name + " does not have a previous spec");
+  if (before.has_previous_failed)
+    return precondition("the previous spec of service " + before.spec.name +
+                        " has never run for its monitor period; update the service instead");
+  ES_CHECK(check_replica_limit(draft, before.id, *before.previous_spec));
+  ES_CHECK(check_files(draft, *before.previous_spec));
+  ES_CHECK(check_dependencies(draft, *before.previous_spec));
+  if (before.previous_spec->endpoint)
+    ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
+  Service after = before;
+  std::swap(after.spec, *after.previous_spec);
+  std::swap(after.spec_version, after.previous_spec_version);
+  after.is_spec_repeated = after.has_spec_failed = false;
+  after.has_previous_failed = before.spec.task != after.spec.task &&
+                              outcome_of(draft, before, context.wall) != DeployOutcome::kSucceeded;
+  if (after.job_status) {
+    on_job_changed(draft, &before, after, context.wall);
+  } else {
+    after.update_status = UpdateStatus{.state = UpdateState::kRollbackStarted,
+                                       .started_at = context.wall,
+                                       .completed_at = {},
+                                       .message = "manually requested rollback"};
+  }
+  ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
+  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  apply_mirror_labels(draft, &before, after);
+  draft.put(std::move(after));
+  return result;
+}
+
+Result<CommandResult> change_service(const Service& before, const ServiceSpec& spec, Draft& draft,
+                                     const CommandContext& context) {
+  if (spec.name != before.spec.name) return unsupported("renaming services is not supported");
+  if (!same_mode(spec.mode, before.spec.mode))
+    return unsupported("service mode change is not allowed");
+  ES_CHECK(check_service_labels(draft, spec, &before.spec));
+  ES_CHECK(check_networks(draft, spec));
+  ES_CHECK(check_files(draft, spec));
+  ES_CHECK(check_dependencies(draft, spec));
+  if (spec.endpoint) ES_CHECK(allocator::check_ports(draft, before.id, *spec.endpoint));
+  ES_CHECK(allocator::check_static_addresses(draft, before.id, spec));
+  ES_CHECK(check_replica_limit(draft, before.id, spec));
+
+  Service after = before;
+  apply_spec(after, spec, outcome_of(draft, before, context.wall));
+  after.is_spec_repeated = spec == before.spec;
+  if (after.job_status) on_job_changed(draft, &before, after, context.wall);
+  const bool scales = after.spec.task == before.spec.task &&
+                      unbounded_bytes(after.spec) <= unbounded_bytes(before.spec);
+  ES_CHECK(reserve_for_service(context, draft, before, after,
+                               scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
+  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  apply_mirror_labels(draft, &before, after);
+  mark_superseded_images(draft, before, after);
+  draft.put_update(std::move(after));
+  return result;
+}
+
 Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
                                      const CommandContext& context) {
   const Ref<Service> before = draft.service(command.id);
   if (!before) return not_found("service " + command.id.to_string() + " not found");
   if (!command.rollback) ES_CHECK(validate(command.spec));
   if (!is_current(draft, before, command.version)) return out_of_sequence();
-  if (command.rollback) return roll_back(*before, draft, context);
-  if (command.spec.name != before->spec.name)
-    return unsupported("renaming services is not supported");
-  if (!same_mode(command.spec.mode, before->spec.mode))
-    return unsupported("service mode change is not allowed");
-  ES_CHECK(check_service_labels(draft, command.spec, &before->spec));
-  ES_CHECK(check_networks(draft, command.spec));
-  ES_CHECK(check_files(draft, command.spec));
-  ES_CHECK(check_dependencies(draft, command.spec));
-  if (command.spec.endpoint)
-    ES_CHECK(allocator::check_ports(draft, command.id, *command.spec.endpoint));
-  ES_CHECK(allocator::check_static_addresses(draft, command.id, command.spec));
-  ES_CHECK(check_replica_limit(draft, command.id, command.spec));
-
-  Service after = *before;
-  apply_spec(after, command.spec,
-             is_job(after) ? DeployOutcome::kSucceeded : outcome_of(draft, after, context.wall));
-  // A service that runs once ends its update by exiting, which must not run the old program again.
-  if (command.spec.task != before->spec.task) {
-    after.rolls_back_on_failure = command.rolls_back_if_stateless && !command.spec.update &&
-                                  command.spec.task->restart.condition == RestartCondition::kAny &&
-                                  !has_data(draft, *before, *command.spec.task);
+  ES_TRY(CommandResult result, command.rollback
+                                   ? roll_back(*before, draft, context)
+                                   : change_service(*before, command.spec, draft, context));
+  // The update has the effect that it has in Swarm, whatever a release or `stack stop` has done.
+  Service after = *draft.service(command.id);
+  if (after.stopped_by == StoppedBy::kUser) after.stopped_by = StoppedBy::kNobody;
+  if (after.spec.task != before->spec.task || is_job(after)) {
+    leave_release(draft, after);
+    after.rollout.reset();
+    after.stopped_by = StoppedBy::kNobody;
+    after.is_skipped = false;
+  } else if (const Releases releases =
+                 releases_of(draft, label_value(after.spec.labels, kStackLabel));
+             !releases.empty() && is_under_way(releases.back()->phase)) {
+    result.warnings.push_back("a release of its stack is under way, and may undo this change");
   }
-  after.is_spec_repeated = command.spec == before->spec;
-  if (after.job_status) on_job_changed(draft, before.get(), after, context.wall);
-  const bool scales = after.spec.task == before->spec.task &&
-                      unbounded_bytes(after.spec) <= unbounded_bytes(before->spec);
-  ES_CHECK(reserve_for_service(context, draft, *before, after,
-                               scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
-  CommandResult result{command.id.to_string(), warnings_about(*after.spec.task, draft)};
-  if (!after.is_spec_repeated) store_release_success(draft, *before, context.wall);
-  apply_mirror_labels(draft, before.get(), after);
-  mark_superseded_images(draft, *before, after);
-  draft.put_update(std::move(after));
-  remove_unused_versions(draft);
+  draft.put(std::move(after));
+  if (!command.rollback) remove_unused_versions(draft);
   return result;
 }
 
-Result<CommandResult> remove_service(const RemoveService& command, Draft& draft, WallTime wall) {
+Result<CommandResult> remove_service(const RemoveService& command, Draft& draft) {
   const Ref<Service> service = draft.service(command.id);
   if (!service) return not_found("service " + command.id.to_string() + " not found");
-  store_release_success(draft, *service, wall);
+  leave_release(draft, *service);
   draft.remove(command.id);
-  remove_unused_releases(draft);
+  remove_unused_releases(draft, label_value(service->spec.labels, kStackLabel));
   return CommandResult{command.id.to_string(), {}};
 }
 

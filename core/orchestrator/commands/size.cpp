@@ -44,6 +44,7 @@ std::string name_of(const Command& command) {
           [](const RemoveService& remove) { return "service " + remove.id.to_string(); },
           [](const UpdateNode& update) { return "node " + update.id.to_string(); },
           [](const RemoveNode& remove) { return "node " + remove.id.to_string(); },
+          [](const SubmitRelease&) { return std::string("the release"); },
           [](const auto&) { return std::string("the cluster"); },
       },
       command);

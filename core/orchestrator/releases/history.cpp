@@ -1,0 +1,123 @@
+#include "core/orchestrator/releases/history.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "core/state/image_catalog.h"
+
+namespace es::orchestrator {
+
+Releases releases_of(const state::Draft& draft, const std::string& stack) {
+  Releases releases = draft.all<StackRelease>();
+  std::erase_if(releases, [&](const auto& one) { return one->stack != stack; });
+  std::ranges::sort(releases, {}, [](const auto& one) { return one->number; });
+  return releases;
+}
+
+std::map<std::string, state::Ref<StackRelease>> newest_releases(const state::Draft& draft) {
+  std::map<std::string, state::Ref<StackRelease>> newest;
+  for (const state::Ref<StackRelease>& one : draft.all<StackRelease>()) {
+    state::Ref<StackRelease>& known = newest[one->stack];
+    if (!known || known->number < one->number) known = one;
+  }
+  return newest;
+}
+
+std::vector<state::Ref<Service>> services_of(const state::Draft& draft, const std::string& stack) {
+  std::vector<state::Ref<Service>> services = draft.services();
+  std::erase_if(services, [&](const auto& one) {
+    return label_value(one->spec.labels, kStackLabel) != stack;
+  });
+  return services;
+}
+
+bool is_stack_stopped(const state::Draft& draft, const std::string& stack) {
+  return std::ranges::any_of(services_of(draft, stack), [](const state::Ref<Service>& one) {
+    return one->stopped_by == StoppedBy::kUser && !is_one_off(*one->spec.task);
+  });
+}
+
+bool is_same_version(ServiceSpec a, const ServiceSpec& b) {
+  a.task.own().container.login = b.task->container.login;
+  a.task.own().force_update = b.task->force_update;
+  return a == b;
+}
+
+bool has_version(const StackRelease& release, const ServiceSpec& spec) {
+  const auto found = std::ranges::find(release.services, spec.name, &ServiceSpec::name);
+  return found != release.services.end() && is_same_version(*found, spec);
+}
+
+bool has_same_versions(const StackRelease& a, const StackRelease& b) {
+  return a.services.size() == b.services.size() &&
+         std::ranges::all_of(a.services,
+                             [&](const ServiceSpec& one) { return has_version(b, one); });
+}
+
+state::Ref<StackRelease> last_good_release(const Releases& releases) {
+  const auto found = std::find_if(releases.rbegin(), releases.rend(), [](const auto& one) {
+    return one->phase == ReleasePhase::kSucceeded;
+  });
+  return found == releases.rend() ? nullptr : *found;
+}
+
+bool was_rolled_back(const Releases& releases, const StackRelease& release) {
+  return release.phase == ReleasePhase::kSucceeded &&
+         std::ranges::any_of(releases, [&](const state::Ref<StackRelease>& later) {
+           return later->number > release.number && later->phase != ReleasePhase::kFailed &&
+                  later->restored_number != 0 && later->restored_number < release.number;
+         });
+}
+
+state::Ref<StackRelease> rollback_target(const Releases& releases) {
+  const auto found = std::find_if(releases.rbegin(), releases.rend(), [&](const auto& one) {
+    const StackRelease& newest = *releases.back();
+    return one->phase == ReleasePhase::kSucceeded && !was_rolled_back(releases, *one) &&
+           !(newest.phase == ReleasePhase::kSucceeded && has_same_versions(*one, newest));
+  });
+  return found == releases.rend() ? nullptr : *found;
+}
+
+std::vector<std::string> missing_parts(const state::Draft& draft, const StackRelease& release) {
+  std::vector<std::string> missing;
+  const state::ImageCatalog catalog(draft.base());
+  for (const std::string& image : release.loaded_images) {
+    if (catalog.platforms_of(ImagePin::parse(image).digest).empty())
+      missing.push_back("image " + image);
+  }
+  for (const ServiceSpec& spec : release.services) {
+    for (const FileUse& use : files_of(spec.task->container)) {
+      if (!draft.find<StoredFile>(use.id)) missing.push_back(file_title(use.kind, use.name));
+    }
+    for (const NetworkAttachmentConfig& network : spec.task->networks) {
+      if (const auto id = NetworkId::parse(network.target); id && !draft.find<Network>(*id))
+        missing.push_back("a network of service " + spec.name);
+    }
+  }
+  return missing;
+}
+
+std::vector<std::string> kept_services(const state::Draft& draft, const StackRelease& release) {
+  std::set<std::string> kept;
+  for (const state::Ref<StackRelease>& stored : releases_of(draft, release.stack)) {
+    const StackRelease& one = stored->id == release.id ? release : *stored;
+    if (one.phase == ReleasePhase::kSucceeded) kept.clear();
+    for (const std::string& name : one.kept) {
+      const state::Ref<Service> service = draft.service_by_name(name);
+      if (!one.is_first && service && has_version(one, service->spec)) kept.insert(name);
+    }
+  }
+  return {kept.begin(), kept.end()};
+}
+
+std::string aftermath_of(const state::Draft& draft, const StackRelease& release) {
+  const std::string stack = "stack " + release.stack;
+  if (release.is_first) return stack + " has no release to go back to";
+  const state::Ref<StackRelease> good = last_good_release(releases_of(draft, release.stack));
+  const std::vector<std::string> kept = kept_services(draft, release);
+  return stack + " went back" + (good ? " to release " + std::to_string(good->number) : "") +
+         (kept.empty() ? ""
+                       : ", except for what has data or is paused: " + joined_with(kept, ", "));
+}
+
+}  // namespace es::orchestrator

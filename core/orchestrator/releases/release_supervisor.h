@@ -1,0 +1,45 @@
+#pragma once
+// ReleaseSupervisor: takes each release through its phases (docs/decisions/0076).
+//
+//     pulling -> updating -> succeeded
+//        |          |
+//        +----------+-> rolling back -> failed
+//
+// The phase is in the release, and each service says how far the release is with it. Any part of a
+// draft may be lost with its leader, so each run derives from these two what is left to do.
+
+#include "core/orchestrator/releases/release_monitor.h"
+
+namespace es::orchestrator {
+
+class ReleaseSupervisor {
+ public:
+  // Call this when a release has changed.
+  void mark_dirty() { is_dirty_ = true; }
+
+  // Call this before the services are reconciled. Returns false, at no cost, if no release is under
+  // way or has changed.
+  bool run(Round& round);
+  Instant next_deadline() const { return deadline_; }
+
+ private:
+  struct Progress {
+    ReleaseMonitor monitor;
+    std::map<TaskId, Instant> pull_retry_times;
+    Instant failed_at = kNever;
+  };
+
+  void advance_request(Round& round, std::vector<StackRelease>& releases);
+  bool pull(Round& round, StackRelease& release);
+  bool update(Round& round, StackRelease& release);
+  bool undo(Round& round, StackRelease& release);
+
+  std::map<StackReleaseId, Progress> progress_;  // of the releases that are under way
+  Instant deadline_ = kNever;
+  bool is_dirty_ = true;
+};
+
+// Sets a phase in which the release is no longer under way, and drops its registry logins.
+void end_release(StackRelease& release, ReleasePhase phase);
+
+}  // namespace es::orchestrator

@@ -1,0 +1,59 @@
+#pragma once
+// ReleaseView: the services of a release as the tables show them now, and the order in which they
+// get their new versions. It has no memory, so every manager can say why a release waits.
+
+#include "core/orchestrator/releases/service_progress.h"
+
+namespace es::orchestrator {
+
+// Returns the names of the services for which service `index` of the release waits, directly or
+// through others. Pre: the release has its services in start order.
+std::set<std::string> prerequisites_of(const StackRelease& release, size_t index);
+
+// Returns true if service `index` stops before service `step` runs: it waits for that step, and
+// shares its data.
+bool stops_for_step(const StackRelease& release, size_t index, size_t step);
+
+class ReleaseView {
+ public:
+  struct Member {
+    const ServiceSpec& spec;
+    const ServicePlan& plan;
+    state::Ref<Service> service = {};  // null: it does not exist
+    ServiceProgress progress = {};
+    bool is_pending = false;  // it has not had its turn
+    bool is_open = false;     // it is pending, or has no verdict yet
+  };
+
+  // The arguments must outlive the view.
+  ReleaseView(const state::Draft& draft, const state::Liveness& liveness,
+              const StackRelease& release);
+
+  // In the order of the release.
+  const std::vector<Member>& members() const { return members_; }
+  // Call this when the draft has changed the service.
+  void refresh(size_t index);
+
+  // Returns why it is not the turn of a pending service; empty if it is.
+  std::string obstacle(size_t index) const;
+  // Returns true if a service for which this one waits, and which is no step, cannot run for now.
+  bool lacks_prerequisite(size_t index) const;
+  // Returns the services whose tasks must have ended before this one starts.
+  std::vector<state::Ref<Service>> rivals(size_t index) const;
+  // Returns "SERVICE: REASON" if the release cannot go on until a node, a registry or a user does
+  // something; otherwise an empty text.
+  std::string wait_reason() const;
+
+ private:
+  bool is_met(const Member& dependent, const Dependency& dependency, bool needs_only_turn) const;
+  std::string placement_obstacle(size_t index) const;
+  bool finds_node(const Member& one, const std::vector<state::Ref<Service>>& stopping) const;
+
+  const state::Draft& draft_;
+  const state::Liveness& liveness_;
+  const StackRelease& release_;
+  std::vector<Member> members_;
+  std::set<std::string> before_steps_;  // the steps that run, and their prerequisites
+};
+
+}  // namespace es::orchestrator

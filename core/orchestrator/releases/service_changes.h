@@ -1,0 +1,40 @@
+#pragma once
+// What a release writes to one service: its new version, and the way back. `index` is the position
+// of the service in the release.
+
+#include "core/orchestrator/commands/command.h"
+
+namespace es::orchestrator {
+
+// Calls edit(Service&) on a copy of the service as the draft has it now, and writes that.
+template <class Edit>
+void edit_service(state::Draft& draft, ServiceId id, Edit edit) {
+  Service service = *draft.service(id);
+  edit(service);
+  draft.put(std::move(service));
+}
+
+// Returns true if the tasks use a device, or the ports, the network or a socket of their node.
+bool uses_host(const ServiceSpec& spec);
+
+// Creates the service, but stopped, so that the scheduler knows with which others it shares data.
+// Errors: those of create_service().
+Result<CommandResult> add_service(state::Draft& draft, const CommandContext& context,
+                                  const StackRelease& release, const ServiceSpec& spec);
+
+// Gives the service its new version, and starts it. Takes the ports that it needs from the stack's
+// services that give them up. Errors: those of execute(); the ports may have been taken then.
+Result<CommandResult> apply_service(state::Draft& draft, const CommandContext& context,
+                                    const StackRelease& release, size_t index);
+
+// Takes the ports that apply_service() has left to other services, because these still served
+// them. Errors: kInvalid if a port is in use.
+Status claim_ports(state::Draft& draft, const CommandContext& context, const StackRelease& release,
+                   size_t index);
+
+// Takes all services of a failed release back that can go back. Services that it has added are only
+// stopped. Repeating the call changes nothing. Returns the names of those that stay.
+std::vector<std::string> undo_services(state::Draft& draft, const CommandContext& context,
+                                       const StackRelease& release);
+
+}  // namespace es::orchestrator
