@@ -68,4 +68,15 @@ void Call::fail(const Error& error) const {
                                       is_stale ? Reason::kOutOfSequence : error.reason));
 }
 
+void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> commands,
+                    std::function<void()> done) {
+  if (commands.empty()) return done();
+  orchestrator::Command first = std::move(commands.front());
+  commands.erase(commands.begin());
+  call->cluster.submit(
+      std::move(first), [call, rest = std::move(commands), done](const auto& result) mutable {
+        result.ok() ? submit_in_turn(call, std::move(rest), done) : call->fail(result.error());
+      });
+}
+
 }  // namespace es::api

@@ -72,18 +72,14 @@ class Call : public Backends {
   std::vector<std::string> arguments;
   Logger log;
   Extension* extension = nullptr;  // null if the API has none
-  bool is_dry_run = false;         // see as_dry_run()
 };
 
 using CallPtr = std::shared_ptr<Call>;
 
-// Makes a handler check its request and describe the result, but change nothing. Dry runs have
-// paths of their own, because a daemon that does not know a parameter would carry out the request.
-template <void (*kHandle)(const CallPtr&)>
-void as_dry_run(const CallPtr& call) {
-  call->is_dry_run = true;
-  kHandle(call);
-}
+// Submits each command when the one before it has succeeded, and then calls `done`. The first error
+// becomes the response.
+void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> commands,
+                    std::function<void()> done);
 
 // If `expression` fails, responds with the error and returns from the handler.
 #define ES_REPLY_TRY(declaration, call, expression) \

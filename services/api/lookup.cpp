@@ -66,13 +66,14 @@ Result<state::Ref<StoredFile>> find_file(const state::Tables& tables, FileKind k
   auto found = with_prefix<StoredFile>(tables.rows<StoredFile>(), text);
   std::erase_if(found, [&](const auto& file) { return file->spec.kind != kind; });
   const bool is_whole_id = text.size() == kIdLength && !found.empty();
-  if (auto named = is_whole_id ? nullptr : file_named(tables, kind, text)) return named;
+  if (auto named = is_whole_id ? nullptr : file_named(state::Draft(tables), kind, text))
+    return named;
   return only(std::string(to_string(kind)), text, std::move(found));
 }
 
-state::Ref<StoredFile> file_named(const state::Tables& tables, FileKind kind,
+state::Ref<StoredFile> file_named(const state::Draft& draft, FileKind kind,
                                   const std::string& name) {
-  for (const auto& [id, file] : tables.rows<StoredFile>()) {
+  for (const state::Ref<StoredFile>& file : draft.all<StoredFile>()) {
     if (file->spec.kind == kind && file->spec.name == name) return file;
   }
   return nullptr;

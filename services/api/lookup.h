@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/base/result.h"
+#include "core/state/draft.h"
 #include "core/state/tables.h"
 
 namespace es::api {
@@ -16,7 +17,7 @@ Result<state::Ref<Network>> find_network(const state::Tables& tables, const std:
 Result<state::Ref<StoredFile>> find_file(const state::Tables& tables, FileKind kind,
                                          const std::string& text);
 // Returns null if there is none.
-state::Ref<StoredFile> file_named(const state::Tables& tables, FileKind kind,
+state::Ref<StoredFile> file_named(const state::Draft& draft, FileKind kind,
                                   const std::string& name);
 // Only by ID or a prefix of it.
 Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::string& text);

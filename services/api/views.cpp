@@ -150,6 +150,7 @@ namespace {
 
 // The tasks that a service should have running now, as the CLI counts them.
 uint64_t desired_tasks(const Service& service, uint64_t wanted_to_run) {
+  if (is_suspended(service)) return 0;
   const ServiceMode& mode = service.spec.mode;
   if (mode.replicated) return mode.replicated->replicas.value_or(1);
   if (mode.replicated_job) return mode.replicated_job->max_concurrent.value_or(1);
@@ -186,6 +187,13 @@ Json service_status(const Backends& backends, const Service& service) {
            {"CompletedTasks", is_job ? completed : 0}};
   if (crash_looping > 0) out["CrashLoopingTasks"] = crash_looping;
   return out;
+}
+
+state::Liveness liveness_of(const ClusterBackend& cluster) {
+  state::Liveness liveness;
+  for (const auto& [id, node] : cluster.tables()->rows<Node>())
+    liveness.set(id, cluster.liveness(id));
+  return liveness;
 }
 
 }  // namespace es::api

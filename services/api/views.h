@@ -33,4 +33,7 @@ Json task_view(const Backends& backends, NodeId self, const Task& task);
 // CrashLoopingTasks, which Docker does not have, is present only if there are some.
 Json service_status(const Backends& backends, const Service& service);
 
+// The states of all nodes, for the rules of the core. Pre: this node is a manager.
+state::Liveness liveness_of(const ClusterBackend& cluster);
+
 }  // namespace es::api

@@ -43,8 +43,8 @@ std::optional<WallTime> commit_time_of(std::string_view program) {
 
 std::optional<uint32_t> feature_level_of_program(std::string_view program) {
   // Volatile, so that the whole text is in this program's file, too.
-  static const char* const volatile own_text = "edgeswarm feature level: 10";
-  static_assert(kFeatureLevel == 10, "change the text above");
+  static const char* const volatile own_text = "edgeswarm feature level: 11";
+  static_assert(kFeatureLevel == 11, "change the text above");
   std::string_view marker = own_text;
   marker = marker.substr(0, marker.rfind(' ') + 1);
   const size_t at = program.find(marker);

@@ -108,6 +108,7 @@ void publish_exec_event(const api::Call& call, const Exec& exec, const std::stri
 void create_exec(const CallPtr& call) {
   ES_REPLY_TRY(Task task, call, api::find_running_container(*call));
   ES_REPLY_TRY(ExecForm form, call, read_exec_form(call->request.body));
+  if (form.command.empty() && is_one_off(*task.spec)) form.command = {kPauseArgument};
   if (form.command.empty()) return call->fail(invalid("No exec command specified"));
   auto& execs = context_of(call).execs;
   while (std::ssize(execs) - std::ranges::count_if(execs, &Exec::is_running) >= kMaxIdleExecs)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/stack.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/user_database.h"
 #include "services/json/lenient.h"
@@ -61,7 +62,10 @@ Result<std::string> process_of(const ExecForm& form, const std::string& config_p
     env.emplace_back("TERM=xterm");
   for (const std::string& one : form.env) set_variable(env, one);
   process["env"] = env;
-  process["args"] = form.command;
+  ES_TRY(const std::vector<std::string> own, json::texts_member(process, "args"));
+  const auto pause = std::ranges::find(own, kPauseArgument);
+  const bool runs_own = form.command.front() == kPauseArgument && pause != own.end();
+  process["args"] = runs_own ? std::vector(pause + 1, own.end()) : form.command;
   process["terminal"] = form.has_terminal;
   if (!form.dir.empty()) process["cwd"] = form.dir;
   if (form.has_terminal && !form.size.empty())

@@ -140,11 +140,14 @@ void ImageDistribution::finish(std::list<PendingPull>::iterator pending, Status 
     fetched = {};
   }
   // A disk that is full or fails says nothing about whether the image exists.
-  if (!fetched.ok() && (fetched.error().code == Errc::kIo || fetched.error().code == Errc::kLimit))
+  const Errc code = fetched.ok() ? Errc() : fetched.error().code;
+  if (code == Errc::kIo || code == Errc::kLimit)
     fetched = prefixed("cannot store image " + reference + ": ", fetched.error());
   else if (!fetched.ok())
-    fetched = not_found("No such image: " + reference + " (" + fetched.error().message +
-                        "); check its name, or load it with `edgeswarm image load`");
+    fetched = Error{
+        code == Errc::kUnavailable || code == Errc::kTimeout ? Errc::kUnavailable : Errc::kNotFound,
+        "No such image: " + reference + " (" + fetched.error().message +
+            "); check its name, or load it with `edgeswarm image load`"};
   for (const auto& [task, done] : ended.tasks) done(fetched);
 }
 

@@ -1,5 +1,6 @@
 #include "services/images/image_config.h"
 
+#include <algorithm>
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"
 #include "services/json/json.h"
@@ -96,6 +97,18 @@ Result<ports::Image> read_image_config(std::string_view json_text) {
   if (!image.ok()) return prefixed("the image's configuration: ", image.error());
   image->id = layers::digest_of(json_text);
   return image;
+}
+
+std::string content_digest(ports::Image image) {
+  ports::ImageConfig& config = image.config;
+  std::ranges::sort(config.exposed_ports);
+  std::ranges::sort(config.volumes);
+  return layers::digest_of(json::print(json::Json::array(
+      {platform_text(image.platform), image.layers, config.env, config.entrypoint, config.command,
+       config.dir, config.user, config.stop_signal, config.exposed_ports, config.volumes,
+       config.shell, config.labels, config.health_check.test, config.health_check.interval.ns,
+       config.health_check.timeout.ns, config.health_check.start_period.ns,
+       config.health_check.start_interval.ns, config.health_check.retries})));
 }
 
 }  // namespace es::images

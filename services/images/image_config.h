@@ -22,4 +22,8 @@ constexpr size_t kMaxConfigMembers = 4096;  // for environment, labels and so on
 // Returns all data but tags and size. The id is the digest of the text. Errors: kInvalid, kLimit.
 Result<ports::Image> read_image_config(std::string_view json_text);
 
+// Returns a digest of all that a container gets from the image. Unlike the ID, it stays the same if an
+// engine builds the image again from its cache, as Docker 28 does with its containerd store.
+std::string content_digest(ports::Image image);
+
 }  // namespace es::images

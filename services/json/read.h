@@ -84,6 +84,14 @@ struct Reader<bool> {
 };
 
 template <>
+struct Reader<Json> {
+  static Status read(const Json& in, Json& value, const Path&) {
+    value = in;
+    return {};
+  }
+};
+
+template <>
 struct Reader<double> {
   static Status read(const Json& in, double& value, const Path& at) {
     return read_double(in, value, at);

@@ -53,6 +53,11 @@ struct Writer<double> {
 };
 
 template <>
+struct Writer<Json> {
+  static Json write(const Json& value) { return value; }
+};
+
+template <>
 struct Writer<Duration> {
   static Json write(Duration value) { return value.ns; }
 };

@@ -3,15 +3,10 @@
 
 #include <string>
 
+#include "core/model/stack.h"
 #include "services/schema/schema.h"
 
 namespace es::schema {
-
-// The label of a series is this prefix and its name. Its other labels continue with a dot.
-constexpr const char* kBundleLabelPrefix = "edgeswarm.bundle.";
-// Follows that dot in the label of a failed bundle. The ID of a manager follows it in the label of
-// that manager's problem with the channel.
-constexpr const char* kBundleFailureSuffix = "failure";
 
 enum class BundleFault : uint8_t { kFailed, kRefused, kUnreachable, kPending };
 constexpr auto enum_names(BundleFault) {

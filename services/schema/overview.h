@@ -8,6 +8,7 @@
 
 #include "core/model/node.h"
 #include "core/model/service.h"
+#include "core/model/stack_release.h"
 #include "core/model/task.h"
 #include "core/wire/readings.h"
 #include "services/json/shape.h"
@@ -228,6 +229,7 @@ struct ServiceOverview {
   std::optional<std::string> missing_device;
   std::vector<PortOverview> ports = {};
   int64_t reserved_memory_bytes = 0;  // by each task
+  bool is_suspended = false;          // it is stopped, or a step that a rollback has passed
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
@@ -243,7 +245,29 @@ struct ServiceOverview {
                       field(15, "Unhealthy", &S::unhealthy), field(16, "Job", &S::job),
                       field(17, "DuplicateDevice", &S::duplicate_device),
                       field(18, "MissingDevice", &S::missing_device), field(19, "Ports", &S::ports),
-                      field(20, "ReservedMemoryBytes", &S::reserved_memory_bytes));
+                      field(20, "ReservedMemoryBytes", &S::reserved_memory_bytes),
+                      field(21, "Suspended", &S::is_suspended));
+  }
+};
+
+// A stack with its newest release.
+struct StackOverview {
+  std::string name;
+  uint64_t release = 0;
+  ReleasePhase phase = ReleasePhase::kSucceeded;
+  WallTime created_at;
+  ReleaseOrigin origin;
+  bool is_stopped = false;
+  std::string cause = {};  // why the release has failed, was replaced, or waits
+  // The services that still have the version of a failed release, while the others have gone back.
+  std::vector<std::string> kept = {};
+
+  static constexpr auto fields() {
+    using S = StackOverview;
+    return field_list(field(1, "Name", &S::name), field(2, "Release", &S::release),
+                      field(3, "Phase", &S::phase), field(4, "CreatedAt", &S::created_at),
+                      field(5, "Origin", &S::origin), field(6, "Stopped", &S::is_stopped),
+                      field(7, "Cause", &S::cause), field(8, "Kept", &S::kept));
   }
 };
 
@@ -256,11 +280,11 @@ constexpr auto enum_names(Severity) {
 struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
-  std::string kind;                 // a fixed word for scripts: "node-down"
-  std::string object;               // "cluster", "node", "service", "volume", "bundle" or "alert"
-  std::string name;                 // of the object
-  std::string cause;                // a sentence without a full stop
-  std::string command;              // the advice: a command that shows more, or repairs the problem
+  std::string kind;     // a fixed word for scripts: "node-down"
+  std::string object;   // "cluster", "node", "stack", "service", "volume", "bundle" or "alert"
+  std::string name;     // of the object
+  std::string cause;    // a sentence without a full stop
+  std::string command;  // the advice: a command that shows more, or repairs the problem
   std::optional<NodeId> node = {};  // the ID of the object, if that is a node; names may repeat
 
   static constexpr auto fields() {
@@ -299,20 +323,22 @@ struct Overview {
   std::optional<bool> is_healthy;       // in `status`: there is no problem
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
   std::optional<BackupOverview> backup;          // absent if no backups are scheduled
+  std::vector<StackOverview> stacks;             // those that have a release
 
   static constexpr auto fields() {
     using O = Overview;
-    return field_list(
-        field(1, "Scope", &O::scope), field(2, "Self", &O::self),
-        field(3, "FaultTolerance", &O::fault_tolerance),
-        field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
-        field(5, "ManagersKept", &O::managers_kept), field(6, "Restoring", &O::is_restoring),
-        field(7, "Upgrade", &O::upgrade), field(8, "StaleSeconds", &O::stale_s),
-        field(9, "ClusterError", &O::cluster_error), field(10, "ClusterReason", &O::cluster_reason),
-        field(11, "Nodes", &O::nodes), field(12, "Services", &O::services),
-        field(13, "Volumes", &O::volumes), field(14, "Healthy", &O::is_healthy),
-        field(15, "Problems", &O::problems), field(16, "Alerts", &O::alerts),
-        field(17, "Backup", &O::backup), field(18, "Bundles", &O::bundles));
+    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
+                      field(3, "FaultTolerance", &O::fault_tolerance),
+                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
+                      field(5, "ManagersKept", &O::managers_kept),
+                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
+                      field(8, "StaleSeconds", &O::stale_s),
+                      field(9, "ClusterError", &O::cluster_error),
+                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
+                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
+                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems),
+                      field(16, "Alerts", &O::alerts), field(17, "Backup", &O::backup),
+                      field(18, "Bundles", &O::bundles), field(19, "Stacks", &O::stacks));
   }
 };
 

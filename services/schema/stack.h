@@ -4,31 +4,138 @@
 #include <string>
 #include <vector>
 
+#include <map>
 #include "core/model/stack_release.h"
+#include "services/json/json.h"
 #include "services/schema/schema.h"
 
 namespace es::schema {
 
-// GET /stacks/{name}/releases returns a list of these, the oldest first. GET
-// /stacks/{name}/releases/{number} returns a list of Docker's service specifications, and POST
-// /stacks/{name}/releases takes one.
+constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as the file names it
+// The member of the specification of a service with the key `build`: the names that its image may
+// have, or none if the file names it.
+constexpr const char* kBuiltImagesMember = "BuiltImages";
+// The member of a specification that has the value for kCreateHostPathsLabel. The daemon decides
+// whether to set the label.
+constexpr const char* kHostPathsMember = "HostPaths";
+
+// An object that a stack needs in the cluster.
+struct StackObject {
+  std::string kind;  // "network", "secret", "config" or "service"
+  std::string name;
+  std::string location;  // the prefix for messages: "compose.yaml:7: services.web: "
+  // As for Docker's route that creates the object; absent if it is external, and must exist. A secret
+  // or a config may have `Digest`, the SHA-256 of its content, in the place of `Data`.
+  json::Json spec;
+
+  static constexpr auto fields() {
+    using O = StackObject;
+    return field_list(field(1, "Kind", &O::kind), field(2, "Name", &O::name),
+                      field(3, "Location", &O::location), field(4, "Spec", &O::spec));
+  }
+};
+
+// When the name of an image is resolved to a digest.
+enum class ResolveImage : uint8_t {
+  kAlways,   // at each deploy
+  kChanged,  // if the file names another image than before
+  kNever,    // but a service keeps the digest that it has
+  kLoaded,   // like `never`, but a new name gets the image that is loaded on this node
+};
+constexpr auto enum_names(ResolveImage) {
+  using enum ResolveImage;
+  return std::array{EnumName{kAlways, "always"}, EnumName{kChanged, "changed"},
+                    EnumName{kNever, "never"}, EnumName{kLoaded, "loaded"}};
+}
+
+// The body of POST /releases.
+struct ReleaseRequest {
+  std::map<std::string, std::vector<StackObject>> stacks;  // by name; the services come last
+  ReleaseOrigin origin;
+  bool prunes = false;  // removes the services that a stack no longer has
+  ResolveImage resolve = ResolveImage::kAlways;
+  Labels pins;    // the digests of the images that the client has just loaded, by name
+  Labels logins;  // as in the header X-Registry-Auth, by image
+  bool is_dry_run = false;
+  bool is_partial = false;  // stores the contents that the request has, although others are missing
+
+  static constexpr auto fields() {
+    using R = ReleaseRequest;
+    return field_list(field(1, "Stacks", &R::stacks), field(2, "Origin", &R::origin),
+                      field(3, "Prune", &R::prunes), field(4, "Resolve", &R::resolve),
+                      field(5, "Pins", &R::pins), field(6, "Logins", &R::logins),
+                      field(7, "DryRun", &R::is_dry_run), field(8, "Partial", &R::is_partial));
+  }
+};
+
+// The response to POST /releases and POST /stacks/{name}/rollback.
+struct ReleaseResponse {
+  std::string request_id;               // for GET /release-progress
+  std::vector<std::string> lines = {};  // what changes
+  std::vector<std::string> warnings = {};
+  // "config NAME" for each content that the cluster lacks. If there is one, no release has begun.
+  std::vector<std::string> missing = {};
+
+  static constexpr auto fields() {
+    using R = ReleaseResponse;
+    return field_list(field(1, "RequestID", &R::request_id), field(2, "Lines", &R::lines),
+                      field(3, "Warnings", &R::warnings), field(4, "Missing", &R::missing));
+  }
+};
+
+struct ServiceLine {
+  ServiceState state = ServiceState::kStarting;
+  std::string text;         // "1/2 running; preparing"
+  bool lacks_room = false;  // it should start first, but its node has no room for two tasks
+
+  static constexpr auto fields() {
+    using L = ServiceLine;
+    return field_list(field(1, "State", &L::state), field(2, "Text", &L::text),
+                      field(3, "LacksRoom", &L::lacks_room));
+  }
+  bool operator==(const ServiceLine&) const = default;
+};
+
+// GET /release-progress?request=ID sends one of these in a line for each change, and an empty object
+// each second. With ?stack=NAME and no request, it shows the services of that stack as they are.
+struct ReleaseProgress {
+  std::string title;  // "release 3 of stack shop"
+  ReleasePhase phase = ReleasePhase::kSucceeded;
+  std::string cause;  // why it has failed, was replaced, or waits
+  TaskId failed_task;
+  std::string aftermath;                        // what has gone back after a failure
+  std::map<std::string, ServiceLine> services;  // by name; only those that have changed
+
+  static constexpr auto fields() {
+    using P = ReleaseProgress;
+    return field_list(field(1, "Title", &P::title), field(2, "Phase", &P::phase),
+                      field(3, "Cause", &P::cause), field(4, "FailedTask", &P::failed_task),
+                      field(5, "Aftermath", &P::aftermath), field(6, "Services", &P::services));
+  }
+  bool operator==(const ReleaseProgress&) const = default;
+};
+
+// GET /stacks/{name}/releases returns a list of these, the oldest first.
 struct Release {
   uint64_t number = 0;
   WallTime created_at;
-  DeployOutcome outcome = DeployOutcome::kIncomplete;
+  ReleasePhase phase = ReleasePhase::kReplaced;
+  bool was_rolled_back = false;  // after it had succeeded
   // Of the release that this rollback has returned to; 0 for a deploy.
   uint64_t restored_number = 0;
-  Labels images;                      // by the name of the service
-  std::vector<std::string> missing;   // what a rollback needs, and the cluster no longer has
-  std::vector<std::string> stateful;  // the services that have data, or may have
+  ReleaseOrigin origin;
+  std::string cause;                 // why it has failed, or was replaced
+  std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
+  Labels images = {};                // by the name of the service
 
   static constexpr auto fields() {
     using R = Release;
     return field_list(field(1, "Number", &R::number), field(2, "CreatedAt", &R::created_at),
-                      field(3, "Outcome", &R::outcome),
+                      field(3, "Outcome", &R::phase),
                       field(4, "RestoredNumber", &R::restored_number),
                       field(5, "Images", &R::images), field(6, "Missing", &R::missing),
-                      field(7, "Stateful", &R::stateful));
+                      field(7, "RolledBack", &R::was_rolled_back), field(8, "Origin", &R::origin),
+                      field(9, "Cause", &R::cause));
   }
 };
 
@@ -56,16 +163,17 @@ struct MergePreview {
   }
 };
 
-// GET /loaded-images/{name}: the loaded image that a deploy would use.
+// GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for
+// each name that has one, and with ?all=1 then the images that were loaded on this node.
 struct LoadedImage {
+  std::string name;  // empty in the second part
   std::string digest;
-  std::string node;    // the host name of the node on which it was loaded last; empty if unknown
-  int64_t age_s = -1;  // since it got this name; -1 if unknown
+  std::string content_digest;  // of its configuration and layers; empty if this node lacks them
 
   static constexpr auto fields() {
     using L = LoadedImage;
-    return field_list(field(1, "Digest", &L::digest), field(2, "Node", &L::node),
-                      field(3, "AgeSeconds", &L::age_s));
+    return field_list(field(1, "Name", &L::name), field(2, "Digest", &L::digest),
+                      field(3, "ContentDigest", &L::content_digest));
   }
 };
 

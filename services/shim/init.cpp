@@ -65,6 +65,19 @@ void execute_by_name(char** command, char** envp) {
   exit_process(127);
 }
 
+// Process 1 signals all others of its PID namespace at once. In the node's namespace, it must not.
+int pause_until_stopped() {
+  int status = 0;
+  long signal = 0;
+  while ((signal = next_signal(kForwarded)) <= 0 || signal == SIGCHLD) reap_children(0, status);
+  if (raw_syscall(__NR_getpid) != 1) return 0;
+  for (send_signal(-1, signal); raw_syscall(__NR_kill, -1, 0) == 0; reap_children(0, status)) {
+    __kernel_old_timespec interval{0, 50'000'000};
+    poll(nullptr, 0, interval);
+  }
+  return 0;
+}
+
 }  // namespace
 
 bool is_init(const char* name) {
@@ -73,6 +86,7 @@ bool is_init(const char* name) {
 
 int run_init(char** command, char** envp) {
   const uint64_t signals = set_signal_mask(kForwarded);
+  if (after_prefix(bytes_of(command[0]), bytes_of("--pause")).data) return pause_until_stopped();
   const int child = fork();
   if (child == 0) exec_command(command, envp, signals);
   if (child < 0) return 127;

@@ -2,6 +2,9 @@
 // Runs this program as process 1 of a container whose service uses --init. It forwards signals to
 // the process that it starts, reaps other processes, and exits like the process that it started. It
 // has the same path as Docker's: `/sbin/docker-init -- COMMAND ARGUMENT...`.
+//
+// With the command `--pause`, it starts nothing. It passes the first signal to the processes that
+// `exec` has started, and exits when they have ended.
 
 namespace es::shim {
 

@@ -50,7 +50,7 @@ class ProbeSupervisor {
   const int child_signals_;
   const int pipe_;
   __kernel_old_timespec remaining_;
-  Text<1024> output_;  // fits into a pipe that nobody reads yet; the rest is dropped
+  Text<4096> output_;  // fits into a pipe that nobody reads yet; the rest is dropped
 };
 
 // Waits for a child that has got SIGKILL, unless it has been reaped already.

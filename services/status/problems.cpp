@@ -137,6 +137,21 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
                "on " + bundle.node + ": sudo edgeswarm bundle apply --name {}");
 }
 
+void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
+  if (stack.is_stopped) return;
+  const Findings found(all, "stack", stack.name);
+  const std::string release = "release " + std::to_string(stack.release);
+  if (!stack.kept.empty())
+    found.error("release-mixed",
+                "its versions are mixed: " + release + " has failed, but " +
+                    joined_with(stack.kept, ", ") + " did not go back (" + stack.cause + ")",
+                "deploy a corrected version, or: edgeswarm stack rollback {}");
+  else if (!stack.cause.empty() &&
+           (stack.phase == ReleasePhase::kPulling || stack.phase == ReleasePhase::kUpdating))
+    found.warn("release-waiting", release + " waits: " + stack.cause,
+               "edgeswarm stack ps --no-trunc {}");
+}
+
 void check_alert(const AlertOverview& alert, std::vector<Problem>& all) {
   if (alert.error.empty()) return;
   Findings(all, "alert", alert.name)
@@ -154,6 +169,7 @@ void find_problems(Overview& overview) {
   if (overview.backup) check_backup(*overview.backup, all);
   for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);
   for (const NodeOverview& node : overview.nodes) check_node(overview, node, all);
+  for (const StackOverview& stack : overview.stacks) check_stack(stack, all);
   for (const ServiceOverview& service : overview.services) check_service(service, all);
   for (const VolumeOverview& volume : overview.volumes) check_volume(volume, all);
   for (const AlertOverview& alert : overview.alerts) check_alert(alert, all);

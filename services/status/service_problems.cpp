@@ -60,6 +60,7 @@ void check_job(const JobOverview& job, const Findings& found) {
 }  // namespace
 
 void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
+  if (service.is_suspended) return;
   const Findings found(all, "service", service.name);
   if (service.duplicate_device)
     found.warn("device-duplicate",

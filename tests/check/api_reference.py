@@ -12,7 +12,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGE = ROOT / "docs/formats/api.md"
 ACCESS = {"kAnyNode": "any node", "kManager": "a manager", "kLinearizable": "a manager"}
 SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "WallTime": "time", "Labels": "object of strings",
-           "Duration": "nanoseconds"}
+           "Duration": "nanoseconds", "json::Json": "JSON"}
 INTRODUCTION = """# The API at /edgeswarm/v1
 
 <!-- tests/check/api_reference.py writes this page from the field lists in services/schema. -->

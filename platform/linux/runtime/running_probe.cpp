@@ -49,6 +49,10 @@ void RunningProbe::finish() {
   if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
     probe.output =
         "Health check exceeded timeout" + (probe.output.empty() ? "" : ": " + probe.output);
+  // Only a failure is worth the memory: its reason may be below a stack trace.
+  constexpr size_t kMaxHealthyOutputBytes = 1023;
+  if (probe.exit_code == 0)
+    probe.output.resize(std::min(probe.output.size(), kMaxHealthyOutputBytes));
   probe.output.shrink_to_fit();
   std::exchange(done_, nullptr)(std::move(probe));
 }

@@ -13,10 +13,14 @@ std::vector<schema::BundleReport> bundle_reports(const state::Tables& tables) {
   const auto cluster = tables.cluster();
   if (!cluster) return reports;
   for (const auto& [label, value] : cluster->spec.labels) {
-    if (!label.starts_with(schema::kBundleLabelPrefix)) continue;
+    if (!label.starts_with(kBundleLabelPrefix)) continue;
     const std::string suffix = label.substr(label.rfind('.') + 1);
     const auto node = tables.node(NodeId::parse(suffix).value_or(NodeId()));
-    if (suffix != schema::kBundleFailureSuffix && !(node && node->manager)) continue;
+    const auto [series, rest] =
+        cut_at(std::string_view(label).substr(std::string_view(kBundleLabelPrefix).size()), '.');
+    if (rest == kBundleFailureSuffix)
+      reports.push_back({std::string(series), schema::BundleFault::kFailed, value, {}});
+    if (!node || !node->manager) continue;
     const auto document = json::parse(value);
     schema::BundleReport report;
     if (!document.ok() || !json::read(*document, report, json::Path::lenient()).ok()) continue;

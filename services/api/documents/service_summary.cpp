@@ -149,9 +149,7 @@ schema::JobOverview job_overview(const JobSchedule& schedule, const JobStatus& s
 
 // The amounts are not in the task's error, which is Swarm's, and would be written at each change.
 std::string missing_resources(const ClusterBackend& cluster, const Task& task) {
-  state::Liveness liveness;
-  for (const auto& [id, node] : cluster.tables()->rows<Node>())
-    liveness.set(id, cluster.liveness(id));
+  const state::Liveness liveness = liveness_of(cluster);
   const state::Draft draft(*cluster.tables());
   return placement::missing_resources(placement::request_for(draft, task), {draft, liveness});
 }
@@ -198,6 +196,7 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   for (const PublishedPort& port : service.endpoint.ports)
     out.ports.push_back({port.published, port.protocol, port.mode});
   out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
+  out.is_suspended = is_suspended(service);
   count_slots(out, tasks, backends.cluster);
   if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
     out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());

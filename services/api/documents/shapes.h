@@ -274,14 +274,15 @@ struct Shape<ServiceSpec> {
 
 template <>
 struct Shape<Service> {
-  static constexpr std::array<std::string_view, 3> kHidden{"SpecVersion", "PreviousSpecVersion",
-                                                           "SpecRepeated"};
+  static constexpr std::array<std::string_view, 5> kHidden{"SpecVersion", "PreviousSpecVersion",
+                                                           "SpecRepeated", "Rollout", "Unused"};
 };
 
 template <>
 struct Shape<ContainerStatus> {
   static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
-  static constexpr std::array<std::string_view, 3> kHidden{"Health", "Storage", "KeptVolumes"};
+  static constexpr std::array<std::string_view, 4> kHidden{"Health", "Storage", "KeptVolumes",
+                                                           "HealthCheck"};
 };
 
 template <>
@@ -292,10 +293,10 @@ struct Shape<TaskStatus> {
 template <>
 struct Shape<Task> {
   static constexpr std::array<std::string_view, 3> kAlways{"Spec", "Status", "DesiredState"};
-  static constexpr std::array<std::string_view, 13> kHidden{
-      "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration", "Attempt",
-      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",    "Connectivity",
-      "HomeNodeID", "Replaces",      "WaitsFor"};
+  static constexpr std::array<std::string_view, 14> kHidden{
+      "Suspended",    "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration",
+      "Attempt",      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",
+      "Connectivity", "HomeNodeID", "Replaces",      "WaitsFor"};
 };
 
 }  // namespace es::json

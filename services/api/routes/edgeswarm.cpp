@@ -64,11 +64,15 @@ void move_volume(const CallPtr& call) {
                        }));
 }
 
+// With ?prefix=1, lists the copies of all volumes whose names begin with the name.
 void list_volume_copies(const CallPtr& call) {
   const state::Tables& tables = *call->cluster.tables();
   Json list = Json::array();
-  for (const auto& copy : tables.copies_named(call->argument(0)))
-    list.push_back(json::write(volume_overview(tables, *copy)));
+  for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
+    if (call->flag("prefix") ? copy->name.starts_with(call->argument(0))
+                             : copy->name == call->argument(0))
+      list.push_back(json::write(volume_overview(tables, *copy)));
+  }
   call->reply(list);
 }
 

@@ -37,22 +37,6 @@ struct FileForm {
   }
 };
 
-Result<FileSpec> read_file_spec(const Call& call, FileKind kind) {
-  ES_TRY(const Json body, call.body());
-  FileForm form;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(body, form, json::Path(unknown)));
-  if (!form.driver.name.empty())
-    return Error{Errc::kUnsupported, "secret drivers are plugins, which are not supported"};
-  const bool is_template = !form.templating.name.empty();
-  if (is_template && form.templating.name != kTemplateDriver)
-    return invalid("the template driver must be \"golang\"");
-  std::optional<std::string> data = from_base64(form.data);
-  if (!data) return invalid("Data: must be base64-encoded");
-  return FileSpec{kind, std::move(form.name), std::move(form.labels), std::move(*data),
-                  is_template};
-}
-
 Json file_document(const StoredFile& file) {
   Json spec{{"Name", file.spec.name}, {"Labels", json::write(file.spec.labels)}};
   if (file.spec.kind == FileKind::kConfig) spec["Data"] = base64(file.spec.data);
@@ -83,10 +67,10 @@ void inspect_file(const CallPtr& call, FileKind kind) {
 }
 
 void create_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
+  ES_REPLY_TRY(const Json body, call, call->body());
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, kind));
   if (const Status valid = orchestrator::validate(spec); !valid.ok())
     return call->fail(valid.error());
-  if (call->is_dry_run) return call->reply_empty();
   call->cluster.submit(orchestrator::CreateFile{std::move(spec)},
                        Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
                          call->reply({{"ID", result.id}}, 201);
@@ -122,37 +106,14 @@ orchestrator::Command add_version(const state::Tables& tables, FileSpec spec) {
   return orchestrator::CreateFile{std::move(spec)};
 }
 
-// Two commands, because two large files do not fit into one change of the log. If the second one is
-// lost, services keep their version, and the next deploy creates the file.
-void replace_file(const CallPtr& call, const StoredFile& file, Version version, FileSpec spec) {
-  if (const Status valid = orchestrator::validate(spec); !valid.ok())
-    return call->fail(valid.error());
-  const auto reply = Call::then<orchestrator::CommandResult>(
-      call, [call](const auto&) { call->reply({{"Replaced", true}}); });
-  if (call->is_dry_run) return reply(orchestrator::CommandResult());
-  call->cluster.submit(
-      set_version_aside(file, version),
-      Call::then<orchestrator::CommandResult>(
-          call, [call, reply, next = add_version(*call->cluster.tables(), std::move(spec))](
-                    const auto&) { call->cluster.submit(next, reply); }));
-}
-
 void update_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const Version version, call, call->version(to_string(kind)));
-  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(*call, kind));
+  ES_REPLY_TRY(const Json body, call, call->body());
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, kind));
   ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
-  const bool keeps_content = spec.data.empty() || has_same_content(spec, file->spec);
-  const std::string stack = label_value(file->spec.labels, kStackLabel);
-  if (spec.name == file->spec.name && !keeps_content && !stack.empty() &&
-      stack == label_value(spec.labels, kStackLabel))
-    return replace_file(call, *file, version, std::move(spec));
-  if (spec.name != file->spec.name || !keeps_content)
-    return call->fail(invalid("only updates to Labels are allowed; create a " +
-                              std::string(to_string(kind)) + " with another name"));
-  if (call->is_dry_run) return call->reply_empty();
-  call->cluster.submit(
-      orchestrator::LabelFile{file->id, version, std::move(spec.labels)},
-      Call::then<orchestrator::CommandResult>(call, [call](const auto&) { call->reply_empty(); }));
+  ES_REPLY_TRY(auto commands, call,
+               file_update(*call->cluster.tables(), *file, version, std::move(spec)));
+  submit_in_turn(call, std::move(commands), [call] { call->reply_empty(); });
 }
 
 void remove_file(const CallPtr& call, FileKind kind) {
@@ -182,29 +143,54 @@ constexpr std::array kFileRoutes{
     Route{"GET", "/configs/{}", Access::kLinearizable, of_configs<inspect_file>},
     Route{"POST", "/configs/{}/update", Access::kLinearizable, of_configs<update_file>},
     Route{"DELETE", "/configs/{}", Access::kLinearizable, of_configs<remove_file>},
-    Route{"POST", "/edgeswarm/v1/dry-run/secrets/create", Access::kManager,
-          as_dry_run<of_secrets<create_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/secrets/{}/update", Access::kLinearizable,
-          as_dry_run<of_secrets<update_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/configs/create", Access::kManager,
-          as_dry_run<of_configs<create_file>>},
-    Route{"POST", "/edgeswarm/v1/dry-run/configs/{}/update", Access::kLinearizable,
-          as_dry_run<of_configs<update_file>>},
 };
 
 template <FileKind Kind>
-void resolve_each(const state::Tables& tables, std::vector<FileReference<Kind>>& references) {
+void resolve_each(const state::Draft& draft, std::vector<FileReference<Kind>>& references) {
   for (auto& one : references) {
-    if (const auto file = one.id.empty() ? file_named(tables, Kind, one.name) : nullptr)
+    if (const auto file = one.id.empty() ? file_named(draft, Kind, one.name) : nullptr)
       one.id = file->id;
   }
 }
 
 }  // namespace
 
-void resolve_files(const state::Tables& tables, ServiceSpec& spec) {
-  resolve_each(tables, spec.task.own().container.secrets);
-  resolve_each(tables, spec.task.own().container.configs);
+Result<FileSpec> read_file_spec(const Json& body, FileKind kind) {
+  FileForm form;
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  if (!form.driver.name.empty())
+    return Error{Errc::kUnsupported, "secret drivers are plugins, which are not supported"};
+  const bool is_template = !form.templating.name.empty();
+  if (is_template && form.templating.name != kTemplateDriver)
+    return invalid("the template driver must be \"golang\"");
+  std::optional<std::string> data = from_base64(form.data);
+  if (!data) return invalid("Data: must be base64-encoded");
+  return FileSpec{kind, std::move(form.name), std::move(form.labels), std::move(*data),
+                  is_template};
+}
+
+// A new version needs two commands, because two large files do not fit into one change of the log.
+// If the second one is lost, services keep their version, and the next deploy creates the file.
+Result<std::vector<orchestrator::Command>> file_update(const state::Tables& tables,
+                                                       const StoredFile& file, Version version,
+                                                       FileSpec spec) {
+  using Commands = std::vector<orchestrator::Command>;
+  const bool keeps_content = spec.data.empty() || has_same_content(spec, file.spec);
+  const std::string stack = label_value(file.spec.labels, kStackLabel);
+  if (spec.name != file.spec.name ||
+      (!keeps_content && (stack.empty() || stack != label_value(spec.labels, kStackLabel))))
+    return invalid("only updates to Labels are allowed; create a " +
+                   std::string(to_string(spec.kind)) + " with another name");
+  if (keeps_content)
+    return Commands{orchestrator::LabelFile{file.id, version, std::move(spec.labels)}};
+  ES_CHECK(orchestrator::validate(spec));
+  return Commands{set_version_aside(file, version), add_version(tables, std::move(spec))};
+}
+
+void resolve_files(const state::Draft& draft, ServiceSpec& spec) {
+  resolve_each(draft, spec.task.own().container.secrets);
+  resolve_each(draft, spec.task.own().container.configs);
 }
 
 std::span<const Route> file_routes() { return kFileRoutes; }

@@ -3,9 +3,12 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/volume_mirror.h"
 #include "core/state/image_catalog.h"
 #include "services/api/routes/routes.h"
+#include "services/images/image_config.h"
 #include "services/images/image_digests.h"
+#include "services/json/read.h"
 #include "services/json/write.h"
 #include "services/schema/checks.h"
 #include "services/schema/stack.h"
@@ -91,30 +94,53 @@ void show_image_copies(const CallPtr& call) {
   call->reply(json::write(out));
 }
 
-// For a bundle with one archive for each platform. ?digests= is a list with commas.
-void create_index(const CallPtr& call) {
-  std::vector<std::string> digests;
-  for (const std::string_view one : split_nonempty(call->query("digests"), ','))
-    digests.emplace_back(one);
-  call->storage.images().create_index(std::string(call->query("name")), std::move(digests),
-                                      Call::then<void>(call, [call] { call->reply_empty(201); }));
+using ImageNames = std::map<std::string, std::vector<std::string>>;
+
+void name_next_image(const CallPtr& call, ImageNames rest, Labels named) {
+  for (; !rest.empty(); rest.erase(rest.begin())) {
+    const auto& [name, digests] = *rest.begin();
+    const auto known = find_loaded_image(*call, name).value_or({});
+    if (!known || digests != std::vector{known->digest}) break;
+    named[name] = known->digest;
+  }
+  if (rest.empty()) return call->reply(json::write(named));
+  const auto first = rest.extract(rest.begin());
+  const auto next = Call::then<void>(call, [call, rest, named, name = first.key()] {
+    Labels more = named;
+    if (const auto own = find_own_image(*call, name)) more[name] = own->digest;
+    name_next_image(call, rest, std::move(more));
+  });
+  if (first.mapped().size() == 1)
+    call->storage.images().tag(first.mapped()[0], first.key(), next);
+  else
+    call->storage.images().create_index(first.key(), first.mapped(), next);
 }
 
-void show_loaded_image(const CallPtr& call) {
-  ES_REPLY_TRY(const auto found, call, find_loaded_image(*call, call->argument(0)));
-  if (!found) return call->fail(not_found("no node has such a loaded image"));
-  schema::LoadedImage out{found->digest, {}};
-  const ImageCatalog catalog(*call->cluster.tables());
-  const ImageCatalog::Entry* const last = catalog.resolve(ImagePin::parse(call->argument(0)).name);
-  if (last != nullptr && last->image->digest == found->digest &&
-      last->image->state == ImageState::kLoaded) {
-    out.node = last->node->description.hostname;
-    // A clock that was not set at the time would give an age of decades.
-    const WallTime named_at = last->image->named_at;
-    if (named_at.ns > hours(24 * 365 * 50).ns && named_at <= call->system.now())
-      out.age_s = (call->system.now() - named_at).ns / seconds(1).ns;
+// The body has the digests of loaded images for each name, one for each platform. Gives each name to
+// its image, or to an index of them, and responds with the digest of each name.
+void name_images(const CallPtr& call) {
+  ES_REPLY_TRY(const Json body, call, call->body());
+  ImageNames names;
+  if (const Status read = json::read(body, names); !read.ok()) return call->fail(read.error());
+  if (names.size() > kMaxStoredImages)
+    return call->fail(invalid("name at most 256 images at once"));
+  name_next_image(call, std::move(names), {});
+}
+
+void list_loaded_images(const CallPtr& call) {
+  std::vector<schema::LoadedImage> list;
+  for (const std::string_view name : split_nonempty(call->query("names"), ',')) {
+    const auto found = find_loaded_image(*call, std::string(name)).value_or({});
+    if (!found) continue;
+    const auto own = call->storage.images().find(found->digest);
+    list.push_back({std::string(name), found->digest,
+                    own && own->id == found->digest ? images::content_digest(*own) : ""});
   }
-  call->reply(json::write(out));
+  for (const ports::Image& image : call->storage.images().list()) {
+    if (call->flag("all") && !image.is_copy)
+      list.push_back({{}, image.id, images::content_digest(image)});
+  }
+  call->reply(json::write(list));
 }
 
 // Returns true if this node has reported the image under this name, and another manager a later one.
@@ -127,9 +153,9 @@ bool is_own_outdated(const Call& call, const ImageCatalog& catalog, const std::s
 }
 
 constexpr std::array kLoadedImageRoutes{
-    Route{"GET", "/edgeswarm/v1/loaded-images/{...}", Access::kLinearizable, show_loaded_image},
+    Route{"GET", "/edgeswarm/v1/loaded-images", Access::kLinearizable, list_loaded_images},
     Route{"GET", "/edgeswarm/v1/image-copies", Access::kManager, show_image_copies},
-    Route{"POST", "/edgeswarm/v1/image-indexes", Access::kAnyNode, create_index},
+    Route{"POST", "/edgeswarm/v1/image-names", Access::kAnyNode, name_images},
 };
 
 }  // namespace
@@ -210,6 +236,23 @@ std::optional<std::string> loaded_image_warning(const Call& call, const std::str
   if (part && images::is_known_by(*part, pin.digest)) return std::nullopt;  // one of its platforms
   return "node " + last->node->description.hostname + " has a later image named " + pin.name +
          ", which is not used; to deploy it, load it on this manager";
+}
+
+std::optional<std::string> loaded_image_origin(const Call& call, const std::string& name) {
+  const auto found = find_loaded_image(call, name).value_or({});
+  if (!found) return std::nullopt;
+  const std::string text =
+      "(" + std::string(cut_at(found->digest, ':').second.substr(0, 12)) + "), loaded ";
+  const ImageCatalog catalog(*call.cluster.tables());
+  const ImageCatalog::Entry* const last = catalog.resolve(ImagePin::parse(name).name);
+  if (last == nullptr || last->image->digest != found->digest ||
+      last->image->state != ImageState::kLoaded)
+    return text + "earlier";
+  // A clock that was not set at the time would give an age of decades.
+  const WallTime named_at = last->image->named_at;
+  const bool has_age = named_at.ns > hours(24 * 365 * 50).ns && named_at <= call.system.now();
+  return text + "on " + last->node->description.hostname +
+         (has_age ? " " + age_text(call.system.now() - named_at) + " ago" : "");
 }
 
 std::span<const Route> loaded_image_routes() { return kLoadedImageRoutes; }

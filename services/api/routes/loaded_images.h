@@ -27,4 +27,8 @@ std::optional<ports::RegistryEntry> find_last_resort(const Call& call,
 // later build that this one does not choose. Pre: this node is a manager.
 std::optional<std::string> loaded_image_warning(const Call& call, const std::string& image);
 
+// Says which build has the name: "(3f2a1b4c5d6e), loaded on pi-1 5m ago"; nothing if no image is
+// loaded under it. Pre: this node is a manager.
+std::optional<std::string> loaded_image_origin(const Call& call, const std::string& name);
+
 }  // namespace es::api

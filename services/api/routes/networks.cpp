@@ -231,40 +231,12 @@ void inspect_network(const CallPtr& call) {
   call->reply(document);
 }
 
-// Returns the keys of a compose file in which `network` is not as `wanted`. Any subnet satisfies a
-// request without one.
-Json network_differences(const Network& network, const NetworkSpec& wanted) {
-  const NetworkSpec& spec = network.spec;
-  const auto gateway_of = [&](const NetworkSpec& one) {
-    return one.gateway != 0 ? one.gateway : network.subnet.address + 1;
-  };
-  const std::pair<const char*, bool> keys[] = {
-      {"labels", wanted.labels != spec.labels},
-      {"attachable", wanted.attachable != spec.attachable},
-      {"internal", wanted.internal != spec.internal},
-      {"enable_ipv6", wanted.ipv6 != spec.ipv6},
-      {"driver_opts", wanted.encrypted != spec.encrypted || wanted.mtu != spec.mtu},
-      {"ipam", wanted.subnet.value_or(network.subnet) != network.subnet ||
-                   wanted.ip_range != spec.ip_range || gateway_of(wanted) != gateway_of(spec) ||
-                   (wanted.ipv6_prefix != 0 && wanted.ipv6_prefix != network.ipv6_prefix)}};
-  Json differences = Json::array();
-  for (const auto& [key, differs] : keys) {
-    if (differs) differences.push_back(key);
-  }
-  return differences;
-}
-
 void create_network(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(NetworkSpec spec, call, read_network_spec(body, unknown));
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  if (call->is_dry_run) {
-    const auto found = find_network(*call->cluster.tables(), spec.name);
-    const bool exists = found.ok() && (*found)->spec.name == spec.name;
-    return call->reply({{"Changes", exists ? network_differences(**found, spec) : Json::array()}});
-  }
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
@@ -337,19 +309,19 @@ constexpr std::array kNetworkRoutes{
     Route{"POST", "/networks/create", Access::kManager, create_network},
     Route{"POST", "/networks/prune", Access::kLinearizable, prune_networks},
     Route{"DELETE", "/networks/{}", Access::kLinearizable, remove_network},
-    Route{"POST", "/edgeswarm/v1/dry-run/networks/create", Access::kLinearizable,
-          as_dry_run<create_network>},
 };
 
 }  // namespace
 
-Status resolve_networks(const state::Tables& tables, ServiceSpec& spec) {
+Status resolve_networks(const state::Draft& draft, ServiceSpec& spec) {
   for (NetworkAttachmentConfig& one : spec.task.own().networks) {
     if (const auto name = predefined_network(one.target)) {
       one.target = *name;
       continue;
     }
-    ES_TRY(const auto network, find_network(tables, one.target));
+    const state::Ref<Network> named = draft.network_by_name(one.target);
+    ES_TRY(const auto network,
+           named && !NetworkId::parse(one.target) ? named : find_network(draft.base(), one.target));
     one.target = network->id.to_string();
   }
   return {};

@@ -3,12 +3,13 @@
 
 #include "core/base/result.h"
 #include "core/model/service.h"
+#include "core/state/draft.h"
 #include "core/state/tables.h"
 
 namespace es::api {
 
 // Replaces the names of networks by their IDs. Predefined ones keep their name. Errors: kNotFound,
 // kInvalid.
-Status resolve_networks(const state::Tables& tables, ServiceSpec& spec);
+Status resolve_networks(const state::Draft& draft, ServiceSpec& spec);
 
 }  // namespace es::api

@@ -9,6 +9,7 @@
 #include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
 #include "services/api/documents/bundle_reports.h"
+#include "services/api/documents/release_documents.h"
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
@@ -96,7 +97,8 @@ void add_local_tasks(const Call& call, schema::NodeOverview& node,
                      std::vector<schema::ServiceOverview>& services) {
   std::map<std::string, std::vector<Task>> by_service;
   for (Task& task : call.tasks.local_tasks()) {
-    if (task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete)
+    if (task.desired_state <= TaskState::kComplete && task.status.state != TaskState::kComplete &&
+        task.service_name != kPullTaskName)
       by_service[task.service_name].push_back(std::move(task));
   }
   for (const auto& [name, tasks] : by_service) {
@@ -178,8 +180,11 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
-  for (const auto& [id, service] : tables.rows<Service>())
-    out.services.push_back(service_overview(backends, *service));
+  out.stacks = stack_overviews(backends);
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    if (!is_one_off(*service->spec.task))
+      out.services.push_back(service_overview(backends, *service));
+  }
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kReleased &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||

@@ -128,34 +128,15 @@ void pull_image(const CallPtr& call) {
 }
 
 void resolve_name(const CallPtr& call) {
-  ES_REPLY_TRY(const auto loaded, call, find_loaded_image(*call, call->argument(0)));
-  if (loaded) return call->reply(distribution_document(*loaded));
-  const auto reply_from_local = [call](const Error& error) {
-    const auto found = find_last_resort(*call, call->argument(0));
-    if (!found) return call->fail(error);
-    call->reply(distribution_document(*found));
-  };
-  if (call->storage.image_distribution() == nullptr) return reply_from_local(no_registries());
-  ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, call->argument(0)));
-  const std::shared_ptr<Subscription> deadline = call->system.after(
-      kLookUpTimeout,
-      [reply_from_local] { reply_from_local({Errc::kTimeout, "the registry does not respond"}); });
-  call->storage.image_distribution()->resolve(
-      std::move(request),
-      [call, reply_from_local, deadline](const Result<ports::RegistryEntry>& entry) {
-        if (!entry.ok()) return reply_from_local(entry.error());
-        call->reply(distribution_document(*entry));
-      });
+  ES_REPLY_TRY(const RegistryLogin login, call, login_of(*call, call->argument(0)));
+  look_up_image(call, call->argument(0), login,
+                Call::then<ports::RegistryEntry>(call, [call](const auto& entry) {
+                  call->reply(distribution_document(entry));
+                }));
 }
 
-// Clients ask this before they create a service. They pin the digest, and take the platforms. With
-// ?loaded=1, only an image that a user has loaded on this node counts.
+// Clients ask this before they create a service. They pin the digest, and take the platforms.
 void inspect_distribution(const CallPtr& call) {
-  if (call->flag("loaded")) {
-    const auto own = find_own_image(*call, call->argument(0));
-    if (!own) return call->fail(not_found("this node has no such loaded image"));
-    return call->reply(distribution_document(*own));
-  }
   if (call->cluster.tables() == nullptr || !call->membership.status().leader)
     return resolve_name(call);
   // A build may just have been loaded on another node. Without a leader, no service can change.
@@ -183,8 +164,33 @@ constexpr std::array kRegistryRoutes{
 
 }  // namespace
 
+void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin login,
+                   Done<ports::RegistryEntry> done) {
+  const auto loaded = find_loaded_image(*call, image);
+  if (!loaded.ok()) return done(loaded.error());
+  if (*loaded) return done(**loaded);
+  const auto finish = [call, image,
+                       once = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
+                          const Result<ports::RegistryEntry>& entry) {
+    const auto local = entry.ok() ? std::nullopt : find_last_resort(*call, image);
+    if (*once) std::exchange(*once, nullptr)(local ? *local : entry);
+  };
+  if (call->storage.image_distribution() == nullptr) return finish(no_registries());
+  const Result<std::string> reference = images::familiar_reference(image);
+  if (!reference.ok()) return finish(reference.error());
+  const std::shared_ptr<Subscription> deadline = call->system.after(
+      kLookUpTimeout, [finish] { finish(Error{Errc::kTimeout, "the registry does not respond"}); });
+  call->storage.image_distribution()->resolve(
+      {*reference, std::move(login), call->host.board().platform},
+      [finish, deadline](const Result<ports::RegistryEntry>& entry) { finish(entry); });
+}
+
 Result<RegistryLogin> login_of(const Call& call, const std::string& image) {
-  std::string text(http::find_header(call.request.headers, "X-Registry-Auth").value_or(""));
+  return decode_login(
+      std::string(http::find_header(call.request.headers, "X-Registry-Auth").value_or("")), image);
+}
+
+Result<RegistryLogin> decode_login(std::string text, const std::string& image) {
   if (text.empty()) return RegistryLogin();
   // RFC 4648 §5
   std::ranges::replace(text, '-', '+');

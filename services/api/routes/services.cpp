@@ -103,35 +103,17 @@ Json warnings_document(std::vector<std::string> warnings, const CommandResult& r
   return warnings.empty() ? Json() : Json(warnings);
 }
 
-// `previous` is null for a new service.
-std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames& unknown,
-                                     const ServiceSpec* previous, const ServiceSpec& spec) {
-  std::vector<std::string> warnings;
-  for (const std::string& name : unknown)
-    warnings.push_back("the unknown field \"" + name + "\" is ignored");
-  std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
-  if (auto warning = loaded_image_warning(call, spec.task->container.image))
-    warnings.push_back(std::move(*warning));
-  return warnings;
-}
-
-// The response to a dry run: the specification as it would be stored.
-void reply_with_spec(const Call& call, ServiceSpec spec) {
-  Service service;
-  service.spec = std::move(spec);
-  call.reply({{"Spec", service_document(service)["Spec"]}});
-}
-
 void create_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
-  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, nullptr, unknown));
+  ES_REPLY_TRY(
+      ServiceSpec spec, call,
+      read_requested_spec(*call, state::Draft(*call->cluster.tables()), body, nullptr, unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
   if (spec.name.empty()) spec.name = make_service_name(*call);
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
   const Status valid = orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  if (call->is_dry_run) return reply_with_spec(*call, std::move(spec));
   auto warnings = warnings_of(*call, unknown, nullptr, spec);
   call->cluster.submit(
       orchestrator::CreateService{std::move(spec)},
@@ -183,18 +165,19 @@ void update_service(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
-  ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, body, service.get(), unknown));
+  ES_REPLY_TRY(ServiceSpec spec, call,
+               read_requested_spec(*call, state::Draft(*call->cluster.tables()), body,
+                                   service.get(), unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
   const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
   if (!valid.ok()) return call->fail(valid.error());
-  if (call->is_dry_run) return reply_with_spec(*call, std::move(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
-  call->cluster.submit(orchestrator::UpdateService{service->id, version, std::move(spec),
-                                                   rolls_back, call->flag("rollbackIfStateless")},
-                       Call::then<CommandResult>(call, [call, warnings = std::move(warnings)](
-                                                           const CommandResult& result) {
-                         call->reply({{"Warnings", warnings_document(warnings, result)}});
-                       }));
+  call->cluster.submit(
+      orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
+      Call::then<CommandResult>(
+          call, [call, warnings = std::move(warnings)](const CommandResult& result) {
+            call->reply({{"Warnings", warnings_document(warnings, result)}});
+          }));
 }
 
 void remove_service(const CallPtr& call) {
@@ -210,25 +193,33 @@ constexpr std::array kServiceRoutes{
     Route{"GET", "/services/{}", Access::kLinearizable, inspect_service},
     Route{"POST", "/services/{}/update", Access::kLinearizable, update_service},
     Route{"DELETE", "/services/{}", Access::kLinearizable, remove_service},
-    Route{"POST", "/edgeswarm/v1/dry-run/services/create", Access::kLinearizable,
-          as_dry_run<create_service>},
-    Route{"POST", "/edgeswarm/v1/dry-run/services/{}/update", Access::kLinearizable,
-          as_dry_run<update_service>},
 };
 
 }  // namespace
 
-Result<ServiceSpec> read_requested_spec(const Call& call, const Json& body, const Service* existing,
+Result<ServiceSpec> read_requested_spec(const Call& call, const state::Draft& draft,
+                                        const Json& body, const Service* existing,
                                         json::UnknownNames& unknown) {
   ES_TRY(ServiceSpec spec, read_service_spec(body, unknown));
   complete_service_spec(call.storage.images(), existing != nullptr ? &existing->spec : nullptr,
                         spec);
   if (existing != nullptr) keep_port_settings(existing->spec, body, spec);
-  resolve_files(*call.cluster.tables(), spec);
-  ES_CHECK(resolve_networks(*call.cluster.tables(), spec));
+  resolve_files(draft, spec);
+  ES_CHECK(resolve_networks(draft, spec));
   return spec;
 }
 
 std::span<const Route> service_routes() { return kServiceRoutes; }
+
+std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames& unknown,
+                                     const ServiceSpec* previous, const ServiceSpec& spec) {
+  std::vector<std::string> warnings;
+  for (const std::string& name : unknown)
+    warnings.push_back("the unknown field \"" + name + "\" is ignored");
+  std::ranges::move(setting_warnings(previous, spec), std::back_inserter(warnings));
+  if (auto warning = loaded_image_warning(call, spec.task->container.image))
+    warnings.push_back(std::move(*warning));
+  return warnings;
+}
 
 }  // namespace es::api

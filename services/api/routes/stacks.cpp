@@ -1,110 +1,177 @@
-// /edgeswarm/v1/stacks: the releases of a stack (docs/decisions/0063).
-
-#include <algorithm>
+// The routes for stacks and their releases (docs/decisions/0076). A deploy is one request, and then
+// one stream, however many services it has.
 
 #include "core/base/amount.h"
-#include "core/model/task_volumes.h"
-#include "core/orchestrator/commands/release_commands.h"
-#include "core/orchestrator/deploy_outcome.h"
-#include "core/state/image_catalog.h"
-#include "services/api/documents/documents.h"
+#include "services/api/access.h"
+#include "services/api/documents/release_documents.h"
+#include "services/api/lookup.h"
+#include "services/api/releases/release_plan.h"
 #include "services/api/routes/routes.h"
-#include "services/api/routes/services.h"
-#include "services/json/lenient.h"
+#include "services/json/read.h"
 #include "services/json/write.h"
-#include "services/schema/stack.h"
 
 namespace es::api {
 
 namespace {
 
-std::vector<std::string> missing_parts(const state::Draft& state, const StackRelease& release) {
-  std::vector<std::string> missing;
-  const state::ImageCatalog catalog(state.base());
-  for (const std::string& image : release.loaded_images) {
-    if (catalog.platforms_of(ImagePin::parse(image).digest).empty())
-      missing.push_back("image " + image);
-  }
-  for (const ServiceSpec& spec : release.services) {
-    for (const FileUse& use : files_of(spec.task->container)) {
-      if (!state.find<StoredFile>(use.id)) missing.push_back(file_title(use.kind, use.name));
-    }
-    for (const NetworkAttachmentConfig& network : spec.task->networks) {
-      if (const auto id = NetworkId::parse(network.target); id && !state.find<Network>(*id))
-        missing.push_back("a network of service " + spec.name);
-    }
-  }
-  return missing;
+using orchestrator::CommandResult;
+
+constexpr Duration kProgressInterval = milliseconds(100);
+constexpr int kIntervalsPerHeartbeat = 10;
+
+template <class T>
+Result<T> body_as(const Call& call) {
+  ES_TRY(const Json body, call.body());
+  T value;
+  ES_CHECK(json::read(body, value));
+  return value;
 }
 
-// Only the tasks show whether the image declares a volume.
-bool may_have_data(const state::Draft& state, const ServiceSpec& spec) {
-  if (may_be_stateful(*spec.task)) return true;
-  const state::Ref<Service> service = state.service_by_name(spec.name);
-  return service && std::ranges::any_of(state.tasks_of_service(service->id),
-                                        [](const auto& task) { return is_stateful(*task); });
+using TimerSlot = std::shared_ptr<std::unique_ptr<Subscription>>;
+
+// Calls `tick` after each interval, until the response has ended or `timer` is reset.
+void repeat_while_open(const CallPtr& call, const TimerSlot& timer, Duration interval,
+                       const std::function<void()>& tick) {
+  if (call->responder.gone()) return;
+  *timer = call->system.after(interval, [call, interval, tick, timer] {
+    const std::unique_ptr<Subscription> expired = std::move(*timer);
+    tick();
+    repeat_while_open(call, timer, interval, tick);
+  });
+}
+
+void submit_and_respond(const CallPtr& call, orchestrator::Command command,
+                        const schema::ReleaseResponse& planned) {
+  call->cluster.submit(
+      std::move(command),
+      Call::then<CommandResult>(call, [call, planned](const CommandResult& result) {
+        schema::ReleaseResponse response = planned;
+        response.request_id = result.id;
+        std::ranges::copy(result.warnings, std::back_inserter(response.warnings));
+        call->reply(json::write(response), 201);
+      }));
+}
+
+// `is_prepared`: the networks, secrets and configs of the request have been stored.
+void carry_out(const CallPtr& call, const std::shared_ptr<ReleaseInputs>& inputs,
+               bool is_prepared) {
+  if (call->cluster.tables() == nullptr) return call->fail(check_manager({}).error());
+  ES_REPLY_TRY(ReleasePlan plan, call, plan_release(*call, *inputs));
+  schema::ReleaseResponse& response = plan.response;
+  if (inputs->request.is_dry_run) {
+    response.lines.insert(response.lines.begin(), plan.preparation_lines.begin(),
+                          plan.preparation_lines.end());
+    return call->reply(json::write(response));
+  }
+  if (!response.missing.empty()) {
+    if (!inputs->request.is_partial)
+      return call->reply(json::write(schema::ReleaseResponse{{}, {}, {}, response.missing}));
+    const schema::ReleaseResponse rest{{}, plan.preparation_lines, {}, response.missing};
+    return submit_in_turn(call, std::move(plan.preparations),
+                          [call, rest] { call->reply(json::write(rest)); });
+  }
+  if (plan.preparations.empty()) return submit_and_respond(call, std::move(plan.release), response);
+  if (is_prepared)
+    return call->fail(
+        {Errc::kConflict,
+         "another command has changed a secret, a config or a network of the stack; deploy again"});
+  std::ranges::move(plan.preparation_lines, std::back_inserter(inputs->response.lines));
+  submit_in_turn(call, std::move(plan.preparations),
+                 [call, inputs] { carry_out(call, inputs, true); });
+}
+
+void create_release(const CallPtr& call) {
+  ES_REPLY_TRY(auto request, call, body_as<schema::ReleaseRequest>(*call));
+  gather_inputs(call, std::move(request),
+                [call](const auto& inputs) { carry_out(call, inputs, false); });
+}
+
+// The body is a ReleaseOrigin. ?release= is the number to return to.
+void roll_back_stack(const CallPtr& call) {
+  ES_REPLY_TRY(ReleaseOrigin origin, call, body_as<ReleaseOrigin>(*call));
+  const std::string_view text = call->query("release");
+  const uint64_t number = parse_count(text).value_or(0);
+  if (number == 0 && !text.empty())
+    return call->fail(invalid("a release is a number from 1; see `edgeswarm stack history`"));
+  submit_and_respond(call,
+                     orchestrator::RollBackStack{call->argument(0), number, std::move(origin)}, {});
+}
+
+void follow_release(const CallPtr& call) {
+  const auto read = [call] {
+    return release_progress(*call, std::string(call->query("request")),
+                            std::string(call->query("stack")));
+  };
+  ES_REPLY_TRY(schema::ReleaseProgress first, call, read());
+  call->responder.start(200, {{"Content-Type", "application/json"}});
+  call->responder.write(json::print(json::write(first)) + "\n");
+  const auto sent = std::make_shared<schema::ReleaseProgress>(std::move(first));
+  const auto timer = std::make_shared<TimerSlot::element_type>();
+  call->responder.on_gone([timer] { timer->reset(); });
+  repeat_while_open(
+      call, timer, kProgressInterval, [call, read, sent, count = std::make_shared<int>()] {
+        // The client asks again, and then learns what is wrong, or finds another manager.
+        if (call->cluster.tables() == nullptr || call->cluster.time_without_leader().ns > 0)
+          return call->responder.finish();
+        const Result<schema::ReleaseProgress> now = read();
+        if (!now.ok()) return call->responder.finish();
+        if (*now == *sent) {
+          *count = (*count + 1) % kIntervalsPerHeartbeat;
+          if (*count == 0) call->responder.write("{}\n");
+          return;
+        }
+        schema::ReleaseProgress news = *now;
+        std::erase_if(news.services,
+                      [&](const auto& one) { return sent->services[one.first] == one.second; });
+        *sent = *now;
+        call->responder.write(json::print(json::write(news)) + "\n");
+      });
 }
 
 void list_releases(const CallPtr& call) {
-  const state::Draft state(*call->cluster.tables());
-  const auto releases = orchestrator::releases_of(state, call->argument(0));
-  std::vector<schema::Release> list;
-  for (const state::Ref<StackRelease>& one : releases) {
-    list.push_back({one->number,
-                    one->meta.created_at,
-                    one == releases.back()
-                        ? orchestrator::outcome_of(state, *one, call->system.now())
-                        : one->outcome,
-                    one->restored_number,
-                    {},
-                    missing_parts(state, *one),
-                    {}});
-    for (const ServiceSpec& spec : one->services) {
-      list.back().images[spec.name] = spec.task->container.image;
-      if (may_have_data(state, spec)) list.back().stateful.push_back(spec.name);
-    }
-  }
-  call->reply(json::write(list));
+  call->reply(json::write(release_history(*call, call->argument(0))));
 }
 
-void show_release(const CallPtr& call) {
-  const state::Draft state(*call->cluster.tables());
-  for (const auto& release : orchestrator::releases_of(state, call->argument(0))) {
-    if (std::to_string(release->number) != call->argument(1)) continue;
-    Json specs = Json::array();
-    for (const ServiceSpec& spec : release->services) {
-      Service service;
-      service.spec = spec;
-      specs.push_back(service_document(service)["Spec"]);
-    }
-    return call->reply(specs);
-  }
-  call->fail(not_found("stack " + call->argument(0) + " has no such release"));
+template <bool kStarts>
+void stop_or_start(const CallPtr& call) {
+  submit_in_turn(call, {orchestrator::StopStack{call->argument(0), kStarts}},
+                 [call] { call->reply_empty(); });
 }
 
-// ?restored= is the number of the release that a rollback returns to.
-void record_release(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  orchestrator::RecordRelease command{
-      call->argument(0), {}, parse_count(call->query("restored")).value_or(0)};
-  for (const Json& one : body) {
-    json::UnknownNames unknown;
-    const auto existing = call->cluster.tables()->service_by_name(json::text_at(one, "/Name"));
-    ES_REPLY_TRY(ServiceSpec spec, call, read_requested_spec(*call, one, existing.get(), unknown));
-    if (const Status valid = orchestrator::validate(spec); !valid.ok())
-      return call->fail(valid.error());
-    command.services.push_back(std::move(spec));
-  }
+// The body has the members Name and Args of RunOneOff. The copy of the service lasts as long as the
+// connection, on which a line feed at each renewal finds a client that has vanished.
+void run_one_off(const CallPtr& call) {
+  ES_REPLY_TRY(auto command, call, body_as<orchestrator::RunOneOff>(*call));
+  ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
+  if (is_one_off(*service->spec.task))
+    return call->fail(invalid("this service is a copy for one command; name the original"));
+  command.id = service->id;
   call->cluster.submit(std::move(command),
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply({{"ID", result.id}}, 201);
+                       Call::then<CommandResult>(call, [call](const CommandResult& result) {
+                         const ServiceId id = ServiceId::parse(result.id).value_or(ServiceId());
+                         const auto timer = std::make_shared<TimerSlot::element_type>();
+                         const auto remove = [&cluster = call->cluster, id, timer] {
+                           timer->reset();
+                           cluster.submit(orchestrator::RemoveService{id}, [](const auto&) {});
+                         };
+                         if (call->responder.gone()) return remove();
+                         call->responder.on_gone(remove);
+                         call->responder.start(101, {});
+                         repeat_while_open(call, timer, Duration{kOneOffTtl.ns / 3}, [call, id] {
+                           call->cluster.submit(orchestrator::RunOneOff{id}, [](const auto&) {});
+                           call->responder.write("\n");
+                         });
                        }));
 }
 
 constexpr std::array kStackRoutes{
+    Route{"POST", "/edgeswarm/v1/releases", Access::kLinearizable, create_release},
+    Route{"GET", "/edgeswarm/v1/release-progress", Access::kLinearizable, follow_release},
     Route{"GET", "/edgeswarm/v1/stacks/{}/releases", Access::kLinearizable, list_releases},
-    Route{"POST", "/edgeswarm/v1/stacks/{}/releases", Access::kLinearizable, record_release},
-    Route{"GET", "/edgeswarm/v1/stacks/{}/releases/{}", Access::kLinearizable, show_release},
+    Route{"POST", "/edgeswarm/v1/stacks/{}/rollback", Access::kManager, roll_back_stack},
+    Route{"POST", "/edgeswarm/v1/stacks/{}/stop", Access::kManager, stop_or_start<false>},
+    Route{"POST", "/edgeswarm/v1/stacks/{}/start", Access::kManager, stop_or_start<true>},
+    Route{"POST", "/edgeswarm/v1/services/{}/one-off", Access::kLinearizable, run_one_off},
 };
 
 }  // namespace

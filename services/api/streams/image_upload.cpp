@@ -3,6 +3,7 @@
 #include "core/base/text.h"
 
 #include "core/model/platform.h"
+#include "services/images/image_digests.h"
 
 namespace es::api {
 
@@ -25,18 +26,19 @@ struct Throughput {
 std::string progress_lines(const Backends& backends, EventLog& events,
                            const std::vector<std::string>& loaded) {
   std::string lines;
-  const auto add_line = [&](const std::string& text) {
-    lines += json::print({{"stream", text + "\n"}}) + "\n";
-  };
   const Platform node = backends.host.board().platform;
   for (const std::string& name : loaded) {
     const bool is_id = name.starts_with("sha256:");
-    add_line((is_id ? "Loaded image ID: " : "Loaded image: ") + name);
     const auto image = backends.storage.images().find(name);
+    Json line{{"stream", (is_id ? "Loaded image ID: " : "Loaded image: ") + name + "\n"}};
+    // Docker has no such member. By a later request, another client may have taken the name.
+    if (image && !is_id) line["pin"] = name + "@" + images::digest_of_tag(*image, name);
+    lines += json::print(line) + "\n";
     if (image) events.add(image_event("load", *image, name, backends.system.now()));
     if (image && !runs(node, image->platform))
-      add_line(name + " is for " + platform_text(image->platform) + "; this node is " +
-               platform_text(node));
+      lines += json::print({{"stream", name + " is for " + platform_text(image->platform) +
+                                           "; this node is " + platform_text(node) + "\n"}}) +
+               "\n";
   }
   return lines;
 }

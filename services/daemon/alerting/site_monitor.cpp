@@ -34,7 +34,7 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
   for (const schema::Problem& one : *overview.problems) {
     // Tables without a quorum may be weeks old, so only what the readings show counts.
     const bool is_from_tables = one.object == "service" || one.object == "volume" ||
-                                one.object == "bundle" ||
+                                one.object == "bundle" || one.object == "stack" ||
                                 (one.object == "cluster" && one.kind != "no-quorum");
     if (repeats_an_event(overview, one) || (overview.stale_s && is_from_tables)) continue;
     const bool is_error = one.severity == schema::Severity::kError;

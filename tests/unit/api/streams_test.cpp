@@ -482,8 +482,8 @@ TEST_CASE("an archive is loaded while it arrives") {
     it.cluster.deliver();
     CHECK(response->status == 200);
     CHECK(response->body.starts_with(
-        "{\"stream\":\"Loaded image: "
-        "busybox:latest\\n\"}\n{\"stream\":\"Loaded image ID: sha256:b"));
+        R"({"stream":"Loaded image: busybox:latest\n","pin":"busybox:latest@sha256:)"));
+    CHECK(response->body.find("}\n{\"stream\":\"Loaded image ID: sha256:b") != std::string::npos);
   }
   SUBCASE("and, if it is for another processor, told so") {
     it.cluster.storage.fake_images.images[0].platform = {"arm64", "linux", ""};
