@@ -94,7 +94,7 @@ int run_command(const Command& command, std::vector<std::string> words, const st
   const Result<int> code = command.run(call);
   if (code.ok()) return *code;
   console.err("edgeswarm: " + one_line(code.error().message) + "\n");
-  return kExitFailure;
+  return exit_code_of(code.error());
 }
 
 constexpr const char* kTokenPrefix = "ESWTKN-";

@@ -12,8 +12,13 @@
 namespace es::cli {
 
 constexpr int kExitSuccess = 0;
-constexpr int kExitFailure = 1;  // an error of the daemon or the system
-constexpr int kExitUsage = 2;    // an invalid command line
+constexpr int kExitFailure = 1;        // an error of the daemon or the system
+constexpr int kExitUsage = 2;          // an invalid command line
+constexpr int kExitInterrupted = 130;  // as a shell reports SIGINT
+
+inline int exit_code_of(const Error& error) {
+  return error.reason == Reason::kInterrupted ? kExitInterrupted : kExitFailure;
+}
 
 constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
 
@@ -25,7 +30,7 @@ struct Command {
   std::string_view usage;    // the arguments: "[OPTIONS] NODE [NODE...]"
   std::string_view summary;  // one line
   // Returns the exit code. If it returns an error, the caller prints one line, and exits with
-  // kExitFailure.
+  // exit_code_of() it.
   Result<int> (*run)(Call& call);
   bool is_client = true;  // it sends requests to the daemon, so it has flags such as -H
 

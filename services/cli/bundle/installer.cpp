@@ -11,15 +11,13 @@
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
-#include "services/cli/bundle/image_pins.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/bundle/program_update.h"
-#include "services/cli/bundle/series_reports.h"
 #include "services/cli/bundle/system_update.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
-#include "services/cli/stack/built_images.h"
-#include "services/cli/stack/definitions.h"
+#include "services/cli/client/loaded_images.h"
+#include "services/cli/progress/release_watch.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
@@ -45,16 +43,13 @@ class Installer {
   enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
 
   std::string record() const { return series_record(bundle_.header()); }
-  std::string label() const { return schema::kBundleLabelPrefix + manifest_.name; }
+  std::string label() const { return kBundleLabelPrefix + manifest_.name; }
   Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
   Result<std::string> read_part(const Part& part, size_t max_bytes) const;
   Status load_images(const Part& part);
   Status load_all(const std::vector<const Part*>& archives, bool is_manager);
-  Result<std::vector<compose::StackObject>> read_stack(const Part& part) const;
-  Status check_stacks(const std::vector<const Part*>& stacks);
-  Status deploy(const Part& part);
-  Status deploy_all(const std::vector<const Part*>& stacks);
+  Result<schema::ReleaseRequest> read_stacks(const std::vector<const Part*>& stacks) const;
   Result<Outcome> load_and_deploy(const std::vector<const Part*>& archives, bool node_needs_apply);
 
   const Console& console_;
@@ -62,7 +57,7 @@ class Installer {
   const BundleFile& bundle_;
   const Manifest& manifest_;
   const InstallOptions options_;
-  ImagePins pins_{engine_};
+  ImageDigests loaded_;
   const Platform platform_ = board::make_board()->host_info().platform;
 };
 
@@ -106,7 +101,8 @@ Status Installer::load_images(const Part& part) {
   request.upload = [&source] { return source->next(); };
   ES_TRY(const http::Response response, engine_.request(std::move(request)));
   ES_CHECK(print_load_response(console_, response.body, false));
-  return pins_.note_load(response.body);
+  note_load(response.body, loaded_);
+  return {};
 }
 
 // A manager also loads the archives for other platforms, because it supplies the other nodes.
@@ -120,49 +116,25 @@ Status Installer::load_all(const std::vector<const Part*>& archives, bool is_man
                    platform_text(platform_) + "\n");
   }
   for (const Part* part : archives) ES_CHECK(load_images(*part));
-  return is_manager ? pins_.join_platforms() : Status();
+  return {};
 }
 
-Result<std::vector<compose::StackObject>> Installer::read_stack(const Part& part) const {
-  ES_TRY(const std::string text, read_part(part, kMaxStackBytes));
-  ES_TRY(const Json list, json::parse(text));
-  std::vector<compose::StackObject> objects;
-  for (const Json& one : list) {
-    const std::string kind = text_at(one, "/Kind");
-    const std::string name = text_at(one, "/Name");
-    objects.push_back({kind, name, kind + " " + name + ": ", value_at(one, "/Spec")});
-  }
-  return objects;
-}
-
-Status Installer::check_stacks(const std::vector<const Part*>& stacks) {
+Result<schema::ReleaseRequest> Installer::read_stacks(
+    const std::vector<const Part*>& stacks) const {
+  schema::ReleaseRequest request;
+  request.prunes = true;
+  request.resolve = schema::ResolveImage::kLoaded;
   for (const Part* part : stacks) {
-    ES_TRY(const auto objects, read_stack(*part));
-    ES_CHECK(check_definitions(engine_, part->name, objects));
+    ES_TRY(const std::string text, read_part(*part, kMaxStackBytes));
+    ES_TRY(const Json list, json::parse(text));
+    ES_TRY(request.stacks[part->name], read_as<std::vector<compose::StackObject>>(list));
+    for (compose::StackObject& one : request.stacks[part->name])
+      one.location = one.kind + " " + one.name + ": ";
+    if (!list.empty())
+      request.origin = {record(), text_at(list[0], "/User"), text_at(list[0], "/Commit"),
+                        manifest_.name};
   }
-  return {};
-}
-
-Status Installer::deploy(const Part& part) {
-  ES_TRY(auto objects, read_stack(part));
-  ES_CHECK(choose_built_images(console_, engine_, objects));
-  for (compose::StackObject& object : objects) {
-    if (object.kind == "service") pins_.pin(object.spec);
-  }
-  ES_CHECK(deploy_stack(console_, engine_, part.name, objects,
-                        {true, false, "never", false, options_.endpoint}));
-  return {};
-}
-
-Status Installer::deploy_all(const std::vector<const Part*>& stacks) {
-  for (const Part* part : stacks) ES_CHECK(deploy(*part));
-  if (options_.is_claimed) return {};
-  const auto set_label = [this](Json& cluster) {
-    remove_series_reports(cluster, manifest_.name);
-    cluster["Spec"]["Labels"][label()] = record();
-    return Status();
-  };
-  return update_cluster(engine_, set_label, "");
+  return request;
 }
 
 // Asks the daemon anew, because it may be that of the bundle by now.
@@ -182,20 +154,30 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
     ES_TRY(cluster_needs_apply,
            needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
     if (!cluster_needs_apply &&
-        value_at(cluster, "/Spec/Labels").contains(label() + "." + schema::kBundleFailureSuffix))
+        value_at(cluster, "/Spec/Labels").contains(label() + "." + kBundleFailureSuffix))
       return Error{Errc::kPrecondition,
                    "this bundle has failed in this cluster; see `edgeswarm "
                    "status`, or try it again with --again"};
   }
+  ES_TRY(schema::ReleaseRequest request, read_stacks(stacks));
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) {
     ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
-    if (cluster_needs_apply) ES_CHECK(check_stacks(stacks));
+    // A bundle that the cluster would refuse loads no image.
+    const Console silent{[](std::string_view) {}, [](std::string_view) {}, console_.now};
+    request.is_dry_run = true;
+    if (cluster_needs_apply && !archives.empty())
+      ES_CHECK(submit_release(silent, engine_, "", request));
+    request.is_dry_run = false;
     ES_CHECK(load_all(archives, is_manager));
+    ES_TRY(request.pins, is_manager ? name_images(engine_, loaded_) : Labels());
   }
-  if (!cluster_needs_apply)
-    return is_manager || stacks.empty() ? Outcome::kNothingToDeploy : Outcome::kNeedsManager;
-  ES_CHECK(deploy_all(stacks));
+  if (stacks.empty()) return Outcome::kNothingToDeploy;
+  if (!is_manager) return Outcome::kNeedsManager;
+  if (cluster_needs_apply)
+    ES_CHECK(submit_release(console_, engine_, options_.endpoint, std::move(request)));
+  ES_CHECK(await_stacks(console_, engine_, bundle_.header(), !cluster_needs_apply));
+  if (!cluster_needs_apply) return Outcome::kNothingToDeploy;
   return Outcome::kDeployed;
 }
 
@@ -231,8 +213,6 @@ Status Installer::run() {
   console_.out(node_needs_apply || system != nullptr || outcome == Outcome::kDeployed
                    ? "Applied bundle " + title + ".\n"
                    : "Bundle " + title + " is already applied.\n");
-  if (outcome == Outcome::kDeployed)
-    console_.out("Its services are updated in the background; see `edgeswarm stack ps STACK`.\n");
   if (outcome == Outcome::kNeedsManager)
     console_.out("To deploy its stacks, apply it on a manager.\n");
   return {};
@@ -243,6 +223,16 @@ Status Installer::run() {
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options) {
   return Installer(console, engine, bundle, options).run();
+}
+
+Status await_stacks(const Console& console, EngineClient& engine, const Header& header,
+                    bool quiet) {
+  const Status watched = watch_release(console, engine,
+                                       {.request_id = series_record(header),
+                                        .stack = {},
+                                        .quiet = quiet,
+                                        .fault_timeout = std::nullopt});
+  return !watched.ok() && watched.error().code == Errc::kNotFound ? Status() : watched;
 }
 
 }  // namespace es::cli::bundle

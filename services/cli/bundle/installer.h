@@ -13,7 +13,7 @@ using namespace es::bundle;
 
 struct InstallOptions {
   bool reapply = false;  // apply the bundle even if it is already applied
-  // The caller has claimed the bundle for the cluster. It records and reports the outcome itself.
+  // The caller has claimed the bundle for the cluster, and reports the outcome itself.
   bool is_claimed = false;
   bool is_system_daemon = false;  // see installed_program()
   std::string endpoint;           // of the daemon
@@ -30,8 +30,12 @@ inline Error other_series(const std::string& subject, const Manifest& manifest,
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
 // node's last one (kPrecondition), or for other processors (kInvalid). Then installs the program,
 // which needs no daemon, so that a bundle can repair a board. Later errors: those of update_program(); kPrecondition (without
-// its base, or older than the cluster's last one), kIo, those of the daemon.
+// its base, or older than the cluster's last one), kIo, those of the daemon and of watch_release().
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options);
+
+// Waits for the verdict on the stacks of a bundle, if the cluster still has their releases. Errors:
+// those of watch_release().
+Status await_stacks(const Console& console, EngineClient& engine, const Header& header, bool quiet);
 
 }  // namespace es::cli::bundle

@@ -18,6 +18,7 @@
 #include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/deployment.h"
 #include "services/cli/stack/file_image.h"
+#include "services/cli/stack/local_engine.h"
 #include "services/images/reference.h"
 #include "services/json/json.h"
 
@@ -160,11 +161,27 @@ Result<Content> pack_crun(const std::string& path, const std::vector<Content>& c
   return invalid(path + " is not a program for the processor of any --program");
 }
 
-Status pack_stack(const Console& console, const std::string& name,
-                  const std::vector<std::string>& files, bool replaces_files,
-                  std::vector<Content>& contents) {
-  ES_TRY(compose::Project project, compose::load_project(files, name));
-  ES_TRY(const auto objects, plan_with_warnings(console, project, replaces_files));
+void StackOptions::declare(Syntax& syntax) {
+  syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
+               [this](const std::string& text) -> Status {
+                 const KeyValue stack = split_key_value(text);
+                 if (stack.key.empty() || stack.value.empty()) return invalid("must be NAME=FILE");
+                 files[stack.key].push_back(stack.value);
+                 return {};
+               });
+  syntax.texts(env_files, "env-file", "FILE",
+               "Read the variables of the compose files from this file (default .env)");
+  syntax.flag(builds, "build",
+              "Have this machine's Docker or Podman build the images of the stacks");
+  syntax.texts(platforms, "platform", "OS/ARCH",
+               "Build for this platform; can be repeated (default linux/arm64)");
+}
+
+static Status pack_stack(const Console& console, const std::string& name,
+                         const StackOptions& options, std::vector<Content>& contents) {
+  ES_TRY(compose::Project project,
+         compose::load_project(options.files.at(name), name, options.env_files));
+  ES_TRY(const auto objects, plan_with_warnings(console, project, options.replaces_files));
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null())
@@ -183,6 +200,15 @@ Status pack_stack(const Console& console, const std::string& name,
     packed["Name"] = one.name;
     packed["Spec"] = one.spec;
   }
+  const ReleaseOrigin origin = origin_of(project.directory);
+  list[0]["User"] = origin.user;
+  list[0]["Commit"] = origin.commit;
+  ES_TRY(auto built, save_images(console, project, objects, {options.builds, false},
+                                 options.platforms.empty() ? std::vector<std::string>{"linux/arm64"}
+                                                           : options.platforms));
+  for (SavedImage& image : built) {
+    ES_TRY(contents.emplace_back(), pack_archive(image.title, std::move(image.archive)));
+  }
   std::string text = json::print(list);
   if (text.size() > kMaxStackBytes)
     return Error{
@@ -192,6 +218,17 @@ Status pack_stack(const Console& console, const std::string& name,
   std::ranges::copy_if(objects, std::back_inserter(contents.back().services),
                        [](const compose::StackObject& one) { return one.kind == "service"; });
   return {};
+}
+
+Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options) {
+  if (!options.platforms.empty() && !options.builds)
+    return invalid("--platform applies only to --build");
+  if (options.files.empty() && (options.builds || !options.env_files.empty()))
+    return invalid("--build and --env-file need a stack; use --stack NAME=FILE");
+  std::vector<Content> contents;
+  for (const auto& [name, files] : options.files)
+    ES_CHECK(pack_stack(console, name, options, contents));
+  return contents;
 }
 
 Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents) {

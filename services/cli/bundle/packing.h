@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "services/bundle/manifest.h"
+#include "services/cli/args/syntax.h"
 #include "services/cli/client/archive_contents.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
@@ -35,12 +36,21 @@ Result<Content> pack_program(const std::string& path);
 Result<Content> pack_system(const std::string& path);
 // Packs crun. Errors: kInvalid unless `contents` has an edgeswarm for the same architecture.
 Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents);
-// Packs the compose files of a stack. Resolves variables and reads configs now, so that a board
-// needs no other file. Appends the stack to `contents`, and an archive for each large bind source.
-// Prints warnings.
-Status pack_stack(const Console& console, const std::string& name,
-                  const std::vector<std::string>& files, bool replaces_files,
-                  std::vector<Content>& contents);
+// The flags for stacks that `bundle create` and `site create` have in common.
+struct StackOptions {
+  std::map<std::string, std::vector<std::string>> files;  // the compose files, by stack
+  std::vector<std::string> env_files;
+  std::vector<std::string> platforms;  // for which `builds` builds; empty: linux/arm64
+  bool builds = false;
+  bool replaces_files = false;  // declare() has no flag for this
+
+  void declare(Syntax& syntax);
+};
+
+// Packs the stacks. Resolves variables and reads configs now, so that a board needs no other file.
+// Returns them with an archive for each large bind source and each build. Prints warnings.
+Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options);
+
 // Warns of each image of a service that no archive has. Errors: kInvalid if an archive has it, but
 // not with the digest that the service names.
 Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents);

@@ -7,7 +7,9 @@
 #include "core/base/utf8.h"
 #include "services/bundle/programs.h"
 #include "services/bundle/series.h"
+#include "services/cli/bundle/cluster_upgrade.h"
 #include "services/cli/client/document.h"
+#include "services/cli/progress/upgrade_progress.h"
 #include "services/json/write.h"
 
 namespace es::cli::channel {
@@ -19,6 +21,8 @@ namespace {
 // stay above TimeoutStartSec of edgeswarm-update.service.
 constexpr uint64_t kMaxFruitlessRuns = 12;
 constexpr size_t kMaxReportBytes = 400;
+// An installation that keeps breaking off may be the cause of that itself, and each one writes images.
+constexpr int64_t kMaxDeployCount = 3;
 
 }  // namespace
 
@@ -93,18 +97,56 @@ Result<bool> ChannelCheck::must_wait_for(const Claim& claim) {
   return ++cache_.wait_count <= kMaxFruitlessRuns;
 }
 
-Result<ChannelCheck::Outcome> ChannelCheck::outcome_of(const ClusterUpdate::Verdict& verdict,
-                                                       const std::string& record) {
-  if (!verdict.ok()) return verdict.error();
-  remote_.discard();
-  if (*verdict) return Outcome{Outcome::Kind::kFailed, **verdict};
-  return Outcome{Outcome::Kind::kApplied, "Applied bundle " + name_ + " (sequence " +
-                                              std::string(cut_at(record, ' ').first) + ")."};
+// Only starts the upgrade. The leader rolls it out, and `status` reports a failure.
+Status ChannelCheck::start_upgrade(const es::bundle::BundleFile& file) {
+  ES_TRY(const Json cluster, engine_.get("/swarm"));
+  if (flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
+    return invalid("with autolock, an upgrade needs the unlock key; use `edgeswarm upgrade`");
+  ES_TRY(const auto state, fetch_upgrade(engine_));
+  ES_CHECK(bundle::check_bundle_fits(console_, engine_, file, state.nodes));
+  ES_CHECK(bundle::start_upgrade(engine_, file));
+  console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
+  return {};
 }
 
-Result<ChannelCheck::Outcome> ChannelCheck::resume(const Claim& claim) {
-  return outcome_of(ClusterUpdate(console_, engine_, labels_, name_, node_.host, claim).resume(),
-                    claim.record);
+// After an error, the claim remains.
+Result<ChannelCheck::Outcome> ChannelCheck::apply_claimed(const es::bundle::BundleFile& file,
+                                                          Claim claim) {
+  const bool is_upgrade = check_is_upgrade(file.header().manifest).ok();
+  // The cluster would refuse the upgrade, but only after the upload.
+  ES_CHECK(engine_.for_each("/nodes", [is_upgrade](const Json& node) -> Status {
+    if (!is_upgrade || text_at(node, "/ManagerStatus/Reachability") != "unreachable") return {};
+    return unavailable("the upgrade waits for manager " + text_at(node, "/Description/Hostname"));
+  }));
+  Status done = invalid("its installation has broken off");
+  if (claim.deploy_count++ < kMaxDeployCount) {
+    ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
+    bundle::InstallOptions install = options_.install;
+    install.is_claimed = true;
+    done = is_upgrade ? start_upgrade(file) : bundle::install(console_, engine_, file, install);
+  }
+  ES_CHECK(labels_.read());
+  // If the bundle has become a release, the leader has ended the claim, and records the outcome.
+  const bool has_claim = labels_.claim() && labels_.claim()->node == node_.id;
+  const std::string sequence = "sequence " + std::string(cut_at(claim.record, ' ').first);
+  SeriesLabels::Values changes;
+  for (const auto& [suffix, value] : labels_.values()) changes[suffix] = "";
+  changes[""] = claim.record;
+  if (!done.ok()) {
+    using enum Errc;
+    const Error& error = done.error();
+    const bool may_pass = error.code == kUnavailable || error.code == kTimeout ||
+                          error.code == kOutOfSequence || error.code == kIo;
+    if (error.reason == Reason::kInterrupted ||
+        (has_claim && may_pass && claim.deploy_count < kMaxDeployCount))
+      return error;
+    changes[kBundleFailureSuffix] =
+        sequence + " has failed: " + shortened(one_line(error.message), kMaxReportBytes);
+  }
+  if (has_claim) ES_CHECK(labels_.write(changes));
+  remote_.discard();
+  if (!done.ok()) return Outcome{Outcome::Kind::kFailed, done.error().message};
+  return Outcome{Outcome::Kind::kApplied, "Applied bundle " + name_ + " (" + sequence + ")."};
 }
 
 Result<ChannelCheck::Outcome> ChannelCheck::give_up_claim(Outcome outcome) {
@@ -119,41 +161,34 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(Claim claim) {
   ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
   console_.out("Fetching " + remote_.title() + "\n");
   const auto file = remote_.download();
-  const bool has_begun = claim.phase != Phase::kDownload;
   if (const auto header = remote_.header(); !header.ok())
-    return has_begun ? resume(claim)
-                     : give_up_claim({Outcome::Kind::kRefused, header.error().message});
+    return give_up_claim({Outcome::Kind::kRefused, header.error().message});
   if (!file.ok()) return file.error();
-  ES_TRY(const bool is_open, has_begun ? true : is_window_open());
+  ES_TRY(const bool is_open, is_window_open());
   if (!is_open) return Outcome{Outcome::Kind::kPostponed, ""};
-  return outcome_of(ClusterUpdate(console_, engine_, labels_, name_, node_.host, claim)
-                        .apply(*file, options_.install),
-                    claim.record);
+  return apply_claimed(*file, std::move(claim));
 }
 
-// What has begun to change the cluster is finished at any hour, and first.
 Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   using enum Outcome::Kind;
   std::optional<Claim> claim = labels_.claim();
-  const bool has_begun = claim && claim->phase != Phase::kDownload;
-  ES_TRY(const bool is_open, has_begun ? true : is_window_open());
+  ES_TRY(const bool is_open, is_window_open());
   if (!is_open) return Outcome{kPostponed, ""};
   if (claim) {
     ES_TRY(const bool must_wait, must_wait_for(*claim));
     if (must_wait) return Outcome{kPostponed, ""};
     claim->node = node_.id;
-    if (claim->phase > Phase::kDeploy) return resume(*claim);
   }
   ES_CHECK(remote_.check());
   const auto header = accepted_header(labels_.at(""));
   const std::string record = header.ok() ? series_record(*header) : "";
   if (claim && claim->record == record) return download_and_apply(*claim);
-  if (has_begun) return resume(*claim);
   if (!header.ok()) return give_up_claim({kRefused, header.error().message});
   if (record != labels_.at("") || options_.install.reapply)
     return download_and_apply({node_.id, record});
-  if (const auto failure = labels_.report(schema::kBundleFailureSuffix))
-    return give_up_claim({kHasFailedBefore, failure->cause + "; to try it again, use --again"});
+  if (const std::string failure = labels_.at(kBundleFailureSuffix); !failure.empty())
+    return give_up_claim({kHasFailedBefore, failure + "; to try it again, use --again"});
+  if (!options_.is_scheduled) ES_CHECK(bundle::await_stacks(console_, engine_, *header, true));
   return give_up_claim({kCurrent, "Bundle " + header->manifest.title() + " is already applied."});
 }
 

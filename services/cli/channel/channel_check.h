@@ -5,8 +5,8 @@
 #include <string>
 
 #include "services/cli/channel/channels.h"
-#include "services/cli/channel/cluster_update.h"
 #include "services/cli/channel/remote_bundle.h"
+#include "services/cli/channel/series_labels.h"
 
 namespace es::cli::channel {
 
@@ -38,8 +38,8 @@ class ChannelCheck {
   Status apply_on_this_node();
   Result<bool> is_window_open() const;
   Result<bool> must_wait_for(const Claim& claim);
-  Result<Outcome> outcome_of(const ClusterUpdate::Verdict& verdict, const std::string& record);
-  Result<Outcome> resume(const Claim& claim);
+  Status start_upgrade(const es::bundle::BundleFile& file);
+  Result<Outcome> apply_claimed(const es::bundle::BundleFile& file, Claim claim);
   Result<Outcome> give_up_claim(Outcome outcome);
   Result<Outcome> download_and_apply(Claim claim);
   Result<Outcome> apply_in_cluster();

@@ -56,9 +56,10 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
     if (!checked.ok()) {
       console.err("edgeswarm: " + one_line("bundle " + name + ": " + checked.error().message) +
                   "\n");
-      exit_code = kExitFailure;
+      exit_code = exit_code_of(checked.error());
     }
     ES_CHECK(cache.save(directory + "/" + name));
+    if (exit_code == kExitInterrupted) break;
   }
   return exit_code;
 }

@@ -17,14 +17,7 @@ std::string value_in(const SeriesLabels::Values& values, const std::string& suff
 }  // namespace
 
 std::string Claim::to_text() const {
-  Json document;
-  document["Node"] = node;
-  document["Bundle"] = record;
-  document["Phase"] = std::string(to_string(phase));
-  document["Deploys"] = deploy_count;
-  for (const auto& [stack, number] : releases) document["Releases"][stack] = number;
-  document["Cause"] = cause;
-  return json::print(document);
+  return json::print({{"Node", node}, {"Bundle", record}, {"Deploys", deploy_count}});
 }
 
 SeriesLabels::Values SeriesLabels::values_in(const Json& cluster) const {
@@ -47,13 +40,8 @@ std::string SeriesLabels::at(const std::string& suffix) const { return value_in(
 std::optional<Claim> SeriesLabels::claim() const {
   const auto document = json::parse(at(kClaim));
   if (!document.ok()) return std::nullopt;
-  Claim found{text_at(*document, "/Node"), text_at(*document, "/Bundle")};
-  from_string(text_at(*document, "/Phase"), found.phase);
-  found.deploy_count = number_at(*document, "/Deploys");
-  for (const auto& [stack, number] : value_at(*document, "/Releases").items())
-    found.releases[stack] = number_at(number, "");
-  found.cause = text_at(*document, "/Cause");
-  return found;
+  return Claim{text_at(*document, "/Node"), text_at(*document, "/Bundle"),
+               number_at(*document, "/Deploys")};
 }
 
 std::optional<schema::BundleReport> SeriesLabels::report(const std::string& suffix) const {

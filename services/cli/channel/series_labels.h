@@ -11,22 +11,11 @@
 
 namespace es::cli::channel {
 
-enum class Phase : uint8_t { kDownload, kDeploy, kVerify, kRevert };
-constexpr auto enum_names(Phase) {
-  using enum Phase;
-  return std::array{EnumName{kDownload, "download"}, EnumName{kDeploy, "deploy"},
-                    EnumName{kVerify, "verify"}, EnumName{kRevert, "revert"}};
-}
-
-// One manager's right to apply a bundle. It has all that another manager needs to go on.
+// One manager's right to download a bundle and to submit it. The leader ends it with the release.
 struct Claim {
-  std::string node;    // the ID of the holder
-  std::string record;  // of the bundle: "SEQUENCE DIGEST"
-  Phase phase = Phase::kDownload;
-  int64_t deploy_count = 0;  // how often the deploy has begun
-  // For each stack of the bundle, the number of its newest release before; 0 if it had none.
-  std::map<std::string, int64_t> releases = {};
-  std::string cause = {};  // with kRevert
+  std::string node;          // the ID of the holder
+  std::string record;        // of the bundle: "SEQUENCE DIGEST"
+  int64_t deploy_count = 0;  // how often a manager has begun to install the downloaded file
 
   std::string to_text() const;
 };
@@ -38,7 +27,7 @@ class SeriesLabels {
   static constexpr const char* kClaim = "claim";
 
   SeriesLabels(EngineClient& engine, const std::string& name)
-      : engine_(engine), label_(schema::kBundleLabelPrefix + name) {}
+      : engine_(engine), label_(kBundleLabelPrefix + name) {}
 
   // Errors: those of the daemon.
   Status read();

@@ -204,7 +204,8 @@ Status EngineClient::for_each(const std::string& target,
 }
 
 Status EngineClient::follow(const char* method, const std::string& target,
-                            const std::function<Status(const Json& object)>& handler) {
+                            const std::function<Status(const Json& object)>& handler,
+                            int timeout_ms) {
   const auto handle_line = [&](const std::string& line) -> Status {
     ES_TRY(const Json object, json::parse(line));
     const std::string error = text_at(object, "/error");
@@ -213,7 +214,7 @@ Status EngineClient::follow(const char* method, const std::string& target,
   Status status;
   std::string line;
   http::ClientRequest outgoing = prepare(method, target);
-  outgoing.timeout_ms = -1;
+  outgoing.timeout_ms = timeout_ms;
   outgoing.on_body = [&](std::string_view chunk) {
     for (const char c : chunk) {
       line += c;

@@ -71,10 +71,10 @@ class EngineClient {
   // Sends any request, for streamed uploads and responses. Errors: kUnavailable with advice if the
   // daemon cannot be reached; the daemon's error if the status is neither 2xx nor 304.
   Result<http::Response> request(http::ClientRequest request);
-  // Streams a response of newline-delimited JSON to `handler`, without a timeout. Errors: kIo for
+  // Streams a response of newline-delimited JSON to `handler`, by default without a timeout. Errors: kIo for
   // an object with the member "error"; those of request() and `handler`.
   Status follow(const char* method, const std::string& target,
-                const std::function<Status(const Json& object)>& handler);
+                const std::function<Status(const Json& object)>& handler, int timeout_ms = -1);
 
  private:
   http::ClientRequest prepare(const char* method, const std::string& target) const;

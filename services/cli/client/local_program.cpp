@@ -6,7 +6,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/client/archive_upload.h"
 
 #ifdef __APPLE__
 extern char** environ;
@@ -49,6 +51,15 @@ int wait_for_program(int pid) {
     if (errno != EINTR) return kExitBySignal;
   }
   return WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal;
+}
+
+std::optional<std::string> output_of_program(const std::vector<std::string>& arguments) {
+  const Result<os::FileHandle> file = open_temporary_file();
+  if (!file.ok()) return std::nullopt;
+  const Result<int> pid = spawn_program(arguments, -1, file->get(), -1);
+  if (!pid.ok() || wait_for_program(*pid) != 0 || lseek(file->get(), 0, SEEK_SET) != 0)
+    return std::nullopt;
+  return os::read_rest(file->get(), arguments[0], 4 << 20).value_or("");
 }
 
 }  // namespace es::cli

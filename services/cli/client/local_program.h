@@ -19,4 +19,7 @@ Result<int> spawn_program(const std::vector<std::string>& arguments, int input, 
 // Blocks until the process has ended, and returns its exit code, or kExitBySignal.
 int wait_for_program(int pid);
 
+// Runs a program, and returns its standard output, up to 4 MiB; nothing if it fails.
+std::optional<std::string> output_of_program(const std::vector<std::string>& arguments);
+
 }  // namespace es::cli

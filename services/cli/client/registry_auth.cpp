@@ -77,17 +77,20 @@ void ImageOptions::declare(Syntax& syntax) {
               "Do not query the registry for the image's digest and platforms");
 }
 
-bool ImageOptions::apply(const Console& console, EngineClient& engine, Json& spec) const {
-  const std::string image = text_at(spec, "/TaskTemplate/ContainerSpec/Image");
-  const std::string login = with_registry_auth ? registry_auth_for(image) : "";
-  engine.set_registry_auth(login);
-  const Json config =
-      with_registry_auth && login.empty() ? read_docker_config().value_or({}) : Json();
+std::string login_to_send(const Console& console, const std::string& image) {
+  const std::string login = registry_auth_for(image);
+  const Json config = login.empty() ? read_docker_config().value_or({}) : Json();
   if (config.contains("credsStore") || config.contains("credHelpers"))
     console.err(
         one_line("no login is sent for " + image +
                  ": edgeswarm does not use Docker's credential helpers; run `edgeswarm login`") +
         "\n");
+  return login;
+}
+
+bool ImageOptions::apply(const Console& console, EngineClient& engine, Json& spec) const {
+  const std::string image = text_at(spec, "/TaskTemplate/ContainerSpec/Image");
+  engine.set_registry_auth(with_registry_auth ? login_to_send(console, image) : "");
   if (no_resolve) return false;
   const auto found = engine.get("/distribution/" + http::percent_encode(image, true) + "/json");
   Json& task = spec["TaskTemplate"];

@@ -16,7 +16,10 @@ Result<std::string> store_credentials(const std::string& registry, const std::st
 // Returns the X-Registry-Auth header for the registry of `image`; empty without credentials.
 std::string registry_auth_for(const std::string& image);
 
-// How `service create`, `service update` and `stack deploy` resolve the image.
+// The same for --with-registry-auth. Warns if only a credential helper may have the login.
+std::string login_to_send(const Console& console, const std::string& image);
+
+// How `service create` and `service update` resolve the image.
 struct ImageOptions {
   bool with_registry_auth = false;
   bool no_resolve = false;

@@ -3,6 +3,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/model/stack.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
@@ -13,7 +14,6 @@
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
-#include "services/cli/bundle/series_reports.h"
 #include "services/cli/channel/channels.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
@@ -154,10 +154,9 @@ Result<int> bundle_create(Call& call) {
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
   std::string key_file;
   std::string base_file;
-  bool replaces_files = false;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
-  std::map<std::string, std::vector<std::string>> stacks;
+  bundle::StackOptions stacks;
   std::vector<std::string> paths;
   Syntax syntax(call, {"bundle create -k field.key -i app.tar -s shop=compose.yaml a.bundle",
                        "bundle create -k field.key -p build/aarch64/edgeswarm b.bundle"});
@@ -170,14 +169,8 @@ Result<int> bundle_create(Call& call) {
                "Add this crun, instead of those beside the executables; can be repeated");
   syntax.texts(systems, "system", "FILE",
                "Add a system for the card image; repeat for each architecture");
-  syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
-               [&stacks](const std::string& text) -> Status {
-                 const KeyValue stack = split_key_value(text);
-                 if (stack.key.empty() || stack.value.empty()) return invalid("must be NAME=FILE");
-                 stacks[stack.key].push_back(stack.value);
-                 return {};
-               });
-  syntax.flag(replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+  stacks.declare(syntax);
+  syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
                [&manifest](const std::string& text) {
@@ -193,16 +186,14 @@ Result<int> bundle_create(Call& call) {
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
-  if (archives.empty() && programs.empty() && stacks.empty() && systems.empty())
+  if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
-  if (!base_file.empty() && archives.empty() && stacks.empty())
+  if (!base_file.empty() && archives.empty() && stacks.files.empty())
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
-  std::vector<bundle::Content> contents;
-  for (const auto& [name, files] : stacks)
-    ES_CHECK(bundle::pack_stack(call.console, name, files, replaces_files, contents));
+  ES_TRY(auto contents, bundle::pack_stacks(call.console, stacks));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {
@@ -297,7 +288,12 @@ Result<int> bundle_dismiss(Call& call) {
 
   EngineClient engine(call.endpoint);
   const auto dismiss = [&names](Json& cluster) -> Status {
-    if (bundle::remove_series_reports(cluster, names[0])) return {};
+    Json& labels = cluster["Spec"]["Labels"];
+    const Json before = labels;
+    for (const auto& [label, value] : before.items()) {
+      if (label.starts_with(kBundleLabelPrefix + names[0] + ".")) labels.erase(label);
+    }
+    if (labels.size() != before.size()) return {};
     return not_found("bundles of the name " + names[0] +
                      " have no problem; see `edgeswarm status`");
   };

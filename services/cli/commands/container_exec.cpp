@@ -6,6 +6,7 @@
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
+#include "services/cli/client/one_off.h"
 #include "services/cli/client/pump.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/client/upgrade.h"
@@ -95,7 +96,8 @@ Result<int> container_attach(Call& call) {
   return kExitSuccess;
 }
 
-Result<int> container_exec(Call& call) {
+// `is_one_off`: the command gets a container of its own, and follows the entrypoint of the service.
+static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) {
   bool has_input = false;
   bool has_terminal = false;
   bool detach = false;
@@ -103,11 +105,13 @@ Result<int> container_exec(Call& call) {
   std::string dir;
   std::vector<std::string> env;
   std::vector<std::string> words;
-  Syntax syntax(call, {"exec -it web sh", "exec web.2 cat /etc/hosts",
-                       "exec -i -u postgres shop_db psql < dump.sql"});
   syntax.flag(has_input, "i,interactive", "Pass standard input to the command");
   syntax.flag(has_terminal, "t,tty", "Allocate a pseudo-terminal");
-  syntax.flag(detach, "d,detach", "Run the command in the background");
+  if (!is_one_off) syntax.flag(detach, "d,detach", "Run the command in the background");
+  std::string entrypoint;
+  if (is_one_off)
+    syntax.text(entrypoint, "entrypoint", "PROGRAM",
+                "Run this program in the place of the entrypoint");
   syntax.text(user, "u,user", "USER", "User to run as: a name or UID, or USER:GROUP");
   syntax.text(dir, "w,workdir", "DIR", "Working directory in the container");
   syntax.texts(env, "e,env", "KEY=VALUE", "Set an environment variable");
@@ -117,14 +121,16 @@ Result<int> container_exec(Call& call) {
                  env.insert(env.begin(), variables.begin(), variables.end());
                  return {};
                });
-  syntax.arguments(words, 2, SIZE_MAX);
+  syntax.arguments(words, is_one_off ? 1 : 2, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
   if (has_input && has_terminal && isatty(STDIN_FILENO) != 1)
     return syntax.usage_error("standard input is not a terminal; leave out -t");
 
   Json body;
-  body["Cmd"] = std::vector(words.begin() + 1, words.end());
+  std::vector<std::string> command(words.begin() + 1, words.end());
+  if (!entrypoint.empty()) command.insert(command.begin(), entrypoint);
+  if (!is_one_off || !entrypoint.empty()) body["Cmd"] = command;
   body["User"] = user;
   body["WorkingDir"] = dir;
   for (const std::string& one : env) body["Env"].push_back(resolve_env(one));
@@ -136,7 +142,9 @@ Result<int> container_exec(Call& call) {
                                     {"Tty", has_terminal},
                                     {"Detach", detach}})
     body[name] = is_on;
-  ES_TRY(const auto tasks, find_tasks(call.endpoint, words[0]));
+  OneOffTask one_off(call.endpoint);
+  ES_TRY(const std::string name, is_one_off ? one_off.start(words[0], command) : words[0]);
+  ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
   const TaskTarget& task = tasks.front();
   ES_TRY(const Json created, task.client("exec").post(task.path() + "/exec", body));
   EngineClient engine = task.client("inspect");
@@ -154,6 +162,18 @@ Result<int> container_exec(Call& call) {
   if (session.received_bytes < number_at(ended, "/OutputBytes"))
     return unavailable("lost the connection to " + task.name + "; the output is incomplete");
   return static_cast<int>(number_at(ended, "/ExitCode"));
+}
+
+Result<int> container_exec(Call& call) {
+  Syntax syntax(call, {"exec -it web sh", "exec web.2 cat /etc/hosts",
+                       "exec -i -u postgres shop_db psql < dump.sql"});
+  return execute_command(call, syntax, false);
+}
+
+Result<int> stack_run(Call& call) {
+  Syntax syntax(call, {"stack run shop_web ./manage.py createsuperuser",
+                       "stack run -it --entrypoint sh shop_web"});
+  return execute_command(call, syntax, true);
 }
 
 }  // namespace es::cli

@@ -38,7 +38,7 @@ struct SiteRequest {
   std::string settings_file;
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
-  std::map<std::string, std::vector<std::string>> stacks;  // the compose files, by name
+  bundle::StackOptions stacks;
   site::SitePlan plan;
 };
 
@@ -54,13 +54,7 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
                  ES_CHECK(parse_floating_address(to.plan.floating_address = text));
                  return {};
                });
-  syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
-               [&to](const std::string& text) -> Status {
-                 const KeyValue stack = split_key_value(text);
-                 if (stack.key.empty() || stack.value.empty()) return invalid("must be NAME=FILE");
-                 to.stacks[stack.key].push_back(stack.value);
-                 return {};
-               });
+  to.stacks.declare(syntax);
   syntax.texts(to.archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.text(to.settings_file, "settings", "FILE",
@@ -114,14 +108,30 @@ void warn_of_external_objects(const Console& console, const bundle::Content& sta
   }
 }
 
-Result<std::vector<bundle::Content>> pack_site(const Console& console, const SiteRequest& request) {
-  std::vector<bundle::Content> contents;
-  for (const auto& [name, files] : request.stacks) {
-    ES_CHECK(bundle::pack_stack(console, name, files, false, contents));
-    warn_of_external_objects(console, contents.back());
+// An archive for several platforms may have one image for all of them, or one for each.
+void warn_of_other_processors(const Console& console, const bundle::Content& content) {
+  std::vector<std::string> others;
+  for (const Platform& one : content.images.platforms) {
+    if (!one.architecture.empty() && !one.architecture.starts_with("arm"))
+      others.push_back(platform_text(one));
   }
+  const bool has_arm = others.size() < content.images.platforms.size();
+  if (others.empty() || (has_arm && content.images.names.size() < 2)) return;
+  console.err(one_line("WARNING: " + content.part.name + " (" +
+                       joined_with(content.images.names, ", ") + ") has an image for " +
+                       joined_with(others, ", ") +
+                       ", which no card can run; build for linux/arm64 or linux/arm/v7") +
+              "\n");
+}
+
+Result<std::vector<bundle::Content>> pack_site(const Console& console, const SiteRequest& request) {
+  ES_TRY(auto contents, bundle::pack_stacks(console, request.stacks));
   for (const std::string& path : request.archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
+  }
+  for (const bundle::Content& content : contents) {
+    if (content.part.kind == bundle::PartKind::kStack) warn_of_external_objects(console, content);
+    warn_of_other_processors(console, content);
   }
   ES_CHECK(bundle::check_images_of_stacks(console, contents));
   return contents;
@@ -194,7 +204,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   ES_CHECK(read_ssh_keys(request));
   ES_TRY(const crypto::PrivateKey key, site_signing_key(request.key_file));
   plan.bundle_key = bundle::signer_of(key);
-  if (!request.stacks.empty()) plan.bundle_file = request.name + ".bundle";
+  if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
   ES_TRY(const auto settings,
          site::card_settings(plan, config::SiteSecret::generate(console.now())));
   ES_TRY(const auto contents, pack_site(console, request));
@@ -233,7 +243,7 @@ Result<int> site_create(Call& call) {
     if (!board.ok()) return syntax.usage_error("\"" + words[i] + "\": " + board.error().message);
     plan.boards.push_back(*board);
   }
-  if (request.stacks.empty() && !request.archives.empty())
+  if (request.stacks.files.empty() && !request.archives.empty())
     return syntax.usage_error("--images needs a stack; use --stack NAME=FILE");
   if (plan.manager_count == 0) plan.manager_count = plan.boards.size() < 3 ? 1 : 3;
   ES_CHECK(create_site(call.console, request));

@@ -8,15 +8,16 @@
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
+#include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/compose/profiles.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/format/task_listing.h"
+#include "services/cli/progress/release_watch.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/stack/bind_sources.h"
-#include "services/cli/stack/built_images.h"
 #include "services/cli/stack/deployment.h"
 #include "services/cli/stack/local_engine.h"
 #include "services/cli/stack/stack_objects.h"
@@ -28,12 +29,8 @@ namespace {
 
 using compose::StackObject;
 
-constexpr const char* kComposeHelp =
-    "Compose file, or \"-\" for standard input; later files override earlier ones (default: "
-    "compose.yaml)";
 constexpr const char* kNoComposeFile =
     "missing compose file: there is no compose.yaml here; use -c FILE";
-constexpr const char* kProfileHelp = "Enable the services of a profile";
 
 // Without -c, takes the files that Docker Compose would. Returns false if there is none.
 bool add_default_file(std::vector<std::string>& files) {
@@ -48,12 +45,36 @@ bool add_default_file(std::vector<std::string>& files) {
   return !files.empty();
 }
 
-Result<compose::Project> load_with_profiles(const std::vector<std::string>& files,
-                                            const std::string& name,
-                                            const std::vector<std::string>& profiles) {
-  ES_TRY(compose::Project project, compose::load_project(files, name));
-  if (!profiles.empty()) project.variables[compose::kProfilesVariable] = joined_with(profiles, ",");
-  return project;
+struct ProjectOptions {
+  std::vector<std::string> files;
+  std::vector<std::string> profiles;
+  std::vector<std::string> env_files;
+
+  void declare(Syntax& syntax) {
+    syntax.texts(files, "c,compose-file", "FILE",
+                 "Compose file, or \"-\" for standard input; later files override earlier ones "
+                 "(default: compose.yaml)");
+    syntax.texts(profiles, "profile", "NAME", "Enable the services of a profile");
+    syntax.texts(env_files, "env-file", "FILE",
+                 "Read the variables of the compose files from this file (default .env)");
+  }
+
+  Result<compose::Project> load(const std::string& name) const {
+    ES_TRY(compose::Project project, compose::load_project(files, name, env_files));
+    if (!profiles.empty())
+      project.variables[compose::kProfilesVariable] = joined_with(profiles, ",");
+    return project;
+  }
+};
+
+Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
+  Labels logins;
+  for (const StackObject& one : objects) {
+    const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
+    if (!image.empty())
+      logins[std::string(cut_at(image, '@').first)] = login_to_send(console, image);
+  }
+  return logins;
 }
 
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
@@ -88,73 +109,71 @@ Status remove_stack(const Console& console, EngineClient& engine, const std::str
 }  // namespace
 
 Result<int> stack_deploy(Call& call) {
-  std::vector<std::string> files;
-  std::vector<std::string> profiles;
+  ProjectOptions source;
   std::vector<std::string> names;
-  DeployOptions options;
+  schema::ReleaseRequest request;
+  std::string resolve = "always";
+  bool with_registry_auth = false;
   ShipOptions ship;
-  StackWait wait;
+  ReleaseWatch wait;
   bool detaches = false;
   bool replaces_files = false;
   Syntax syntax(call,
                 {"stack deploy -c compose.yaml shop", "stack deploy --build -c compose.yaml shop",
                  "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
-  syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
-  syntax.texts(profiles, "profile", "NAME", kProfileHelp);
+  source.declare(syntax);
   syntax.flag(ship.builds, "build",
               "Have this machine's Docker or Podman build the images for the nodes, and send them");
   syntax.flag(ship.sends_images, "send-images",
               "Send the other images from there, too, so that the nodes need no registry");
   syntax.flag(replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
-  syntax.flag(options.prunes, "prune", "Remove services that are no longer in the compose files");
-  syntax.flag(options.with_registry_auth, "with-registry-auth",
+  syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
+  syntax.flag(with_registry_auth, "with-registry-auth",
               "Send registry credentials to the nodes that run the tasks");
-  syntax.text(options.resolve, "resolve-image", "WHEN",
+  syntax.text(resolve, "resolve-image", "WHEN",
               "When to resolve image digests: always, changed or never (default always)");
-  syntax.flag(detaches, "d,detach", "Do not wait for the services to converge");
+  syntax.flag(detaches, "d,detach", "Do not wait for the release");
   syntax.value("wait-timeout", "DURATION",
-               "Fail if no service makes progress for this long (default 10m)",
+               "Stop waiting if no service makes progress for this long (default 10m)",
                [&](const std::string& text) -> Status {
                  ES_TRY(wait.timeout, parse_duration(text));
                  return wait.timeout.ns > 0 ? Status() : invalid("must be more than 0s");
                });
-  syntax.flag(options.is_dry_run, "dry-run", "Show what would change, and change nothing");
+  syntax.flag(request.is_dry_run, "dry-run", "Show what would change, and change nothing");
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
-  syntax.arguments(names, 1, 1);
+  syntax.arguments(names, 0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (!add_default_file(files)) return syntax.usage_error(kNoComposeFile);
-  if (const std::string& resolve = options.resolve;
-      resolve != "always" && resolve != "changed" && resolve != "never")
+  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
+  if (!from_string(resolve, request.resolve) || request.resolve == schema::ResolveImage::kLoaded)
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
-  const bool ships = ship.builds || ship.sends_images;
-  if (ships && options.is_dry_run)
-    return syntax.usage_error("--dry-run sends no image; leave out --build and --send-images");
-
-  ES_TRY(compose::Project project, load_with_profiles(files, names[0], profiles));
-  ES_TRY(auto objects, plan_with_warnings(call.console, project, replaces_files));
-  if (ships) ES_CHECK(ship_images(call.console, call.endpoint, project, objects, ship));
+  ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
+  if (project.name.empty())
+    return syntax.usage_error("missing STACK, and the compose file has no key name");
+  std::vector<StackObject>& objects = request.stacks[wait.stack = project.name];
+  ES_TRY(objects, plan_with_warnings(call.console, project, replaces_files));
+  request.origin = origin_of(project.directory);
+  if (with_registry_auth) request.logins = logins_for(call.console, objects);
+  if ((ship.builds || ship.sends_images) && request.is_dry_run) {
+    call.console.err(
+        "A dry run builds and sends no image, so it shows no change that a new one would make.\n");
+  } else if (ship.builds || ship.sends_images) {
+    ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, ship));
+  }
   EngineClient engine(call.endpoint);
-  ES_CHECK(choose_built_images(call.console, engine, objects));
-  if (!ship.builds && !options.is_dry_run && options.resolve == "always")
-    print_loaded_images(call.console, engine, objects);
-  options.endpoint = call.endpoint;
-  ES_TRY(const auto services, deploy_stack(call.console, engine, names[0], objects, options));
-  if (detaches || options.is_dry_run) return kExitSuccess;
-  ES_CHECK(wait_for_stack(call.console, engine, names[0], services, wait));
+  ES_TRY(wait.request_id, submit_release(call.console, engine, call.endpoint, request));
+  if (!detaches && !request.is_dry_run) ES_CHECK(watch_release(call.console, engine, wait));
   return kExitSuccess;
 }
 
 Result<int> stack_config(Call& call) {
-  std::vector<std::string> files;
-  std::vector<std::string> profiles;
+  ProjectOptions source;
   Syntax syntax(call, {"stack config -c base.yaml -c field.yaml"});
-  syntax.texts(files, "c,compose-file", "FILE", kComposeHelp);
-  syntax.texts(profiles, "profile", "NAME", kProfileHelp);
+  source.declare(syntax);
   if (const auto code = syntax.parse()) return *code;
-  if (!add_default_file(files)) return syntax.usage_error(kNoComposeFile);
+  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
 
-  ES_TRY(compose::Project project, load_with_profiles(files, "stack", profiles));
+  ES_TRY(compose::Project project, source.load("stack"));
   ES_CHECK(plan_with_warnings(call.console, project));
   call.console.out(compose::write_yaml(project.document));
   return kExitSuccess;

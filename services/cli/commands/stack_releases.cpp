@@ -1,4 +1,4 @@
-// `stack history` and `stack rollback` (docs/decisions/0063).
+// `stack history`, `rollback`, `stop` and `start` (docs/decisions/0076).
 
 #include <algorithm>
 
@@ -9,7 +9,9 @@
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/progress/release_watch.h"
 #include "services/cli/stack/deployment.h"
+#include "services/json/write.h"
 #include "services/schema/stack.h"
 
 namespace es::cli {
@@ -20,7 +22,7 @@ using Releases = std::vector<schema::Release>;
 
 // Never empty.
 Result<Releases> fetch_releases(EngineClient& engine, const std::string& stack) {
-  ES_TRY(Releases releases, read_as<Releases>(engine.get(releases_path(stack))));
+  ES_TRY(Releases releases, read_as<Releases>(engine.get(stack_path(stack) + "/releases")));
   if (!releases.empty()) return releases;
   return not_found("stack " + stack + " has no releases; `edgeswarm stack deploy` records them");
 }
@@ -36,27 +38,25 @@ std::string release_images_text(const std::string& stack, const schema::Release&
   return joined_with(words, " ");
 }
 
-// `number` is empty for the last one before the newest that has succeeded.
-Result<schema::Release> choose_release(const std::string& stack, const Releases& releases,
-                                       const std::string& number) {
-  const auto is_meant = [&](const schema::Release& one) {
-    return number.empty() ? &one != &releases.back() && one.outcome == DeployOutcome::kSucceeded
-                          : std::to_string(one.number) == number;
-  };
-  const auto found = std::find_if(releases.rbegin(), releases.rend(), is_meant);
-  const std::string see = "; see `edgeswarm stack history " + stack + "`";
-  if (found == releases.rend())
-    return not_found("stack " + stack + " has no " +
-                     (number.empty() ? "earlier release that has succeeded" : "release " + number) +
-                     see);
-  const std::string subject = "release " + std::to_string(found->number);
-  if (found->outcome != DeployOutcome::kSucceeded)
-    return Error{Errc::kPrecondition, subject + " has never succeeded; choose another one" + see};
-  if (!found->missing.empty())
-    return Error{Errc::kPrecondition, subject + " needs what the cluster no longer has: " +
-                                          joined_with(found->missing, ", ") +
-                                          "; deploy its files again, or choose another one"};
-  return *found;
+std::string source_text(const schema::Release& release) {
+  if (release.restored_number != 0) return "rollback to " + std::to_string(release.restored_number);
+  return release.origin.bundle.empty() ? "deploy" : "bundle " + release.origin.bundle;
+}
+
+Result<int> stop_or_start_stack(Call& call, const std::string& action) {
+  std::vector<std::string> names;
+  WaitOptions wait;
+  Syntax syntax(call, {action == "stop" ? "stack stop shop" : "stack start shop"});
+  wait.declare(syntax);
+  syntax.arguments(names, 1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  EngineClient engine(call.endpoint);
+  ES_CHECK(engine.post(stack_path(names[0]) + "/" + action));
+  ReleaseWatch watch{"", names[0], wait.quiet};
+  // Services without a start order may crash a few times until the others run.
+  watch.fault_timeout = action == "stop" ? std::nullopt : std::optional(seconds(30));
+  if (!wait.detach) ES_CHECK(watch_release(call.console, engine, watch));
+  return kExitSuccess;
 }
 
 }  // namespace
@@ -73,17 +73,21 @@ Result<int> stack_history(Call& call) {
   ES_TRY(const Releases releases, fetch_releases(engine, names[0]));
   Listing listing;
   listing.columns = {{"Number", "RELEASE"},
-                     {"CreatedSince", "CREATED"},
+                     {"CreatedAt", "CREATED (UTC)"},
                      {"Outcome", "OUTCOME"},
                      {"Source", "SOURCE"},
+                     {"User", "USER"},
+                     {"Commit", "COMMIT"},
                      {"Images", "IMAGES", true, 0, true}};
   for (const schema::Release& one : releases) {
-    listing.notes.push_back(release_images_text(names[0], one));
+    const std::string images = release_images_text(names[0], one);
+    listing.notes.push_back(one.cause.empty() ? images : one.cause);
     listing.rows.push_back(
-        {std::to_string(one.number), human_age(one.created_at, call.console.now()),
-         std::string(to_string(one.outcome)) + (one.missing.empty() ? "" : " (parts are gone)"),
-         one.restored_number == 0 ? "deploy" : "rollback to " + std::to_string(one.restored_number),
-         listing.notes.back()});
+        {std::to_string(one.number),
+         json::rfc3339(one.created_at).substr(0, 16).replace(10, 1, " "),
+         std::string(one.was_rolled_back ? "rolled back" : to_string(one.phase)) +
+             (one.missing.empty() ? "" : " (parts are gone)"),
+         source_text(one), one.origin.user, one.origin.commit, images});
   }
   ES_CHECK(listing.print(call.console, format));
   return kExitSuccess;
@@ -99,15 +103,16 @@ Result<int> stack_rollback(Call& call) {
 
   const std::string& stack = words[0];
   EngineClient engine(call.endpoint);
-  ES_TRY(const Releases releases, fetch_releases(engine, stack));
-  ES_TRY(const schema::Release release,
-         choose_release(stack, releases, words.size() > 1 ? words[1] : ""));
-  const std::string number = std::to_string(release.number);
-  ES_TRY(const Json specs, engine.get(releases_path(stack) + "/" + number));
-  call.console.out(one_line("Returning " + stack + " to release " + number) + "\n");
-  ES_TRY(const auto services, restore_release(call.console, engine, stack, release.number, specs));
-  if (!wait.detach) ES_CHECK(wait_for_stack(call.console, engine, stack, services, {wait.quiet}));
+  const std::string target =
+      stack_path(stack) + "/rollback" + query({{"release", words.size() > 1 ? words[1] : ""}});
+  ES_TRY(const auto response,
+         post_release(call.console, engine, target, json::write(origin_of(""))));
+  if (!wait.detach)
+    ES_CHECK(watch_release(call.console, engine, {response.request_id, stack, wait.quiet}));
   return kExitSuccess;
 }
+
+Result<int> stack_stop(Call& call) { return stop_or_start_stack(call, "stop"); }
+Result<int> stack_start(Call& call) { return stop_or_start_stack(call, "start"); }
 
 }  // namespace es::cli

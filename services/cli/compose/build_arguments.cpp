@@ -28,18 +28,23 @@ std::string context_path(const Project& project, const std::string& text) {
   return is_remote_context(text) ? text : project.absolute(text.empty() ? "." : text);
 }
 
-Result<std::string> secret_argument(const Project& project, const Value& entry) {
+Result<std::string> secret_argument(const Project& project, const Value& entry,
+                                    Variables& environment) {
   const std::string& name = entry["source"] ? entry["source"].text : entry.text;
   ES_TRY(const Value* const secret, project.find("secrets", name, entry));
   const std::string id = "id=" + (entry["target"] ? entry["target"].text : name);
   if ((*secret)["file"]) return id + ",src=" + project.absolute((*secret)["file"].text);
-  if ((*secret)["environment"]) return id + ",env=" + (*secret)["environment"].text;
-  return entry.make_error("the secret of a build needs the key file or environment");
+  const std::string& variable = (*secret)["environment"].text;
+  if (variable.empty())
+    return entry.make_error("the secret of a build needs the key file or environment");
+  if (!project.variables.contains(variable))
+    return entry.make_error("the variable " + variable + " is not set");
+  environment[variable] = project.variables.at(variable);
+  return id + ",env=" + variable;
 }
 
 // `entry` is the value of `key`, or one of its children.
 Result<std::string> flag_value(const Project& project, const Value& key, const Value& entry) {
-  if (key.key == "secrets") return secret_argument(project, entry);
   const std::string text = key.kind != Value::Kind::kMapping ? entry.text
                            : entry                           ? entry.key + "=" + entry.text
                                                              : entry.key;
@@ -70,7 +75,9 @@ Result<BuildArguments> build_arguments(const Project& project, const Value& buil
     if (flag != std::end(kBuildFlags)) {
       for (const Value& entry :
            key.kind == Value::Kind::kScalar ? std::span(&key, 1) : std::span(key.children)) {
-        ES_TRY(std::string value, flag_value(project, key, entry));
+        ES_TRY(std::string value, key.key == "secrets"
+                                      ? secret_argument(project, entry, out.environment)
+                                      : flag_value(project, key, entry));
         out.words.insert(out.words.end(), {flag->second, std::move(value)});
       }
     } else if (key.key == "dockerfile") {

@@ -10,8 +10,11 @@ namespace es::cli::compose {
 
 struct BuildArguments {
   std::vector<std::string>
-      words;          // the flags, and then the context; without the tag and the platform
-  std::string input;  // for standard input
+      words;              // the flags, and then the context; without the tag and the platform
+  std::string input;      // for standard input
+  Variables environment;  // the variables that hold its secrets
+
+  bool operator==(const BuildArguments&) const = default;
 };
 
 // Errors: kInvalid, also for a key that would be ignored.

@@ -17,7 +17,7 @@ constexpr const char* kUseDevices = "name the device below devices";
 constexpr KeyGroup kKeyGroups[] = {
     {"", "services* networks* volumes* secrets* configs* include*"},
     {"", "version", kSupported, "any version is read as the Compose specification"},
-    {"", "name", kTranslated, "names only built images; the command line names the stack"},
+    {"", "name", kSupported, "names the stack, unless the command line does"},
     {"", "jobs*", kTranslated,
      "to services with a job mode; they have the same keys, and triggers"},
     {"", "models", kRefused, "run the model as a service"},

@@ -202,7 +202,8 @@ Result<const Value*> Project::find(const char* section, const std::string& key,
                          "\" is not defined; add it below the top-level key " + section);
 }
 
-Result<Project> load_project(const std::vector<std::string>& paths, std::string name) {
+Result<Project> load_project(const std::vector<std::string>& paths, std::string name,
+                             const std::vector<std::string>& env_files) {
   Project project;
   project.name = std::move(name);
   char here[PATH_MAX];
@@ -212,12 +213,22 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
   project.directory = project.absolute(paths.front() + "/..");
   for (char** one = environ; *one != nullptr; ++one)
     project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
-  ES_CHECK(project.add_variables({}));
-  project.variables.emplace("COMPOSE_PROJECT_NAME", project.name);
+  ES_CHECK(project.add_variables(env_files));
+  constexpr const char* kNameVariable = "COMPOSE_PROJECT_NAME";
+  if (project.name.empty() && project.variables.contains(kNameVariable))
+    project.name = project.variables.at(kNameVariable);
+  const bool takes_key = project.name.empty();
+  std::vector<std::pair<std::string, std::string>> files;  // the text, and the name for messages
   for (const std::string& path : paths) {
     ES_TRY(const std::string text, read_input(path, kMaxFileBytes + 1));
-    ES_CHECK(project.add_file(text, path == "-" ? "standard input" : path));
+    files.emplace_back(text, path == "-" ? "standard input" : path);
+    // The files may use the variable, so the name must be known before they are read as a whole.
+    std::vector<std::string> unused;
+    Value key = takes_key ? read_yaml(text, path, &unused).value_or({})["name"] : Value();
+    if (key && interpolate(key, project.variables, unused).ok()) project.name = key.text;
   }
+  project.variables.emplace(kNameVariable, project.name);
+  for (const auto& [text, file] : files) ES_CHECK(project.add_file(text, file));
   return project;
 }
 

@@ -39,9 +39,11 @@ struct Project {
 };
 
 // Loads and merges the files of the stack `name`; "-" is standard input. Takes variables from the
-// environment, or else from `.env` beside the first file. Pre: `paths` is not empty. Errors:
-// kInvalid, kNotFound, kIo.
-Result<Project> load_project(const std::vector<std::string>& paths, std::string name);
+// environment, or else from `env_files`, by default `.env` beside the first file. An empty name is
+// replaced by COMPOSE_PROJECT_NAME or the key `name`, if one is set. Pre: `paths` is not empty.
+// Errors: kInvalid, kNotFound, kIo.
+Result<Project> load_project(const std::vector<std::string>& paths, std::string name,
+                             const std::vector<std::string>& env_files = {});
 
 // Merges a value of a later file into that of an earlier one (Compose specification, "Merge").
 void merge_into(Value& base, Value later);

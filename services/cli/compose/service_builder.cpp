@@ -144,6 +144,13 @@ Result<Json> ServiceBuilder::build() {
   if (!service_["deploy"] &&
       (service_["healthcheck"] || service_["restart"] || service_["container_name"]))
     container()["Labels"].emplace(kUnhealthyLabel, "report");
+  // A release has defaults of its own for these, so it must see whether the file sets them.
+  for (const auto& [key, config, member] :
+       {std::tuple("deploy.update_config.order", "UpdateConfig", "Order"),
+        {"deploy.update_config.failure_action", "UpdateConfig", "FailureAction"},
+        {"deploy.rollback_config.order", "RollbackConfig", "Order"}}) {
+    if (!service_[key] && spec_.contains(config)) spec_[config].erase(member);
+  }
   sort_lists();
   return std::move(spec_);
 }

@@ -8,19 +8,13 @@
 #include "core/model/stack.h"
 #include "services/cli/compose/project.h"
 #include "services/json/json.h"
+#include "services/schema/stack.h"
 
 namespace es::cli::compose {
 
 using json::Json;
 
-constexpr const char* kImageLabel = "com.docker.stack.image";  // as the file names it
-// The member of the specification of a service with the key `build`: the names that its image may
-// have, or none if the file names it. It is only for choose_built_images(), not for the daemon.
-constexpr const char* kBuiltImagesMember = "BuiltImages";
-
-// The member of the specification that has the value for kCreateHostPathsLabel. The deploy decides
-// whether to set the label, so the daemon never sees this member.
-constexpr const char* kHostPathsMember = "HostPaths";
+using schema::kBuiltImagesMember, schema::kHostPathsMember, schema::kImageLabel;
 
 // Marks a bind mount whose source was a relative path. A deploy replaces such mounts
 // (services/cli/stack/relative_binds.h), so the daemon never sees this member.

@@ -111,6 +111,15 @@ Status add_networks(Project& project, const std::vector<StackObject>& services,
   return {};
 }
 
+bool uses_secret(const std::vector<StackObject>& services, const std::string& name) {
+  for (const StackObject& service : services) {
+    for (const Json& one : value_at(service.spec, "/TaskTemplate/ContainerSpec/Secrets")) {
+      if (text_at(one, "/SecretName") == name) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
@@ -134,6 +143,8 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
   for (const std::string kind : {"secret", "config"}) {
     for (const Value& file : document[kind + "s"].children) {
       ES_CHECK(check_section(file, kind + "s", project.warnings));
+      // Only a build may need it, or a service whose profile is off.
+      if (kind == "secret" && !uses_secret(services, project.name_of(file))) continue;
       ES_TRY(Json spec, file_spec(project, file));
       objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});
     }

@@ -5,15 +5,11 @@
 #include <vector>
 
 #include "services/cli/compose/service_builder.h"
+#include "services/schema/stack.h"
 
 namespace es::cli::compose {
 
-struct StackObject {
-  std::string kind;  // "network", "secret", "config" or "service"
-  std::string name;
-  std::string location;  // prefix for messages: "compose.yaml:7: services.web: "
-  Json spec;             // null: it is external, and must exist
-};
+using schema::StackObject;
 
 // Returns the objects in dependency order. Reads the files of secrets and configs. Errors:
 // kInvalid.

@@ -4,7 +4,6 @@
 #include <map>
 
 #include "core/base/printable.h"
-#include "core/model/dependency.h"
 #include "core/model/task.h"
 #include "services/cli/args/port_text.h"
 #include "services/cli/client/document.h"
@@ -77,9 +76,9 @@ bool has_remedy(const Json& task) {
 std::string preparation_obstacle(const Json& task) {
   const std::string message = text_at(task, "/Status/Message");
   const bool waits =
-      (message.starts_with("waiting") && text_at(task, "/Status/State") != "starting" &&
-       number_at(task, "/Status/ContainerStatus/PID") == 0) ||
-      message.starts_with(kWaitPrefix);
+      text_at(task, "/Status/State") == "preparing"
+          ? message.starts_with("waiting")
+          : value_at(task, "/Status").contains("Wait") && text_at(task, "/Status/Err").empty();
   return waits ? message : "";
 }
 

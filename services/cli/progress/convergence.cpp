@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/model/dependency.h"
 #include "core/model/health.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
@@ -76,7 +75,6 @@ void Convergence::check_stall(const TaskProgress& progress, Instant now, Step& s
   } else {
     step.outcome = Outcome::kConverged;
     step.lines.push_back({"verify", progress.stall_reason, 0, false});
-    step.summary = progress.stall_reason;
   }
 }
 
@@ -88,8 +86,7 @@ void Convergence::check_slots(const Json& service, const TaskProgress& progress,
   const SlotProgress* pending = nullptr;
   for (const SlotProgress& slot : progress.slots) {
     uint64_t& old_count = old_end_counts_.emplace(slot.key, slot.end_count).first->second;
-    if (slot.end_count < old_count || (now < tolerant_until_ && !slot.was_rejected))
-      old_count = slot.end_count;
+    old_count = std::min(old_count, slot.end_count);
     if (slot.is_pending)
       pending = &slot;
     else if (!has_limit && !slot.cause.empty() && slot.end_count >= kMaxEndsPerSlot &&
@@ -100,12 +97,11 @@ void Convergence::check_slots(const Json& service, const TaskProgress& progress,
   unhealthy_since_ = is_unhealthy ? earlier(unhealthy_since_, now) : kNever;
   if (is_unhealthy && now >= unhealthy_since_ + kUnhealthyDeployTimeout)
     fail_step(step, "it has been unhealthy for a minute, and keeps running: " + progress.summary);
-  step.dependency_wait = progress.dependency_wait;
-  const bool is_blocked = progress.dependency_wait.find(kWaitObstacle) != std::string::npos;
+  const bool is_blocked = !progress.obstacle.empty();
   if (pending == nullptr && !is_blocked) return pending_since_.reset();
   if (!pending_since_) pending_since_ = now;
   if (now - *pending_since_ >= pending_timeout_of(service))
-    fail_step(step, is_blocked ? progress.dependency_wait : pending->cause);
+    fail_step(step, is_blocked ? progress.obstacle : pending->cause);
 }
 
 // Pre: all tasks run.
@@ -116,10 +112,9 @@ void Convergence::verify(const Json& service, const TaskProgress& progress, Inst
   const std::string state = text_at(service, "/UpdateStatus/State");
   // Until the leader has ended an update, it may still roll it back.
   const bool is_updating = state == "updating" || state == "rollback_started";
-  if (((left <= Duration{} || trusts_tasks_) && !is_updating) || progress.is_idle) {
+  if ((left <= Duration{} && !is_updating) || progress.is_idle) {
     step.outcome = Outcome::kConverged;
     step.lines.push_back({"verify", "Service " + text_at(service, "/ID") + " converged", 0, false});
-    step.summary += "; converged";
     return;
   }
   const int64_t whole_seconds = std::max<int64_t>((left.ns + seconds(1).ns - 1) / seconds(1).ns, 1);
@@ -127,19 +122,13 @@ void Convergence::verify(const Json& service, const TaskProgress& progress, Inst
       {"verify",
        "Waiting " + std::to_string(whole_seconds) + " seconds to verify that tasks are stable...",
        0, false});
-  step.summary += "; verifying";
 }
 
 Convergence::Step Convergence::step(const Json& service, const Json& tasks, const Json& nodes,
                                     Instant now) {
   TaskProgress progress = measure_progress(service, tasks, nodes);
   add_devices_to_reason(service, progress);
-  trusts_tasks_ =
-      trusts_tasks_ && progress.is_converged && std::ranges::none_of(tasks, [](const Json& task) {
-        return text_at(task, "/Status/State") == "running" &&
-               number_at(task, "/Status/Restarts/FailureStreak") > 0;
-      });
-  Step step{Outcome::kWait, std::move(progress.lines), progress.summary, pause_reason(service)};
+  Step step{Outcome::kWait, std::move(progress.lines), pause_reason(service)};
   const std::string state = text_at(service, "/UpdateStatus/State");
   const std::string message = text_at(service, "/UpdateStatus/Message");
   const bool has_rolled_back = has_rolled_back_by_itself(service);

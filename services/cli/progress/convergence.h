@@ -17,23 +17,15 @@ class Convergence {
   struct Step {
     Outcome outcome = Outcome::kWait;
     std::vector<ProgressLine> lines;
-    std::string summary;  // the lines as one
-    std::string error;    // with kFailure
+    std::string error;  // with kFailure
     // With kFailure: the update was paused or rolled back, and `error` lacks update_cause().
     bool has_update_failed = false;
-    std::string dependency_wait = {};  // see TaskProgress
   };
 
   // Evaluates one poll. A service has converged when its update has ended, and all its tasks have
   // kept running for its update monitor period (UpdateConfig.Monitor); a job, when it is complete.
   // The cluster keeps trying after a failure, so a later step may have another outcome.
   Step step(const Json& service, const Json& tasks, const Json& nodes, Instant now);
-
-  // Tasks that crash before `time` are no failure: they may need a service that is still starting.
-  void tolerate_crashes_until(Instant time) { tolerant_until_ = time; }
-
-  // If all tasks run at the first step, and none has failed lately, there is no monitor period.
-  void trust_running_tasks() { trusts_tasks_ = true; }
 
   // Returns cause_of() the task that made the update fail. `tasks` are all tasks of the service.
   std::string update_cause(const Json& tasks, const Json& nodes) const;
@@ -47,8 +39,6 @@ class Convergence {
   std::optional<Instant> stalled_since_;
   std::optional<Instant> pending_since_;
   Instant unhealthy_since_ = kNever;
-  Instant tolerant_until_;
-  bool trusts_tasks_ = false;
   std::map<std::string, uint64_t> old_end_counts_;  // by slot: the ends that say nothing new
   std::string failure_message_;  // of the update; names the task, but only until a rollback ends
 };

@@ -6,7 +6,6 @@
 #include <set>
 
 #include "core/base/printable.h"
-#include "core/model/dependency.h"
 #include "services/cli/client/document.h"
 #include "services/cli/format/human.h"
 #include "services/json/json.h"
@@ -36,9 +35,9 @@ struct TaskView {
   std::string cause;    // see cause_of()
   std::string message;  // why it waits, or where its image comes from
   uint64_t restart_count = 0;
-  bool was_rejected = false;
   bool has_advice = false;  // the error recommends a command
   bool is_unschedulable = false;
+  bool has_obstacle = false;
   bool is_unhealthy = false;
   int desired = 0;   // see step_of()
   int observed = 0;  // see step_of()
@@ -68,7 +67,7 @@ TaskView view_of(const Json& task, const Json& nodes, bool by_node) {
   view.created = time_at(task, "/CreatedAt");
   view.cause = cause_of(task, nodes);
   view.restart_count = static_cast<uint64_t>(number_at(task, "/Status/Restarts/Count"));
-  view.was_rejected = view.state == "rejected";
+  view.has_obstacle = value_at(task, "/Status/Wait").contains("Obstacle");
   view.has_advice = !text_at(task, "/Status/Advice").empty();
   view.is_unschedulable = view.state == "pending" && !view.error.empty();
   // In these states, the usual message is one word.
@@ -118,7 +117,6 @@ std::vector<TaskView> current_tasks(const Json& tasks, const Json& nodes, bool b
       const TaskView& last = ends[key];
       view.error = last.error;
       view.cause = last.cause;
-      view.was_rejected = last.was_rejected;
     }
     list.push_back(std::move(view));
   }
@@ -162,18 +160,14 @@ void summarize_slots(const std::vector<TaskView>& tasks, TaskProgress& progress)
     const bool is_done = task.is_running() || task.state == "complete";
     const bool has_ended = task.observed >= kStepOfComplete;
     progress.slots.push_back({task.key, task.restart_count + (has_ended ? 1 : 0),
-                              is_done ? "" : task.cause, task.is_unschedulable, task.was_rejected,
-                              task.is_unhealthy});
-    if (task.message.starts_with(kWaitPrefix)) progress.dependency_wait = task.message;
+                              is_done ? "" : task.cause, task.is_unschedulable, task.is_unhealthy});
+    if (task.has_obstacle) progress.obstacle = task.message;
     const int rank = !task.message.empty() ? 3 : !task.error.empty() ? 2 : 1;
     if (is_done || rank <= note_rank) continue;
     note_rank = rank;
     note = rank == 3 ? task.message : rank == 2 ? task.error : task.state;
   }
   if (!note.empty()) progress.summary += "; " + note;
-  progress.is_complete = !tasks.empty() && std::ranges::all_of(tasks, [](const TaskView& task) {
-    return task.state == "complete";
-  });
 }
 
 // A task that has ended is replaced at once, unless the restart policy forbids it, or it was

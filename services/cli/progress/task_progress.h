@@ -30,7 +30,6 @@ struct SlotProgress {
   // Why it has no running task, if its last one has ended or no node can take it; otherwise empty.
   std::string cause;
   bool is_pending = false;    // no node can take it
-  bool was_rejected = false;  // its last task ended before it had a container
   bool is_unhealthy = false;  // its task runs, but fails its health check
 };
 
@@ -38,11 +37,10 @@ struct TaskProgress {
   std::vector<ProgressLine> lines;
   std::string summary;  // all of them as one line: "1/2 running; preparing"
   std::vector<SlotProgress> slots;
-  std::string dependency_wait;  // the message of a task that waits for a dependency, if one does
+  std::string obstacle;  // the message of a task whose dependency needs the user; empty if none
   bool is_converged = false;
   bool is_job = false;
-  bool is_complete = false;  // there are tasks, and the last one of each slot has exited with 0
-  bool is_idle = false;      // converged, and there is no task that could fail
+  bool is_idle = false;  // converged, and there is no task that could fail
   // Why the service appears to make no more progress; empty if it is converged or progressing.
   std::string stall_reason;
   bool has_failed = false;  // with `stall_reason`: the stall is a failure

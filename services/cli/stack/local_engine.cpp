@@ -10,13 +10,14 @@
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cli/bundle/image_pins.h"
 #include "services/cli/client/archive_contents.h"
 #include "services/cli/client/archive_upload.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/loaded_images.h"
 #include "services/cli/client/local_program.h"
 #include "services/cli/compose/build_arguments.h"
+#include "services/images/image_config.h"
 #include "services/images/reference.h"
 
 namespace es::cli {
@@ -56,40 +57,97 @@ std::string qualified_name(const std::string& image) {
          (name.digest.empty() ? ":" + name.tag : "@" + name.digest);
 }
 
-class Shipment {
- public:
-  Shipment(const Console& console, const std::string& endpoint)
-      : console_(console), endpoint_(endpoint), engine_(endpoint) {}
+// One image, which several services may have under their own names.
+struct WantedImage {
+  Words names;
+  std::string location;                          // of the first of these services
+  std::optional<compose::BuildArguments> build;  // nothing: it is pulled
+  Words platforms;
+};
 
-  Status build(const compose::BuildArguments& build, const std::string& image,
-               const std::string& platform) {
-    console_.out(one_line("Building " + image + " for " + platform) + "\n");
-    Words words{"build", "--platform", platform, "--tag", qualified_name(image)};
-    words.insert(words.end(), build.words.begin(), build.words.end());
+Result<std::vector<WantedImage>> wanted_images(const compose::Project& project,
+                                               const std::vector<compose::StackObject>& objects,
+                                               ShipOptions options, const Words& platforms) {
+  std::vector<WantedImage> images;
+  std::set<std::string> seen;  // a service may use what another one builds
+  for (const bool takes_built : {true, false}) {
+    for (const compose::StackObject& one : objects) {
+      if (one.kind != "service" || one.spec.contains(compose::kBuiltImagesMember) != takes_built)
+        continue;
+      ES_TRY(const std::string name,
+             images::familiar_reference(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image")));
+      if (!seen.insert(name).second || !(takes_built ? options.builds : options.sends_images))
+        continue;
+      const compose::Value& service =
+          *project.document["services"].find(one.name.substr(project.name.size() + 1));
+      WantedImage wanted{{}, one.location, {}, compose::platforms_of_service(service)};
+      if (wanted.platforms.empty()) wanted.platforms = platforms;
+      if (takes_built) {
+        ES_TRY(wanted.build, compose::build_arguments(project, service["build"]));
+      }
+      const auto same = std::ranges::find_if(images, [&](const WantedImage& other) {
+        return other.build && other.build == wanted.build && other.platforms == wanted.platforms;
+      });
+      (same == images.end() ? images.emplace_back(std::move(wanted)) : *same).names.push_back(name);
+    }
+  }
+  return images;
+}
+
+class LocalEngine {
+ public:
+  // `loaded`: the images that need no archive.
+  LocalEngine(const Console& console, std::vector<schema::LoadedImage> loaded)
+      : console_(console), loaded_(std::move(loaded)) {}
+
+  // Each image is saved at once, because the one for the next platform takes its name in the engine.
+  Status supply(const std::vector<WantedImage>& images) {
+    for (const WantedImage& wanted : images) {
+      for (const std::string& platform : wanted.platforms) {
+        const Status done = wanted.build ? build(wanted, platform) : fetch(wanted.names, platform);
+        if (!done.ok()) return prefixed(wanted.location, done.error());
+      }
+    }
+    return {};
+  }
+
+  std::vector<SavedImage> archives;
+  ImageDigests found;  // of the images that were loaded already
+
+ private:
+  Status build(const WantedImage& wanted, const std::string& platform) {
+    console_.out(one_line("Building " + joined_with(wanted.names, ", ") + " for " + platform) +
+                 "\n");
+    Words words{"build", "--platform", platform};
+    for (const std::string& name : wanted.names)
+      words.insert(words.end(), {"--tag", qualified_name(name)});
+    words.insert(words.end(), wanted.build->words.begin(), wanted.build->words.end());
     // Podman's default format, OCI, drops HEALTHCHECK and SHELL. This is a variable and not a flag,
     // because the program `docker` may be Podman.
     setenv("BUILDAH_FORMAT", "docker", 1);
     ES_TRY(const os::FileHandle input, open_temporary_file());
-    if (!os::write_all(input.get(), build.input) || lseek(input.get(), 0, SEEK_SET) != 0)
+    if (!os::write_all(input.get(), wanted.build->input) || lseek(input.get(), 0, SEEK_SET) != 0)
       return os::os_error("cannot write a temporary file (see TMPDIR)");
-    ES_CHECK(run(words, input.get(), STDERR_FILENO, STDERR_FILENO));
-    return send(image, platform, STDERR_FILENO,
+    compose::Variables added = wanted.build->environment;
+    std::erase_if(added, [](const auto& one) { return std::getenv(one.first.c_str()) != nullptr; });
+    for (const auto& [name, value] : added) setenv(name.c_str(), value.c_str(), 1);
+    const Status built = run(words, input.get(), STDERR_FILENO, STDERR_FILENO);
+    for (const auto& [name, value] : added) unsetenv(name.c_str());
+    ES_CHECK(built);
+    return save(wanted.names, platform, STDERR_FILENO,
                 "check that its base has this platform, and build with `no_cache: true`");
   }
 
   // An engine that has the image for the platform needs no network.
-  Status fetch(const std::string& image, const std::string& platform) {
+  Status fetch(const Words& names, const std::string& platform) {
     const char* const remedy = "name an image that has this platform, or set `platform`";
-    const Status sent = send(image, platform, -1, remedy);
-    if (sent.ok() || sent.error().code != Errc::kPrecondition) return sent;
-    ES_CHECK(run({"pull", "--platform", platform, qualified_name(image)}, -1, STDERR_FILENO,
+    const Status saved = save(names, platform, -1, remedy);
+    if (saved.ok() || saved.error().code != Errc::kPrecondition) return saved;
+    ES_CHECK(run({"pull", "--platform", platform, qualified_name(names[0])}, -1, STDERR_FILENO,
                  STDERR_FILENO));
-    return send(image, platform, STDERR_FILENO, remedy);
+    return save(names, platform, STDERR_FILENO, remedy);
   }
 
-  Status finish() { return pins_.join_platforms(); }
-
- private:
   Status run(Words words, int input, int output, int errors) {
     words.insert(words.begin(), program_);
     Result<int> pid = spawn_program(words, input, output, errors);
@@ -105,11 +163,43 @@ class Shipment {
                  "`" + program_ + " " + words[1] + "` has failed; nothing was deployed"};
   }
 
+  // Returns true if the cluster has the engine's image. Podman, whose IDs lack "sha256:", does not
+  // show the whole configuration, but its ID is the digest of that.
+  bool find_loaded(const Words& names, const std::string& platform) {
+    if (loaded_.empty() || names[0].find('@') != std::string::npos) return false;
+    const auto text = output_of_program({program_, "image", "inspect", qualified_name(names[0])});
+    const Json list = json::parse(text.value_or("")).value_or({});
+    const Json& shown = list.is_array() && !list.empty() ? list[0] : list;
+    const auto image = images::read_image_config(
+        json::print({{"architecture", text_at(shown, "/Architecture")},
+                     {"os", text_at(shown, "/Os")},
+                     {"variant", text_at(shown, "/Variant")},
+                     {"config", value_at(shown, "/Config")},
+                     {"rootfs", {{"diff_ids", value_at(shown, "/RootFS/Layers")}}}}));
+    if (!image.ok() || !runs_natively(platform_named(platform), image->platform)) return false;
+    const std::string id = text_at(shown, "/Id");
+    const std::string content = id.starts_with("sha256:") ? images::content_digest(*image) : "none";
+    Words digests;
+    for (const std::string& name : names) {
+      const auto same = std::ranges::find_if(loaded_, [&](const schema::LoadedImage& one) {
+        return (one.name.empty() || one.name == name) &&
+               (one.digest == id || one.digest == "sha256:" + id || one.content_digest == content);
+      });
+      if (same == loaded_.end()) return false;
+      digests.push_back(same->digest);
+    }
+    for (size_t i = 0; i < names.size(); ++i) found[names[i]].push_back(digests[i]);
+    return true;
+  }
+
   // `remedy` is what the user is told if the engine's image is for another platform.
-  Status send(const std::string& image, const std::string& platform, int errors,
-              const char* remedy) {
-    ES_TRY(const os::FileHandle archive, open_temporary_file());
-    ES_CHECK(run({"save", qualified_name(image)}, -1, archive.get(), errors));
+  Status save(const Words& names, const std::string& platform, int errors, const char* remedy) {
+    if (find_loaded(names, platform)) return {};
+    const std::string& image = names[0];
+    ES_TRY(os::FileHandle archive, open_temporary_file());
+    Words words{"save"};
+    std::ranges::transform(names, std::back_inserter(words), qualified_name);
+    ES_CHECK(run(words, -1, archive.get(), errors));
     lseek(archive.get(), 0, SEEK_SET);
     layers::FilePart saved{os::FileHandle(dup(archive.get()))};
     ES_TRY(const ArchiveContents contents, read_archive_contents(saved));
@@ -124,61 +214,50 @@ class Shipment {
           "`" + program_ + " save` does not keep the digest of " + image +
           "; name it by a tag, or load an archive from `skopeo copy --preserve-digests`");
     lseek(archive.get(), 0, SEEK_SET);
-    uint64_t sent_bytes = 0;
-    http::ClientRequest request = load_request(true);
-    request.on_upload_progress = [&](uint64_t bytes) { sent_bytes = bytes; };
-    ES_TRY(const http::Response response, upload_archive(endpoint_, archive.get(), request));
-    ES_CHECK(print_load_response(console_, response.body, true));
-    console_.out(one_line("Sent " + human_size(sent_bytes) + " of " + image + " for " + platform) +
-                 "\n");
-    return pins_.note_load(response.body);
+    archives.push_back({image + " for " + platform, std::move(archive)});
+    return {};
   }
 
   const Console& console_;
-  const std::string& endpoint_;
-  EngineClient engine_;
-  bundle::ImagePins pins_{engine_};
+  const std::vector<schema::LoadedImage> loaded_;
   std::string program_ = "docker";
 };
 
 }  // namespace
 
-Status ship_images(const Console& console, const std::string& endpoint,
-                   const compose::Project& project,
-                   const std::vector<compose::StackObject>& objects, ShipOptions options) {
-  struct Wanted {
-    const compose::StackObject& service;
-    std::optional<compose::BuildArguments> build;
-    Words platforms;
-  };
+Result<std::vector<SavedImage>> save_images(const Console& console, const compose::Project& project,
+                                            const std::vector<compose::StackObject>& objects,
+                                            ShipOptions options,
+                                            const std::vector<std::string>& platforms) {
+  ES_TRY(const auto images, wanted_images(project, objects, options, platforms));
+  LocalEngine local(console, {});
+  ES_CHECK(local.supply(images));
+  return std::move(local.archives);
+}
+
+Result<Labels> ship_images(const Console& console, const std::string& endpoint,
+                           const compose::Project& project,
+                           const std::vector<compose::StackObject>& objects, ShipOptions options) {
   EngineClient engine(endpoint);
-  ES_TRY(const Words of_nodes, platforms_of_nodes(engine));
-  std::map<std::string, Wanted> images;  // by name; a service may use what another one builds
-  for (const bool takes_built : {true, false}) {
-    for (const compose::StackObject& one : objects) {
-      if (one.kind != "service" || one.spec.contains(compose::kBuiltImagesMember) != takes_built)
-        continue;
-      const compose::Value& service =
-          *project.document["services"].find(one.name.substr(project.name.size() + 1));
-      Wanted wanted{one, {}, compose::platforms_of_service(service)};
-      if (wanted.platforms.empty()) wanted.platforms = of_nodes;
-      if (takes_built && options.builds) {
-        ES_TRY(wanted.build, compose::build_arguments(project, service["build"]));
-      } else if (takes_built || !options.sends_images) {
-        wanted.platforms.clear();
-      }
-      images.try_emplace(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image"), std::move(wanted));
-    }
+  ES_TRY(const Words platforms, platforms_of_nodes(engine));
+  ES_TRY(const auto images, wanted_images(project, objects, options, platforms));
+  Words names;
+  for (const WantedImage& one : images)
+    names.insert(names.end(), one.names.begin(), one.names.end());
+  ES_TRY(auto loaded, list_loaded_images(engine, names, true));
+  LocalEngine local(console, std::move(loaded));
+  ES_CHECK(local.supply(images));
+  for (const SavedImage& one : local.archives) {
+    uint64_t sent_bytes = 0;
+    http::ClientRequest request = load_request(true);
+    request.on_upload_progress = [&](uint64_t bytes) { sent_bytes = bytes; };
+    ES_TRY(const http::Response response, upload_archive(endpoint, one.archive.get(), request));
+    ES_CHECK(print_load_response(console, response.body, true));
+    console.out(one_line("Sent " + human_size(sent_bytes) + " of " + one.title) + "\n");
+    note_load(response.body, local.found);
   }
-  Shipment shipment(console, endpoint);
-  for (const auto& [image, wanted] : images) {
-    for (const std::string& platform : wanted.platforms) {
-      const Status shipped = wanted.build ? shipment.build(*wanted.build, image, platform)
-                                          : shipment.fetch(image, platform);
-      if (!shipped.ok()) return prefixed(wanted.service.location, shipped.error());
-    }
-  }
-  return shipment.finish();
+  EngineClient later(endpoint);  // the daemon may have closed the idle connection
+  return name_images(later, local.found);
 }
 
 }  // namespace es::cli

@@ -1,10 +1,11 @@
 #pragma once
-// Has this machine's Docker or Podman supply the images of a stack, and sends them to the cluster.
+// Has this machine's Docker or Podman supply the images of a stack, for the cluster or a bundle.
 // edgeswarm builds nothing itself.
 
 #include <string>
 #include <vector>
 
+#include "platform/linux/os/file.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
 
@@ -15,11 +16,23 @@ struct ShipOptions {
   bool sends_images = false;  // the others, which the engine pulls if it lacks them
 };
 
-// Loads each image on the manager at `endpoint`, for all platforms of the cluster's nodes. The
-// engine's output goes to standard error. Errors: kNotFound without an engine; kInvalid for a key
-// of `build` that is not supported; kPrecondition if the engine fails; those of the daemon.
-Status ship_images(const Console& console, const std::string& endpoint,
-                   const compose::Project& project,
-                   const std::vector<compose::StackObject>& objects, ShipOptions options);
+struct SavedImage {
+  std::string title;       // "app:1 for linux/arm64"
+  os::FileHandle archive;  // a temporary file, at its start
+};
+
+// Returns an archive of each image for each of `platforms`, or for those that its service names. The
+// engine's output goes to standard error. Errors: kNotFound without an engine; kInvalid for a key of
+// `build` that is not supported; kPrecondition if the engine fails.
+Result<std::vector<SavedImage>> save_images(const Console& console, const compose::Project& project,
+                                            const std::vector<compose::StackObject>& objects,
+                                            ShipOptions options,
+                                            const std::vector<std::string>& platforms);
+
+// Does the same for the platforms of the nodes, without the images that the cluster has. Only then
+// loads them on the manager at `endpoint`. Returns their digests by name. Errors: also those of the daemon.
+Result<Labels> ship_images(const Console& console, const std::string& endpoint,
+                           const compose::Project& project,
+                           const std::vector<compose::StackObject>& objects, ShipOptions options);
 
 }  // namespace es::cli

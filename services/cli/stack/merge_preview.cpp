@@ -66,9 +66,9 @@ void print_preview(const Console& console, const std::string& name, const std::s
 }  // namespace
 
 Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engine,
-                                                             const std::string& volume) {
-  ES_TRY(auto copies, read_as<std::vector<schema::VolumeOverview>>(
-                          engine.get("/edgeswarm/v1/volumes/" + path_escape(volume) + "/copies")));
+                                                             const std::string& prefix) {
+  ES_TRY(auto copies, read_as<std::vector<schema::VolumeOverview>>(engine.get(
+                          "/edgeswarm/v1/volumes/" + path_escape(prefix) + "/copies?prefix=1")));
   std::erase_if(copies, [](const schema::VolumeOverview& one) {
     return !one.exists || (one.state != CopyState::kBound && one.state != CopyState::kUnbound);
   });

@@ -11,10 +11,10 @@
 
 namespace es::cli {
 
-// The copies of the volume that may have something that a container has written. Errors: those of
-// the daemon.
+// The copies that may have something that a container has written, of the volumes whose names begin
+// with `prefix`. Errors: those of the daemon.
 Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engine,
-                                                             const std::string& volume);
+                                                             const std::string& prefix);
 
 // Prints which files of `source`, an object of kBindKind, will arrive in the copies, and which will
 // not. Returns true if the merge must remove files. Errors: kPrecondition if it would change too

@@ -13,10 +13,10 @@
 #include "services/cli/client/archive_upload.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/loaded_images.h"
 #include "services/cli/format/object_list.h"
 #include "services/cli/spec/flag.h"
 #include "services/cli/stack/bind_sources.h"
-#include "services/cli/stack/built_images.h"
 #include "services/cli/stack/file_image.h"
 #include "services/cli/stack/merge_preview.h"
 
@@ -27,11 +27,11 @@ namespace {
 using compose::StackObject;
 
 constexpr const char* kServiceMounts = "/TaskTemplate/ContainerSpec/Mounts";
+constexpr size_t kMaxBindTextBytes = 48;  // the name of a config has at most 64
 
 // Names the volume of a path, and its configs: "home_mosquitto-data-5f1c09ab". The hash separates
 // paths that look alike.
 std::string bind_object_name(const std::string& stack, const std::string& relative_path) {
-  constexpr size_t kMaxTextBytes = 48;  // the name of a config has at most 64
   constexpr size_t kHashDigits = 8;
   std::string text = stack + "_";
   for (const char c : relative_path) {
@@ -40,7 +40,7 @@ std::string bind_object_name(const std::string& stack, const std::string& relati
     else if (is_alphanumeric(text.back()))
       text += '-';
   }
-  text.resize(std::min(text.size(), kMaxTextBytes));
+  text.resize(std::min(text.size(), kMaxBindTextBytes));
   if (is_alphanumeric(text.back())) text += '-';
   const std::string digest = layers::digest_of(stack + "/" + relative_path);
   return text + digest.substr(digest.size() - kHashDigits);
@@ -115,6 +115,7 @@ class BindResolver {
 
  private:
   Status read_cluster() {
+    ES_TRY(copies_, copies_with_data(engine_, stack_.substr(0, kMaxBindTextBytes)));
     const std::string filter = query({{"filters", filters_document({stack_filter(stack_)})}});
     ES_CHECK(engine_.for_each("/services" + filter, [&](const Json& service) {
       deployed_[text_at(service, "/Spec/Name")] = value_at(service, "/Spec");
@@ -173,7 +174,8 @@ class BindResolver {
       bind.is_file = find_delivery(bind).has_value();
     }
     bind.deployed = find_delivery(bind);
-    ES_TRY(bind.copies, copies_with_data(engine_, bind.volume_name()));
+    std::ranges::copy_if(copies_, std::back_inserter(bind.copies),
+                         [&](const auto& copy) { return copy.name == bind.volume_name(); });
     // Its data must not vanish when the last service that writes is removed, or gets `:ro`.
     const bool is_deployed = bind.deployed.has_value();
     bind.is_volume = bind.is_volume || is_deployed || !bind.copies.empty();
@@ -198,11 +200,23 @@ class BindResolver {
   bool has_same_content(const RelativeBind& bind) {
     if (!bind.delivery.image.empty())
       return bind.deployed->image.starts_with(bind.delivery.image + "@");
-    std::string data;
-    for (size_t part = 0; part < bind.deployed->part_count; ++part) {
-      const Json config = engine_.get("/configs/" + bind.part_name(part)).value_or({});
-      data += from_base64(text_at(config, "/Spec/Data")).value_or("");
+    if (!configs_ && bind.deployed->part_count > 0) {
+      configs_.emplace();
+      std::vector<std::string> names;
+      for (const RelativeBind& one : binds_) {
+        for (size_t part = find_delivery(one).value_or(Delivery()).part_count; part-- > 0;)
+          names.push_back("names=" + one.part_name(part));
+      }
+      static_cast<void>(engine_.for_each("/configs" + query({{"filters", filters_document(names)}}),
+                                         [&](const Json& one) {
+                                           (*configs_)[text_at(one, "/Spec/Name")] =
+                                               from_base64(text_at(one, "/Spec/Data")).value_or("");
+                                           return Status();
+                                         }));
     }
+    std::string data;
+    for (size_t part = 0; part < bind.deployed->part_count; ++part)
+      data += (*configs_)[bind.part_name(part)];
     return data == bind.data();
   }
 
@@ -231,16 +245,16 @@ class BindResolver {
   Status load_image(const std::string& endpoint, RelativeBind& bind) {
     std::string& image = bind.delivery.image;
     if (image.empty() || image.find('@') != image.npos) return {};
-    ES_TRY(auto loaded, find_loaded_image(engine_, image));
-    if (!loaded && !endpoint.empty()) {
+    ES_TRY(auto loaded, list_loaded_images(engine_, {image}));
+    if (loaded.empty() && !endpoint.empty()) {
       console_.out(one_line("Sending " + bind.source.name) + "\n");
       ES_TRY(const auto archive, open_file_image(bind.source.spec));
       ES_TRY(const http::Response response, upload_archive(endpoint, *archive, load_request(true)));
       ES_CHECK(print_load_response(console_, response.body, true));
-      ES_TRY(loaded, find_loaded_image(engine_, image));
-      if (!loaded) return not_found("its image " + image + " is gone; try again");
+      ES_TRY(loaded, list_loaded_images(engine_, {image}));
+      if (loaded.empty()) return not_found("its image " + image + " is gone; try again");
     }
-    image += "@" + (loaded ? loaded->digest : layers::digest_of(image));
+    image += "@" + (loaded.empty() ? layers::digest_of(image) : loaded[0].digest);
     return {};
   }
 
@@ -363,7 +377,9 @@ class BindResolver {
   const std::string& stack_;
   std::vector<RelativeBind> binds_;  // by path
   Json deployed_ = Json::object();   // the specifications of the stack's services, by name
-  std::set<std::string> opened_;     // the sources that its containers have mounted
+  std::vector<schema::VolumeOverview> copies_;  // of the stack's volumes
+  std::optional<Labels> configs_;  // the content of its configs, by name; read when it is needed
+  std::set<std::string> opened_;   // the sources that its containers have mounted
 };
 
 }  // namespace

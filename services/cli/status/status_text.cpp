@@ -135,6 +135,7 @@ std::vector<std::string> status_row(const schema::ServiceOverview& service) {
     if (const auto updated = service.update->updated)
       update += ", " + std::to_string(*updated) + of_desired;
   }
+  if (service.is_suspended) return {service.name, "stopped", service.image, ""};
   return {service.name,
           std::to_string(service.running) +
               (service.is_job() ? " (" + std::to_string(service.completed) + " completed)"
@@ -181,6 +182,13 @@ std::string status_text(const schema::Overview& overview, size_t columns, size_t
   if (!problems.empty()) {
     out += "\n";
     out += problems_text(entries, columns, rows_left(), rows != SIZE_MAX);
+  }
+  for (const schema::StackOverview& stack : overview.stacks) {
+    if (is_under_way(stack.phase) && !stack.is_stopped && rows_left() > 0)
+      out += ellipsis(one_line("Release " + std::to_string(stack.release) + " of stack " +
+                               stack.name + " is " + std::string(to_string(stack.phase)) + "."),
+                      columns) +
+             "\n";
   }
   const std::vector<schema::ServiceOverview>& services = overview.services;
   const size_t service_rows =

@@ -219,17 +219,14 @@ TEST_CASE("a slot whose tasks keep ending fails the wait, but not with its histo
 
   Convergence repeated;
   CHECK(repeated.step(one, after(7), kNodes, Instant{}).outcome == Outcome::kWait);
-  repeated.tolerate_crashes_until(Instant{} + seconds(20));
-  CHECK(repeated.step(one, after(8), kNodes, Instant{} + seconds(19)).outcome == Outcome::kWait);
-  CHECK(repeated.step(one, after(8), kNodes, Instant{} + seconds(21)).outcome == Outcome::kWait);
-  CHECK(repeated.step(one, after(9), kNodes, Instant{} + seconds(22)).error == "exit 1");
+  CHECK(repeated.step(one, after(8), kNodes, Instant{} + seconds(22)).error == "exit 1");
 }
 
 TEST_CASE("a task that finds no node fails the wait after the stop grace period") {
   const Json one = service(R"({"Replicated":{"Replicas":1}})");
   const Json tasks = Json::array({task(1, "running", "pending", "", "no suitable node")});
   Convergence convergence;
-  CHECK(convergence.step(one, tasks, kNodes, Instant{}).summary == "0/1 running; no suitable node");
+  CHECK(convergence.step(one, tasks, kNodes, Instant{}).lines.at(1).text == "no suitable node");
   CHECK(convergence.step(one, tasks, kNodes, Instant{} + seconds(19)).error.empty());
   CHECK(convergence.step(one, tasks, kNodes, Instant{} + seconds(20)).error == "no suitable node");
 }

@@ -194,6 +194,16 @@ function memoryCell(status, service) {
   return element('td wide', `${used ? fractionText(used, reserved) : sizeText(reserved)} reserved`, bar(used / reserved, 0, used > reserved));
 }
 
+function showStacks(status) {
+  const stacks = status.Stacks ?? [];
+  const tone = stack => stack.Stopped ? '' : {succeeded: 'good', failed: 'error'}[stack.Phase] ?? 'warning';
+  byId('stacks-section').hidden = !stacks.length;
+  setChildren(byId('stacks'), stacks.map(stack => element('tr', element('th', stack.Name),
+    element('td', element(`span badge ${tone(stack)}`, `${stack.Release}, ${stack.Stopped ? 'stopped' : stack.Phase}`)),
+    element('td wide muted', new Date(stack.CreatedAt).toLocaleString([], {hourCycle: 'h23'})),
+    element('td wide muted', stack.Origin.User ?? '–'), element('td muted', stack.Origin.Commit ?? '–'))));
+}
+
 function showVolumes(status) {
   const volumes = (status.Volumes ?? []).filter(volume => volume.State === 'bound');
   const age = status.Backup?.Volumes ? status.Backup.AgeSeconds : undefined;
@@ -220,7 +230,7 @@ function serviceRow(status, service) {
   button.setAttribute('aria-label', `Logs of ${service.Name}`);
   const running = service.Mode?.endsWith('job') ? `${service.Running}, ${service.Completed} done` : `${service.Running} of ${service.Desired}`;
   return element('tr', element('th', service.Name),
-    element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, running)),
+    element('td', element(`span badge ${toneOf(status, 'service', service.Name)}`, service.Suspended ? 'stopped' : running)),
     portsCell(status, service), memoryCell(status, service), element('td wide muted', service.Image), updateCell(service), element('td', button));
 }
 
@@ -406,6 +416,7 @@ async function refresh() {
   knownNodes = status.Nodes;
   showProblems(status);
   setChildren(byId('nodes'), status.Nodes.map(node => nodeCard(status, node)));
+  showStacks(status);
   showServices(status);
   showVolumes(status);
   showPast(past);
