@@ -3,6 +3,8 @@
 #include <functional>
 #include <set>
 
+#include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/release_view.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/reservations.h"
 #include "tests/scenario/cluster_scenario.h"
@@ -121,6 +123,7 @@ Status ClusterScenario::expect(Line& line) {
   };
   constexpr std::array kHandlers = {
       Handler{"service", &ClusterScenario::expect_service},
+      Handler{"release", &ClusterScenario::expect_release},
       Handler{"placement", &ClusterScenario::expect_placement},
       Handler{"spread", &ClusterScenario::expect_spread},
       Handler{"slots", &ClusterScenario::expect_slots},
@@ -166,6 +169,9 @@ Status ClusterScenario::expect_service(Line& line) {
     ES_CHECK(expect_number(line, "iteration",
                            service->job_status ? service->job_status->iteration.index : 0));
     ES_CHECK(expect_name(line, "update", update_name(*service)));
+    const auto [fewest, most] = world_.serving_since_mark(name);
+    ES_CHECK(expect_number(line, "fewest", fewest));
+    ES_CHECK(expect_number(line, "most", most));
     ES_CHECK(expect_name(line, "addresses", addresses_of(*service)));
     ES_CHECK(expect_name(line, "ports", ports_text(service->endpoint.ports)));
     for (const auto& [image, text] : line.options_below("image.")) {
@@ -178,6 +184,36 @@ Status ClusterScenario::expect_service(Line& line) {
     return line.finish();
   };
   return with_listing(check(), world_, tasks);
+}
+
+Status ClusterScenario::expect_release(Line& line) {
+  ES_TRY(const std::string stack, line.word("a stack"));
+  ES_TRY(const state::Tables* tables, world_.tables());
+  const state::Draft draft(*tables);
+  const orchestrator::Releases releases = orchestrator::releases_of(draft, stack);
+  StackRelease release = releases.empty() ? StackRelease() : *releases.back();
+  const auto number = line.optional_word();
+  for (const auto& one : releases) {
+    if (number == std::to_string(one->number)) release = *one;
+  }
+  state::Liveness liveness;
+  for (const auto& node : draft.nodes()) liveness.set(node->id, world_.node_state(node->id));
+  std::set<std::string> services;
+  for (const auto& one : orchestrator::services_of(draft, stack)) services.insert(one->spec.name);
+  const auto check = [&]() -> Status {
+    if (number) ES_CHECK(compare("number", *number, std::to_string(release.number)));
+    ES_CHECK(expect_number(line, "number", release.number));
+    ES_CHECK(expect_sentence(line, "cause", release.cause));
+    ES_CHECK(expect_enum(line, "phase", release.phase));
+    ES_CHECK(expect_number(line, "restores", release.restored_number));
+    ES_CHECK(expect_name(line, "kept", list_text(release.kept)));
+    ES_CHECK(
+        expect_name(line, "services", list_text(std::vector(services.begin(), services.end()))));
+    ES_CHECK(expect_sentence(line, "waits",
+                             orchestrator::ReleaseView(draft, liveness, release).wait_reason()));
+    return line.finish();
+  };
+  return with_listing(check(), world_, draft.tasks());
 }
 
 Status ClusterScenario::expect_placement(Line& line) {

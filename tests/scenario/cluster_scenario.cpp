@@ -46,6 +46,8 @@ Status ClusterScenario::run(Line& line) {
       Handler{"release", &ClusterScenario::release},
       Handler{"rebalance", &ClusterScenario::rebalance},
       Handler{"run-job", &ClusterScenario::run_job},
+      Handler{"compose", &ClusterScenario::compose},
+      Handler{"stack", &ClusterScenario::stack},
       Handler{"shutdown", &ClusterScenario::shutdown},
       Handler{"unplug", &ClusterScenario::unplug},
       Handler{"down", &ClusterScenario::down},
@@ -365,6 +367,7 @@ Status ClusterScenario::runtime(Line& line) {
   }
   ES_TRY(const auto rejects, line.option("rejects"));
   behaviour.rejects = rejects.value_or("");
+  behaviour.is_unreachable = rejects == "unreachable";
   ES_TRY(const auto every, line.option("every"));
   if (every) {
     ES_TRY(behaviour.every, parse_number(*every));

@@ -2,7 +2,7 @@
 // ClusterScenario: the cluster grammar of docs/scenarios.md, one method for each command.
 // cluster_scenario.cpp has the commands of users, cluster_members.cpp those about joining and
 // messages, cluster_networks.cpp those about networks, cluster_images.cpp those about images,
-// cluster_site.cpp upgrades and backups, cluster_faults.cpp the faults, and cluster_expect.cpp the
+// cluster_site.cpp upgrades and backups, cluster_stacks.cpp releases, cluster_faults.cpp the faults, and cluster_expect.cpp the
 // checks.
 
 #include "tests/scenario/cluster_world.h"
@@ -39,6 +39,8 @@ class ClusterScenario {
   Status release(Line& line);
   Status rebalance(Line& line);
   Status run_job(Line& line);
+  Status compose(Line& line);
+  Status stack(Line& line);
   Status runtime(Line& line);
   Status image(Line& line);
   Status sender(Line& line);
@@ -92,6 +94,7 @@ class ClusterScenario {
   Status expect_board(Line& line);
   Status expect_floating(Line& line);
   Status expect_upgrade(Line& line);
+  Status expect_release(Line& line);
 
   // Whether the line says expect=refused.
   static Result<bool> take_refusal(Line& line);
@@ -108,7 +111,9 @@ class ClusterScenario {
   sim::Board* asked_ = nullptr;
   std::map<std::string, ports::Loaded> cards_;  // saved contents, by name
   std::map<std::string, std::string> tokens_;   // saved join secrets, by name
-  std::optional<sim::Backup> backup_;           // the last one
+  std::map<std::string, StackRelease> files_;   // what `compose` has written, by stack
+  uint64_t request_count_ = 0;
+  std::optional<sim::Backup> backup_;  // the last one
 };
 
 // Runs a file of the cluster grammar (docs/scenarios.md) in a new world.

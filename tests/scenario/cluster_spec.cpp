@@ -223,6 +223,8 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
     task.container.labels[kDevicesLabel] = list;
   for (const std::string& list : line.options("shared_devices"))
     task.container.labels[kSharedDevicesLabel] = list;
+  for (const std::string& action : line.options("unhealthy"))
+    task.container.labels[kUnhealthyLabel] = action;
   ES_CHECK(take_mode(line, spec.mode));
   ES_CHECK(take_resources(line, "reserve.", task.resources.reservations));
   ES_CHECK(take_resources(line, "limit.", task.resources.limits));

@@ -6,6 +6,7 @@
 #include "core/identity/join_token.h"
 #include "core/orchestrator/slot.h"
 #include "tests/scenario/line.h"
+#include "tests/sim/release_workload.h"
 
 namespace es::scenario {
 
@@ -242,6 +243,13 @@ void ClusterWorld::observe() {
   if (!known) return;
   for (const auto& [id, task] : known->rows<Task>()) service_of_.emplace(id, task->service_name);
   if (cluster_.leader()) check_slots(*known);
+  for (const auto& [id, one] : known->rows<Service>()) {
+    if (!one->spec.labels.contains(kStackLabel)) continue;
+    const uint64_t count = sim::serving_images(cluster_, one->spec.name).size();
+    auto& [fewest, most] = serving_.try_emplace(one->spec.name, count, count).first->second;
+    fewest = std::min(fewest, count);
+    most = std::max(most, count);
+  }
 }
 
 // With stop-first updates a slot has one running task at a time. Tasks on unreachable nodes do not
@@ -249,10 +257,7 @@ void ClusterWorld::observe() {
 void ClusterWorld::check_slots(const state::Tables& known) {
   if (!violation_.empty()) return;
   for (const auto& [id, one] : known.rows<Service>()) {
-    const auto is_start_first = [](const std::optional<UpdateConfig>& config) {
-      return config && config->order == UpdateOrder::kStartFirst;
-    };
-    if (is_start_first(one->spec.update) || is_start_first(one->spec.rollback)) continue;
+    if (sim::may_start_first(one->spec)) continue;
     for (const orchestrator::Slot& slot :
          orchestrator::slots_of(*one, known.tasks_of_service(id))) {
       const auto owners =
@@ -355,7 +360,10 @@ std::vector<uint64_t> ClusterWorld::gossip_keys(const sim::Board& board) {
   return numbers;
 }
 
-void ClusterWorld::mark() { mark_ = script().started.size(); }
+void ClusterWorld::mark() {
+  serving_.clear();
+  mark_ = script().started.size();
+}
 
 uint64_t ClusterWorld::started_since_mark(const std::string& name) {
   const auto& started = script().started;

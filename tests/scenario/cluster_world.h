@@ -113,6 +113,10 @@ class ClusterWorld {
 
   void mark();
   uint64_t started_since_mark(const std::string& service);
+  // The fewest and the most containers of a stack's service that have served at once since mark().
+  std::pair<uint64_t, uint64_t> serving_since_mark(const std::string& service) {
+    return serving_[service];
+  }
 
   // The first violation of an invariant; empty: none.
   std::string violation();
@@ -138,6 +142,7 @@ class ClusterWorld {
   std::vector<std::string> known_keys_;
   std::map<TaskId, std::string> service_of_;  // of every task ever seen
   size_t mark_ = 0;                           // how many containers had started at mark()
+  std::map<std::string, std::pair<uint64_t, uint64_t>> serving_;
   std::string violation_;
 };
 

@@ -196,6 +196,7 @@ bool may_wait_for_ever(const state::Tables& tables, const TaskSpec& spec) {
 
 std::string divergence_of(Cluster& cluster, const state::Tables& tables, const Service& service) {
   if (may_wait_for_ever(tables, *service.spec.task)) return {};
+  if (service.spec.labels.contains(kStackLabel)) return {};  // ReleaseWorkload checks these
   size_t served = 0;
   size_t given_up = 0;
   bool is_ambiguous = false;  // a slot has more than one task, or one that waits for a decision
@@ -242,7 +243,7 @@ std::string container_divergence(Cluster& cluster, const state::Tables& tables) 
   for (const auto& [id, task] : tables.rows<Task>()) {
     // After a reboot. Its state cannot go back, but its status must say that it does not serve.
     const bool waits = is_interrupted(task->status) && may_wait_for_ever(tables, *task->spec) &&
-                       task->status.message.starts_with(kWaitPrefix);
+                       task->status.wait->kind == WaitKind::kDependency;
     if (task->status.state == TaskState::kRunning && !running.contains(id) && !waits)
       return "there is no container of task" + text_of(cluster, *task);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/task_volumes.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/reservations.h"
 
@@ -301,10 +302,7 @@ void Invariants::check_slot(const Board& board, const Task& task) {
   const state::Tables& tables = *board.node()->tables();
   const auto service = tables.service(task.service_id);
   if (!service) return;
-  const auto is_start_first = [](const std::optional<UpdateConfig>& config) {
-    return config && config->order == UpdateOrder::kStartFirst;
-  };
-  if (is_start_first(service->spec.update) || is_start_first(service->spec.rollback)) return;
+  if (may_start_first(service->spec)) return;
   const orchestrator::SlotKey slot = orchestrator::slot_of(*service, task);
   size_t owners = 0;
   for (const auto& other : tables.tasks_of_service(task.service_id)) {
@@ -419,6 +417,13 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
                      std::string(to_string(actual)) + " since " +
                      std::to_string((now - board->changed_at()).ms() / 1'000) + " s");
   }
+}
+
+bool may_start_first(const ServiceSpec& spec) {
+  for (const auto& config : {spec.update, spec.rollback}) {
+    if (config && config->order == UpdateOrder::kStartFirst) return true;
+  }
+  return spec.labels.contains(kStackLabel) && !may_be_stateful(*spec.task);
 }
 
 }  // namespace es::sim

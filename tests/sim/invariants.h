@@ -108,4 +108,7 @@ class Invariants {
   std::string violation_;
 };
 
+// Returns true if a slot of the service may have two tasks that run, by its settings or in a release.
+bool may_start_first(const ServiceSpec& spec);
+
 }  // namespace es::sim

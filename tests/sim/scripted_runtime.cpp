@@ -48,7 +48,7 @@ void ScriptedRuntime::prepare(TaskId task, const std::string& image,
     if (behaviour.rejects.empty())
       done(std::string("/"));
     else
-      done(invalid(behaviour.rejects));
+      done(behaviour.is_unreachable ? unavailable(behaviour.rejects) : invalid(behaviour.rejects));
   });
 }
 

@@ -29,6 +29,7 @@ struct Behaviour {
   std::optional<Duration> healthy_until;
   // Not empty: the image cannot be prepared, for this reason
   std::string rejects;
+  bool is_unreachable = false;  // the reason is an outage of its registry
   // Only each n-th task of the image follows this script
   uint64_t every = 1;
 };

@@ -9,6 +9,7 @@
 #include "tests/sim/convergence.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/image_workload.h"
+#include "tests/sim/release_workload.h"
 #include "tests/sim/workload.h"
 
 namespace es::sim {
@@ -29,6 +30,7 @@ bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
 
 bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
+bool runs_releases(uint64_t seed) { return seed % 8 == 7; }
 bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
 // All managers are lost at the end of the run, and a backup from the fault phase is restored.
@@ -72,6 +74,7 @@ class Simulation {
   Cluster cluster_;
   Workload workload_;
   ImageWorkload images_{cluster_, plan_.seed ^ 0x1a6e};
+  ReleaseWorkload releases_{cluster_, plan_.seed ^ 0x4e1e};
   Duration load_time_;
   Prng operator_prng_{plan_.seed ^ 0x0be7};  // draws the upgrades, backups and disasters
   std::optional<Backup> backup_;
@@ -159,6 +162,7 @@ void Simulation::run_faults() {
       workload_.stop();
     else if (fetches_images(plan_.seed))
       images_.step();
+    if (runs_releases(plan_.seed)) releases_.step();
     if (runs_upgrades(plan_.seed) && operator_prng_.chance(1, 8)) start_upgrade();
     if (loses_managers(plan_.seed) && (!backup_ || operator_prng_.chance(1, 20))) {
       if (auto taken = take_backup(cluster_); taken.ok()) backup_ = std::move(taken).value();
@@ -213,10 +217,13 @@ std::string Simulation::converge() {
     cluster_.run(kConvergenceCheckInterval);
     cluster_.readmit();
     settle_a_dispute();
-    if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading()) break;
+    if (workload_.clean_up() && not_converged(cluster_).empty() && !is_upgrading() &&
+        !releases_.is_busy())
+      break;
     if (cluster_.world().schedule.now() < deadline) continue;
     const std::string missing = not_converged(cluster_);
-    return "no convergence: " + (missing.empty() ? "the upgrade or the clean-up goes on" : missing);
+    return "no convergence: " +
+           (missing.empty() ? "an upgrade, a release or the clean-up goes on" : missing);
   }
   return cluster_.violation();
 }
@@ -343,6 +350,7 @@ SimulationResult Simulation::run() {
   cluster_.world().script.by_image["once"] = once;
   form_cluster();
   cluster_.run(seconds(8));
+  if (runs_releases(plan_.seed)) releases_.start();
   run_faults();
   if (!cluster_.violation().empty()) return result(cluster_.violation());
   stop_background_faults();
@@ -351,6 +359,9 @@ SimulationResult Simulation::run() {
   if (load_time_.ns == 0) return result();
   if (std::string violation = images_.finish(); !violation.empty()) return result(violation);
   if (std::string violation = check_history(); !violation.empty()) return result(violation);
+  if (runs_releases(plan_.seed)) {
+    if (std::string violation = releases_.finish(); !violation.empty()) return result(violation);
+  }
   if (std::string violation = check_writes_accepted(); !violation.empty()) return result(violation);
   return result(backup_ ? restore_after_disaster() : "");
 }
