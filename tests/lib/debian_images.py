@@ -1,10 +1,12 @@
 """Images with Debian's programs that behave like those on Docker Hub, as far as config/examples needs it."""
 import glob
+import gzip
 import io
 import os
 import re
 import shutil
 import subprocess
+import sysconfig
 import tarfile
 
 from .archives import archive_of_layers, busybox_layer, member, gzip_layer
@@ -80,3 +82,21 @@ def make_image(lab, name):
             tar.addfile(info)
     layers = [busybox_layer(lab), gzip_layer(out.getvalue())]
     return lab.write("debian.tar", archive_of_layers(layers, name.rpartition("/")[2], settings))
+
+
+def make_python_image(lab):
+    """Returns the path of an archive with the files of "python:3-slim", for `docker import`.
+
+    It has what config/examples/notes installs, so its `pip` does nothing.
+    """
+    root = os.path.realpath(f"{CACHE}/examples")
+    standard, packages = sysconfig.get_path("stdlib"), "/usr/lib/python3/dist-packages"
+    files = {"/bin/python3": "/usr/bin/python3", "/usr/bin/python3": "/usr/bin/python3", standard: standard, packages: root + packages,
+             "/bin/yoyo": f"{root}/usr/bin/yoyo", "/bin/pip": "/usr/bin/true"}
+    modules = glob.glob(f"{standard}/lib-dynload/*.so") + glob.glob(f"{root}{packages}/psycopg2/*.so")
+    files |= {path.removeprefix(root): path for path in libraries_of(["/usr/bin/python3", *modules])}
+    archive = lab.write("python.tar", gzip.decompress(busybox_layer(lab)[0]))
+    with tarfile.open(archive, "a") as tar:
+        for path, source in files.items():
+            tar.add(os.path.realpath(source), path, filter=lambda info: None if "/config-3" in info.name else info)
+    return archive

@@ -85,8 +85,8 @@ class Channel:
     def download(self, on="m1"):
         return pathlib.Path(self.lab[on].data_dir, "bundles", f"{self.name}.download")
 
-    def phase(self, on="m1"):
-        return json.loads(self.lab[on].get("/swarm")["Spec"]["Labels"].get(f"edgeswarm.bundle.{self.name}.claim", "{}")).get("Phase")
+    def is_claimed(self):
+        return f"edgeswarm.bundle.{self.name}.claim" in self.lab["m1"].get("/swarm")["Spec"]["Labels"]
 
     def problems(self, on="m3"):
         return {kind: one["Cause"] for (kind, name), one in problems(self.lab[on]).items() if name == self.name}
@@ -228,7 +228,7 @@ def test_refused(lab, channel):
         assert channel.tick() == (0, "")
         assert reason in channel.problems()["bundle-refused"]
         assert len(downloads(lab)) == (reason == "is damaged")
-        assert len(channel.releases()) == 1 and not channel.download().exists() and channel.phase() is None
+        assert len(channel.releases()) == 1 and not channel.download().exists() and not channel.is_claimed()
     expect(channel.apply(), 1, "a bundle of its own")
     channel.publish(good)
     expect(channel.tick("m2"), 0, "Applied bundle")
@@ -317,7 +317,7 @@ def test_failure(lab, channel):
     bad = channel.publish(web=service("2"), api=service("2", works=False), new=service("2"), db=database)
     expect(channel.tick("m2"), 1, "went back to release 1")
     assert channel.versions() == {"web": "1", "api": "1", "old": "1", "db": "1"}
-    wait_for("the old release", lambda: channel.releases()[-1]["Outcome"] == "succeeded", 30)
+    assert [one["Outcome"] for one in channel.releases()] == ["succeeded", "failed"]
     assert not [one for one in problems(lab["m1"]) if one[1].startswith(f"{channel.name}_")]
     for name in ("m1", "m2", "m3"):
         assert f"sequence 2 has failed: {channel.name}_api: " in channel.problems(name)["bundle-failed"]
@@ -332,7 +332,7 @@ def test_failure(lab, channel):
 
 
 def test_data_stays(lab, channel):
-    """What has data or runs once does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
+    """What has data does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
     lab.load_everywhere(lab.image("keeps:1", config='{"Volumes": {"/data": {}}}'))
 
     def stack(version, works):
@@ -341,10 +341,10 @@ def test_data_stays(lab, channel):
     channel.publish(**stack("1", True))
     expect(channel.tick(), 0, "Applied bundle")
     channel.publish(**stack("2", False), cache=service("2"))
-    expect(channel.tick(), 1, f"has data or runs once: {channel.name}_db, {channel.name}_log, {channel.name}_migrate")
-    assert channel.versions() == {"web": "1", "db": "2", "log": "2", "migrate": "2", "cache": "2"}
+    expect(channel.tick(), 1, f"has data or is paused: {channel.name}_db, {channel.name}_log")
+    assert channel.versions() == {"web": "1", "db": "2", "log": "2", "migrate": "1"}
     lab["m2"].es("bundle", "dismiss", channel.name)
-    assert channel.problems() == {} and channel.tick() == (0, "")
+    assert list(channel.problems()) == ["release-mixed"] and channel.tick() == (0, "")
     lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
 
 
@@ -353,7 +353,7 @@ def test_again(lab, channel):
     stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])},
                                                  "secrets": {"key": {"external": True}}}))
     channel.publish(channel.create("-s", f"{channel.name}={stack}"))
-    expect(channel.tick(), 1, "has no release to go back to")
+    expect(channel.tick(), 1, "secret create")
     assert "secret create" in channel.problems()["bundle-failed"]
     lab["m1"].es("secret", "create", "key", "-", input="hush")
     assert channel.tick() == (0, "")
@@ -362,18 +362,16 @@ def test_again(lab, channel):
 
 
 def test_power_cut(lab, channel):
-    """Another manager finds the failure and goes back, without the server and outside the window."""
+    """The leader finds the failure and goes back, without the manager that has applied the bundle, and without a timer."""
     pinned = {"deploy": {"placement": {"constraints": ["node.hostname==w1"]}}}
     channel.publish(web=service("1", **pinned), api=service("1", **pinned))
     expect(channel.tick(), 0, "Applied bundle")
     channel.publish(web=service("2", **pinned), api=service("2", works=False, **pinned))
     run = channel.start_tick("m2")
-    wait_for("the end of the deploy", lambda: channel.phase() == "verify", interval=0.01)
+    wait_for("the release", lambda: len(channel.releases()) == 2, interval=0.01)
     lab["m2"].power_off()
     run.communicate()
-    hour = datetime.datetime.now(datetime.timezone.utc).hour
-    channel.configure("http://nowhere.invalid", f"bundle-window = {(hour + 2) % 24}-{hour}")
-    wait_for("the failure", lambda: "went back to release 1" in channel.tick()[1], 60, 1)
+    wait_for("the failure", lambda: "went back to release 1" in channel.problems().get("bundle-failed", ""), 60, 1)
     assert channel.versions() == {"web": "1", "api": "1"} and "bundle-failed" in channel.problems()
     lab["m2"].power_on()
     lab.wait_ready(list(lab.boards), 3)

@@ -64,15 +64,14 @@ def test_changed_volume(lab):
 
 
 def test_causes(lab):
-    """Each service that fails is named with its cause, and `stack logs` has the output of all."""
+    """The service that fails a release is named with its cause, and `stack logs` has the output of all."""
     board = lab["m1"]
     board.es(*deploy_args(lab, "c", {"good": service("sh -c 'echo fine; sleep 1d'"), "worse": service()}))
-    result = board.call(*deploy_args(lab, "c", {
-        "good": service("sh -c 'echo fine; sleep 1d'"), "worse": service("sh -c 'echo broken; exit 3'"),
-        "mount": service(volumes=["/no/such/path:/x"])}), timeout=120)
-    assert result.returncode == 1 and "c_good: 1/1 running; converged" in result.stdout, result
-    for text in ("c_worse: the update was rolled back: task: non-zero exit (3)", "c_mount: ", "/no/such/path", "2 of 3"):
-        assert text in result.stderr
+    for services, texts in (({"worse": service("sh -c 'echo broken; exit 3'")}, ("c_worse: task: non-zero exit (3)", "| broken")),
+                            ({"mount": service(volumes=["/no/such/path:/x"])}, ("c_mount: ", "/no/such/path"))):
+        result = board.call(*deploy_args(lab, "c", {"good": service("sh -c 'echo fine; sleep 1d'"), **services}), timeout=120)
+        assert result.returncode == 1 and "c_good: 1/1 running" in result.stdout, result
+        assert all(text in result.stderr for text in (*texts, "went back to release 1")), result.stderr
     lines = [line.split() for line in board.es("stack", "logs", "c").splitlines()]
     assert {(line[0].split(".")[0], line[-1]) for line in lines} >= {("c_good", "fine"), ("c_worse", "broken")}
     board.es("stack", "rm", "c")

@@ -82,7 +82,8 @@ def test_rollback(lab):
     lab["m1"].expect_refusal("never succeeded", "stack", "rollback", "hello", "3")
     lab["m1"].es("stack", "rollback", "hello", "1", timeout=120)
     expect_page(lab, "one")
-    lab["m1"].es("stack", "rollback", "hello", timeout=120)
+    lab["m1"].expect_refusal("was not rolled back", "stack", "rollback", "hello")
+    lab["m1"].es("stack", "rollback", "hello", "2", timeout=120)
     expect_page(lab, "two")
     assert [line.split()[0] for line in history(lab)] == ["2", "3", "4", "5", "6"]
 

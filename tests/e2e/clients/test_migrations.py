@@ -1,0 +1,137 @@
+"""config/examples/notes, as docs/guide/your-program.md ships it: PostgreSQL, Yoyo, and a client that loses no request."""
+import contextlib
+import pathlib
+import re
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from lib.debian_images import make_image, make_python_image
+from lib.docker_engine import laptop_engine
+from lib.lab import ROOT
+from lib.status import problems
+from lib.tasks import stop
+from lib.waiting import wait_for
+
+# Stores notes through each board, and prints each response, or what went wrong. The pause keeps a request open most of the time.
+CLIENT = """
+import http.client, itertools, signal, sys, time
+stops = []
+signal.signal(signal.SIGTERM, lambda *_: stops.append(1))
+for address in itertools.takewhile(lambda _: not stops, itertools.cycle(sys.argv[1:])):
+    try:
+        connection = http.client.HTTPConnection(address, 8080, timeout=30)
+        connection.request("POST", "/", headers={"Content-Length": "4"})
+        time.sleep(0.1)
+        connection.send(b"note")
+        print(connection.getresponse().read().decode().strip(), flush=True)
+    except (OSError, http.client.HTTPException) as error:
+        print(f"{error!r} from {address} at {time.strftime('%X')}", flush=True)
+        time.sleep(0.1)
+"""
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.form(("m1",), ("w1",), with_image=False)
+    lab.load_everywhere(make_image(lab, "library/postgres:15-alpine"))
+    lab.project = pathlib.Path(shutil.copytree(f"{ROOT}/config/examples/notes", f"{lab.directory}/project"))
+    with laptop_engine(lab) as environment, pytest.MonkeyPatch.context() as patch:
+        for name, value in {**environment, "DB_PASSWORD": "hush", "USER": "ci"}.items():
+            patch.setenv(name, value)
+        patch.delenv("SUDO_USER", raising=False)
+        subprocess.run(["docker", "import", make_python_image(lab), "python:3-slim"], check=True)
+        git(lab, "init")
+        status, said = push(lab)
+        assert status == 0 and said.count("Building") == 1, said
+        yield lab
+
+
+def git(lab, *args):
+    return subprocess.check_output(["git", "-c", "user.name=ci", "-c", "user.email=ci@example.com", *args], cwd=lab.project, text=True)
+
+
+def push(lab):
+    """Commits the project, and runs the deploy command of the guide's job for CI."""
+    git(lab, "add", ".")
+    git(lab, "commit", "--allow-empty", "-m", "edit")
+    (command,) = re.findall(r"run: edgeswarm (.*)", pathlib.Path(ROOT, "docs/guide/your-program.md").read_text())
+    result = lab["m1"].call(*command.split(), cwd=lab.project, timeout=300)
+    return result.returncode, result.stdout + result.stderr
+
+
+def edit_server(lab, **constants):
+    path = lab.project / "server.py"
+    for name, value in constants.items():
+        path.write_text(re.sub(f"(?m)^{name} = .*", f"{name} = {value}", path.read_text()))
+
+
+@contextlib.contextmanager
+def client(lab, *versions):
+    """All requests during the block must succeed, and come from these versions. The last one serves at the end."""
+    path = pathlib.Path(lab.directory, "client.log")
+    with path.open("w") as log:
+        program = lab.lan.machine.start("python3", "-c", CLIENT, *(board.ip for board in lab.boards.values()), output=log)
+
+    def seen():
+        return [re.sub(r"^version (\d+): \d+$", r"\1", line) for line in path.read_text().splitlines()]
+    try:
+        wait_for("a response", seen)
+        yield
+        count = len(seen())
+        wait_for("ten more responses", lambda: len(seen()) > count + 10, 60)
+    finally:
+        stop(program, signal.SIGTERM)
+    assert set(seen()) == set(versions) and set(seen()[-10:]) == {versions[-1]}
+    print(f"{len(seen())} requests")
+
+
+def expect_failure(lab, *parts):
+    with client(lab, "2"):
+        status, said = push(lab)
+    git(lab, "revert", "--no-edit", "HEAD")
+    assert status == 1 and all(part in said for part in (*parts, "went back to release 2")), said
+    assert not problems(lab["m1"])
+
+
+def test_good_release(lab):
+    edit_server(lab, VERSION=2)
+    (lab.project / "migrations/0002.sql").write_text("ALTER TABLE notes ADD COLUMN author text;")
+    with client(lab, "1", "2"):
+        status, said = push(lab)
+    assert status == 0, said
+    release = lab["m1"].json_lines("stack", "history", "notes")[-1]
+    assert (release["User"], release["Commit"]) == ("ci", git(lab, "rev-parse", "--short", "HEAD").strip())
+
+
+def test_unchanged_build_sends_nothing(lab):
+    status, said = push(lab)
+    assert status == 0 and "Sent" not in said and "Updating" not in said, said
+
+
+def test_failing_migration(lab):
+    edit_server(lab, VERSION=3)
+    (lab.project / "migrations/0003.sql").write_text("ALTER TABLE ntoes ADD COLUMN title text;")
+    expect_failure(lab, "notes_migrate", 'relation "ntoes" does not exist')
+
+
+def test_crashing_build(lab):
+    edit_server(lab, VERSION="four")
+    expect_failure(lab, "notes_web", "NameError")
+
+
+def test_unhealthy_build(lab):
+    edit_server(lab, VERSION=5, PORT=8001)
+    expect_failure(lab, "notes_web", "Connection refused")
+
+
+def test_rollback(lab):
+    with client(lab, "2", "1"):
+        lab["m1"].es("stack", "rollback", "notes", "1", timeout=120)
+
+
+def test_command_with_the_secrets_and_networks_of_a_service(lab):
+    listing = lab["m1"].es("stack", "run", "notes_migrate", "yoyo", "list", "--batch", "--database", "postgresql:///postgres", "migrations")
+    assert re.search(r"A +0001", listing), listing
