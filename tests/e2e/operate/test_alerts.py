@@ -178,6 +178,8 @@ def test_summary_after_uplink_outage(lab, hooks):
     since = wait_quiet(lab)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab["m1"].es("service", "create", "-d", "--name", "brief", *on("nobody"), *SLEEPER)
+        # The message that fails first may be one about the end of an earlier test.
+        wait_for("its begin", lambda: any(one["Name"] == "brief" for one in lab["m1"].get("/edgeswarm/v1/history")), 60)
         wait_problem(lab["m1"], "alert-failed", "team")
         lab["m1"].es("service", "rm", "brief")
         wait_for("its end", lambda: any(one["Name"] == "brief" and "EndedAt" in one for one in lab["m1"].get("/edgeswarm/v1/history")), 60)

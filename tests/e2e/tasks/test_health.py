@@ -144,7 +144,7 @@ def test_probe_output_limit(lab):
     for name, task in create_everywhere(lab, "loud", *health_flags("yes", "--health-timeout", "1s",
                                                                    "--health-retries", "999"), *SLEEPER).items():
         wait_for("the start of its output", lambda: any(
-            1000 < len(probe["Output"]) < 1100 for probe in health_of(lab[name], task)["Log"]))
+            4000 < len(probe["Output"]) < 4200 for probe in health_of(lab[name], task)["Log"]))
 
 
 def test_refusals(lab):
