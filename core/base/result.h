@@ -46,6 +46,7 @@ enum class Reason : uint8_t {
   kShuttingDown = 6,   // the node shuts down
   kFenced = 7,         // another board has the node's identity
   kInterrupted = 8,    // the user has pressed Ctrl-C; only the command line has this reason
+  kMirrorIsSound = 9,  // a pass has failed for an export or for the owner's disk
 };
 constexpr auto enum_names(Reason) {
   using enum Reason;
@@ -57,7 +58,8 @@ constexpr auto enum_names(Reason) {
                     EnumName{kNoSuchTask, "no-such-task"},
                     EnumName{kShuttingDown, "shutting-down"},
                     EnumName{kFenced, "fenced"},
-                    EnumName{kInterrupted, "interrupted"}};
+                    EnumName{kInterrupted, "interrupted"},
+                    EnumName{kMirrorIsSound, "mirror-is-sound"}};
 }
 
 struct Error {

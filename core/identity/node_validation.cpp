@@ -219,6 +219,8 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
          one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1) ||
          one.mirror->failover_delay.ns < 0 || one.mirror->failover_delay > hours(24)))
       one.mirror.reset();
+    sanitize_text(one.damage);
+    one.damage = shortened(one.damage, kMaxPassErrorBytes);
   }
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "core/base/fields.h"
+#include "core/model/disk_fault.h"
 
 namespace es {
 
@@ -54,10 +55,14 @@ struct BoardDescription {
   int64_t page_bytes = 0;
   WatchdogState watchdog = WatchdogState::kNone;
   Card card;
-  bool had_undervoltage = false;  // at any time since the last boot
-  bool was_throttled = false;     // at any time since the last boot
+  bool had_undervoltage = false;            // at any time since the last boot
+  bool was_throttled = false;               // at any time since the last boot
+  DiskFault disk_fault = DiskFault::kNone;  // only a node that sends or keeps a mirror checks this
+  bool lacks_room = false;  // it has volumes that were set aside, and their disk is almost full
 
-  bool is_impaired() const { return had_undervoltage || was_throttled || card.is_worn(); }
+  bool is_impaired() const {
+    return had_undervoltage || was_throttled || card.is_worn() || disk_fault != DiskFault::kNone;
+  }
 
   static constexpr auto fields() {
     using B = BoardDescription;
@@ -65,7 +70,9 @@ struct BoardDescription {
                       field(3, "Core", &B::core), field(4, "PageBytes", &B::page_bytes),
                       field(5, "Watchdog", &B::watchdog), field(6, "Card", &B::card),
                       field(7, "HadUndervoltage", &B::had_undervoltage),
-                      field(8, "WasThrottled", &B::was_throttled));
+                      field(8, "WasThrottled", &B::was_throttled),
+                      field(9, "DiskFault", &B::disk_fault, since(11)),
+                      field(10, "LacksRoom", &B::lacks_room, since(11)));
   }
   bool operator==(const BoardDescription&) const = default;
 };

@@ -46,7 +46,7 @@ struct Probe {
   WallTime start;
   WallTime end;
   int64_t exit_code = 0;  // 0: success; -1: it timed out, or could not run
-  std::string output;     // the first KiB
+  std::string output;     // the first KiB; of a failure, 4 KiB
 
   static constexpr auto fields() {
     return field_list(field(1, "Start", &Probe::start), field(2, "End", &Probe::end),

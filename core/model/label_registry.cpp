@@ -87,6 +87,8 @@ constexpr KnownLabel kKnownLabels[] = {
 
     {kAddressesLabel, LabelPlace::kService, check_address_list, since(10)},
 
+    {kMirrorLabel, LabelPlace::kService, check_mirror_label, since(11)},
+    {kFailoverLabel, LabelPlace::kService, check_mirror_label, since(11)},
     // Of networks
     {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list, since(10)},
 
@@ -108,6 +110,8 @@ constexpr KnownLabel kKnownLabels[] = {
     {kDisposableLabel, LabelPlace::kVolume},
     {kReleasedLabel, LabelPlace::kVolume},
     {kSingleFileLabel, LabelPlace::kVolume},
+    {kProjectFilesLabel, LabelPlace::kVolume},
+    {kDamageLabel, LabelPlace::kVolume},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
     {kFailoverLabel, LabelPlace::kVolume, check_mirror_label, since(10)},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},

@@ -22,6 +22,12 @@ constexpr const char* kReleasedLabel = "edgeswarm.volume.released";
 // Marks the volume of a single file of a stack. Its mounts give a container only that file, and it
 // holds no state until a container has written to it, which only its node knows.
 constexpr const char* kSingleFileLabel = "edgeswarm.volume.single-file";
+// Marks a directory of a project. It binds its tasks only after a container has written to it.
+constexpr const char* kProjectFilesLabel = "edgeswarm.volume.project-files";
+// Marks a mirror that was set aside because its owner's data is damaged; the value is the ID of
+// that node, a space, and what its disk has done.
+constexpr const char* kDamageLabel = "edgeswarm.volume.damage";
+
 // Limit for the volumes of one node, which reports the named ones in one message.
 constexpr size_t kMaxVolumesPerNode = 4'096;
 
@@ -58,6 +64,10 @@ inline bool holds_state(const Volume& volume) {
 
 // Returns true if a volume with these settings and a name binds its tasks to its node.
 inline bool is_bindable(const Volume& volume) { return holds_state(volume) && !volume.is_nfs(); }
+
+inline bool binds_when_written(const Volume& volume) {
+  return volume.labels.contains(kSingleFileLabel) || volume.labels.contains(kProjectFilesLabel);
+}
 
 // The anonymous volumes of a task are numbered from 0.
 inline std::string anonymous_volume(TaskId task, size_t number) {

@@ -31,13 +31,19 @@ struct VolumeSummary {
   std::optional<MirrorSettings> mirror = {};  // from its labels
   bool has_options = false;                   // then it cannot be mirrored or moved
   bool is_absent = false;  // the node had it, and no user has removed it; its disk may be unplugged
+  DiskFault fault = DiskFault::kNone;  // with `is_absent`: the volume is there, but counts as lost
+  // A counter beside the data, as of the last listing. A pass with changes raises and syncs it.
+  uint64_t stamp = 0;
+  std::string damage = {};  // the value of kDamageLabel
 
   static constexpr auto fields() {
     using V = VolumeSummary;
     return field_list(field(1, "Name", &V::name), field(2, "CreatedAt", &V::created_at),
                       field(3, "Bindable", &V::is_bindable),
                       field(4, "HandedOver", &V::handed_over), field(5, "Mirror", &V::mirror),
-                      field(6, "HasOptions", &V::has_options), field(7, "Absent", &V::is_absent));
+                      field(6, "HasOptions", &V::has_options), field(7, "Absent", &V::is_absent),
+                      field(8, "Fault", &V::fault), field(9, "Stamp", &V::stamp),
+                      field(10, "Damage", &V::damage));
   }
   bool operator==(const VolumeSummary&) const = default;
 };
@@ -76,6 +82,20 @@ struct VolumeClaim {
   bool operator==(const VolumeClaim&) const = default;
 };
 
+// Returns "db" for "db.released-4fjq8c1x" and the like; empty for any other name.
+inline std::string original_volume_name(const std::string& name) {
+  for (const char* mark : {".released-", ".restored-", ".replaced-", ".mirror-"}) {
+    if (const size_t at = name.rfind(mark); at != name.npos) return name.substr(0, at);
+  }
+  return {};
+}
+
+// The name that the earlier data of a volume gets when `replacement` takes its place.
+inline std::string replaced_volume_name(const std::string& replacement) {
+  return original_volume_name(replacement) + ".replaced" +
+         replacement.substr(replacement.rfind('-'));
+}
+
 struct VolumeCopy {
   VolumeCopyId id;
   Meta meta;
@@ -107,6 +127,14 @@ struct VolumeCopy {
   // While `promoted_from` is set: the earlier owner may still have a lease of this epoch; 0: none.
   uint64_t leased_epoch = 0;
   std::optional<PastFailover> failed_over = {};
+  DiskFault fault = DiskFault::kNone;  // as in VolumeSummary
+  std::string damage = {};             // from VolumeSummary, as "the disk of pi-2 has lost …"
+  // The first name of the volumes that are mirrored as of one instant; empty if it is alone.
+  std::string group = {};
+  std::optional<MirrorSettings> service_mirror = {};  // what its services have asked for last
+  // A volume on the same node whose data this one is about to get. Its tasks stop meanwhile.
+  std::string replacement = {};
+  bool is_discarded = false;  // it was set aside, and its node must delete it
 
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
@@ -122,7 +150,13 @@ struct VolumeCopy {
   bool is_former_mirror() const {
     return state == CopyState::kUnbound && name.find(".mirror-") != name.npos;
   }
-  bool stops_tasks() const { return move && move->phase >= MovePhase::kStopping; }
+  // It was set aside in any way, and no task has mounted it since.
+  bool is_old_copy() const {
+    return state == CopyState::kUnbound && !original_volume_name(name).empty();
+  }
+  bool stops_tasks() const {
+    return (move && move->phase >= MovePhase::kStopping) || !replacement.empty();
+  }
   // Null if the node has none that is still wanted.
   const VolumeMirror* mirror_on(NodeId node) const {
     for (const VolumeMirror& one : mirrors) {
@@ -148,7 +182,12 @@ struct VolumeCopy {
         field(24, "MoveFailedOn", &V::move_failed_on, since(10)),
         field(25, "Failover", &V::failover, since(10)),
         field(26, "LeasedEpoch", &V::leased_epoch, since(10)),
-        field(27, "FailedOver", &V::failed_over, since(10)));
+        field(27, "FailedOver", &V::failed_over, since(10)),
+        field(28, "Fault", &V::fault, since(11)), field(29, "Damage", &V::damage, since(11)),
+        field(30, "Group", &V::group, since(11)),
+        field(31, "ServiceMirror", &V::service_mirror, since(11)),
+        field(32, "Replacement", &V::replacement, since(11)),
+        field(33, "Discarded", &V::is_discarded, since(11)));
   }
   bool operator==(const VolumeCopy&) const = default;
 };

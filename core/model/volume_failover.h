@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include <algorithm>
+#include "core/model/disk_fault.h"
 #include "core/model/volume_mirror.h"
 
 namespace es {
@@ -17,6 +19,9 @@ constexpr Duration kLeaseDuration = seconds(15);
 constexpr Duration kLeaseGuardTime = seconds(20);
 // After an orderly shutdown or a power cut of the site, the owner has at least this long to return.
 constexpr Duration kOwnerBootTimeout = minutes(5);
+
+// Returns the age up to which a mirror is promoted. A burst of writes delays a pass for minutes.
+constexpr Duration max_failover_age(Duration max_age) { return std::max(max_age * 2, minutes(5)); }
 
 enum class FailoverState : uint8_t {
   kOff = 0,
@@ -51,11 +56,12 @@ struct PastFailover {
   std::string old_copy;  // the name under which the earlier owner sets its data aside
   std::string hostname;  // of that node
   Duration lost_span;
+  DiskFault fault = DiskFault::kNone;
 
   static constexpr auto fields() {
     using F = PastFailover;
     return field_list(field(1, "OldCopy", &F::old_copy), field(2, "Hostname", &F::hostname),
-                      field(3, "LostSpan", &F::lost_span));
+                      field(3, "LostSpan", &F::lost_span), field(4, "Fault", &F::fault, since(11)));
   }
   bool operator==(const PastFailover&) const = default;
 };

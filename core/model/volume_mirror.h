@@ -19,11 +19,13 @@ namespace es {
 using VolumeMirrorId = Id<struct VolumeMirrorTag>;
 using VolumeMoveId = Id<struct VolumeMoveTag>;
 
-// Labels of a volume. The first two are a duration or "off".
+// Labels of a volume. The first two are a duration or "off". On a service, they apply to all its data.
 constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
 constexpr const char* kFailoverLabel = "edgeswarm.volume.failover";
 constexpr const char* kFreezeTimeoutLabel = "edgeswarm.volume.freeze-timeout";
 constexpr Duration kDefaultFreezeTimeout = seconds(5);
+// For a service that asks only for a failover.
+constexpr Duration kDefaultMirrorAge = minutes(1);
 
 // Of one copy: the present one, its replacement, the target of a move, and a discarded one.
 constexpr size_t kMaxMirrorsPerCopy = 4;
@@ -38,6 +40,7 @@ struct MirrorSettings {
   // Clients raise these to have the owner make a pass at once, and compare all data.
   uint64_t requested_passes = 0;
   uint64_t requested_comparisons = 0;
+  uint64_t accepted_losses = 0;  // clients raise this to go on in spite of DiskFault::kLostWrites
 
   static constexpr auto fields() {
     using M = MirrorSettings;
@@ -45,7 +48,8 @@ struct MirrorSettings {
                       field(2, "FreezeTimeout", &M::freeze_timeout),
                       field(3, "FailoverDelay", &M::failover_delay, since(10)),
                       field(4, "RequestedPasses", &M::requested_passes, since(10)),
-                      field(5, "RequestedComparisons", &M::requested_comparisons, since(10)));
+                      field(5, "RequestedComparisons", &M::requested_comparisons, since(10)),
+                      field(6, "AcceptedLosses", &M::accepted_losses, since(11)));
   }
   bool operator==(const MirrorSettings&) const = default;
 };
@@ -62,13 +66,14 @@ struct PassFindings {
   // Why the last pass has read whole files, and not only what was written; empty: it has not.
   std::string full_read_reason = {};
   uint64_t comparison = 0;      // the last of MirrorSettings::requested_comparisons that has ended
-  std::string difference = {};  // that the last comparison has found; the next pass has repaired it
+  std::string difference = {};  // that the last comparison has found
+  bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
 
   static constexpr auto fields() {
     using P = PassFindings;
-    return field_list(field(1, "FullReadReason", &P::full_read_reason),
-                      field(2, "Comparison", &P::comparison),
-                      field(3, "Difference", &P::difference));
+    return field_list(
+        field(1, "FullReadReason", &P::full_read_reason), field(2, "Comparison", &P::comparison),
+        field(3, "Difference", &P::difference), field(4, "OfOwner", &P::is_of_owner, since(11)));
   }
   bool operator==(const PassFindings&) const = default;
 };
@@ -86,6 +91,7 @@ struct VolumeMirror {
   bool is_adopted = false;
   bool is_failing = false;  // many passes to it have failed in a row
   PassFindings findings = {};
+  bool has_disk_fault = false;  // it gets no passes, because one could hang
 
   static constexpr auto fields() {
     using M = VolumeMirror;
@@ -94,7 +100,8 @@ struct VolumeMirror {
                       field(4, "Discarded", &M::is_discarded),
                       field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted),
                       field(7, "Failing", &M::is_failing, since(10)),
-                      field(8, "Findings", &M::findings, since(10)));
+                      field(8, "Findings", &M::findings, since(10)),
+                      field(9, "DiskFault", &M::has_disk_fault, since(11)));
   }
   bool operator==(const VolumeMirror&) const = default;
 };
@@ -133,11 +140,14 @@ struct MirrorSummary {
   // Since the last round of the last complete pass began, at the time of this report. Not set if
   // there was none, or if the clock cannot tell after a reboot.
   std::optional<Duration> age = {};
+  WallTime created_at = {};  // of the volume
+  uint64_t stamp = 0;        // that the owner had synced before the last pass; see VolumeSummary
 
   static constexpr auto fields() {
     using M = MirrorSummary;
     return field_list(field(1, "ID", &M::id), field(2, "Name", &M::name),
-                      field(3, "Complete", &M::is_complete), field(4, "Age", &M::age));
+                      field(3, "Complete", &M::is_complete), field(4, "Age", &M::age),
+                      field(5, "CreatedAt", &M::created_at), field(6, "Stamp", &M::stamp));
   }
   bool operator==(const MirrorSummary&) const = default;
 };

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include <utility>
 #include "core/base/result.h"
 #include "core/model/volume_mirror.h"
 
@@ -32,9 +33,20 @@ struct MirrorPass {
   // How long a pass may spend on a comparison of all data, which goes on in the next one; 0: none.
   Duration comparison_time = {};
   uint64_t comparison = 0;  // a new number starts one; otherwise, one starts each week
+  uint64_t request = 0;     // a new number means that an export needs the owner's hashes
+  // The other volumes of its group, to the same node. All mirrors get the data of one instant, or
+  // none does. The listener hears of the end only for `mirror`.
+  std::vector<MirrorPass> companions = {};
 
   bool operator==(const MirrorPass&) const = default;
 };
+
+// Returns the pass, followed by its companions.
+inline std::vector<MirrorPass> members_of(MirrorPass pass) {
+  std::vector<MirrorPass> members = std::exchange(pass.companions, {});
+  members.insert(members.begin(), std::move(pass));
+  return members;
+}
 
 // A change on this node's disk. Each is atomic and durable, ends a pass to its mirror first, and
 // does nothing if it was made before. Failures are logged; the caller asks again.
@@ -45,11 +57,15 @@ struct MirrorChange {
     kSetAside,  // the complete mirror becomes the volume `name`, with kReleasedLabel
     kRemove,    // the mirror is deleted
     kTakeBack,  // the volume `name` loses VolumeSummary::handed_over
+    kReplace,   // the volume `name` gets the data of `replacement`; see replaced_volume_name()
+    kDiscard,   // the volume `name` is deleted
   };
   Kind kind;
   VolumeMirrorId mirror = {};
   std::string name = {};
   WallTime created_at = {};  // for kPromote: of the new volume
+  std::string replacement = {};
+  std::string damage = {};  // for kSetAside: see kDamageLabel
 
   bool operator==(const MirrorChange&) const = default;
 };

@@ -35,12 +35,14 @@ struct LeaseRequest {
   int64_t requested_at_ns = 0;  // and this, the owner's monotonic time
   Duration max_age;             // that the mirror should have
   bool is_leaving = false;      // the owner shuts down in order
+  bool is_age_excused = false;  // the passes fail with Reason::kMirrorIsSound
 
   static constexpr auto fields() {
     using L = LeaseRequest;
     return field_list(field(1, "Mirror", &L::mirror), field(2, "Incarnation", &L::incarnation),
                       field(3, "RequestedAt", &L::requested_at_ns), field(4, "MaxAge", &L::max_age),
-                      field(5, "Leaving", &L::is_leaving));
+                      field(5, "Leaving", &L::is_leaving),
+                      field(6, "AgeExcused", &L::is_age_excused));
   }
   bool operator==(const LeaseRequest&) const = default;
 };
@@ -64,10 +66,13 @@ struct LeaseGrant {
 struct OwnershipQuery {
   std::vector<KnownMirror> mirrors;
   std::vector<LeaseRequest> leases = {};
+  // The owner's disk has failed, so it renews no lease for these.
+  std::vector<VolumeMirrorId> lost = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Mirrors", &OwnershipQuery::mirrors),
-                      field(2, "Leases", &OwnershipQuery::leases));
+                      field(2, "Leases", &OwnershipQuery::leases),
+                      field(3, "Lost", &OwnershipQuery::lost));
   }
   bool operator==(const OwnershipQuery&) const = default;
 };
@@ -77,11 +82,14 @@ struct OwnershipReply {
   std::vector<VolumeMirrorId> confirmed;  // the sender has these, and they are still mirrors
   std::vector<VolumeMirrorId> replaced;   // their volume was promoted elsewhere, or released
   std::vector<LeaseGrant> grants = {};
+  // One for each that the sender should have, for its stamp.
+  std::vector<MirrorSummary> mirrors = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Confirmed", &OwnershipReply::confirmed),
                       field(2, "Replaced", &OwnershipReply::replaced),
-                      field(3, "Grants", &OwnershipReply::grants));
+                      field(3, "Grants", &OwnershipReply::grants),
+                      field(4, "Mirrors", &OwnershipReply::mirrors));
   }
   bool operator==(const OwnershipReply&) const = default;
 };

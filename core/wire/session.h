@@ -138,12 +138,13 @@ struct OutgoingMirror {
   WallTime created_at;  // no other volume with this name may overwrite the mirror
   MirrorSettings settings = {};
   std::optional<VolumeMove> move = {};  // if it is the target of a move
+  std::string group = {};               // as in VolumeCopy
 
   static constexpr auto fields() {
     using M = OutgoingMirror;
     return field_list(field(1, "ID", &M::id), field(2, "To", &M::to), field(3, "Name", &M::name),
                       field(4, "CreatedAt", &M::created_at), field(5, "Settings", &M::settings),
-                      field(6, "Move", &M::move));
+                      field(6, "Move", &M::move), field(7, "Group", &M::group));
   }
   bool operator==(const OutgoingMirror&) const = default;
 };
@@ -197,12 +198,16 @@ struct VolumeAssignments {
   std::vector<std::string> paths = {};        // to examine: the bind sources of all services
   std::vector<std::string> bound_paths = {};  // those that have held data on this node
   std::vector<LeaseAssignment> leases = {};
+  Labels replacements = {};                 // VolumeCopy::replacement, by the name of the volume
+  std::vector<std::string> discarded = {};  // the volumes to delete
 
   static constexpr auto fields() {
     using V = VolumeAssignments;
     return field_list(field(1, "Volumes", &V::volumes), field(2, "Outgoing", &V::outgoing),
                       field(3, "Incoming", &V::incoming), field(4, "Paths", &V::paths),
-                      field(5, "BoundPaths", &V::bound_paths), field(6, "Leases", &V::leases));
+                      field(5, "BoundPaths", &V::bound_paths), field(6, "Leases", &V::leases),
+                      field(7, "Replacements", &V::replacements),
+                      field(8, "Discarded", &V::discarded));
   }
   bool operator==(const VolumeAssignments&) const = default;
 };

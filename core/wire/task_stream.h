@@ -70,13 +70,15 @@ struct StreamSegment {
   // Counts the segments of one direction from 0. A gap resets the stream: links may lose messages.
   uint64_t sequence = 0;
   bool has_more = false;  // in a stream of logs: the batch continues in the next segment
+  // With `is_reset`: a mirror takes no pass, because it is being exported.
+  bool is_exported = false;
 
   static constexpr auto fields() {
     using S = StreamSegment;
     return field_list(field(1, "Data", &S::data), field(2, "Acknowledged", &S::acknowledged_bytes),
                       field(3, "End", &S::is_end), field(4, "Reset", &S::is_reset),
                       field(5, "Error", &S::error), field(6, "Sequence", &S::sequence),
-                      field(7, "More", &S::has_more));
+                      field(7, "More", &S::has_more), field(8, "Exported", &S::is_exported));
   }
 };
 
