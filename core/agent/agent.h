@@ -57,6 +57,7 @@ class Agent {
   void restore_files(std::vector<StoredFile> records) { files_.restore(std::move(records)); }
 
   void set_description(NodeDescription node) { node_ = std::move(node); }
+  DiskFault disk_fault() const { return node_.board.disk_fault; }
 
   // Takes all named volumes of this node.
   void set_volumes(std::vector<VolumeSummary> all) { volumes_.set_inventory(std::move(all)); }

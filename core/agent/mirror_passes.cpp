@@ -18,7 +18,8 @@ ports::MirrorPass pass_for(const wire::OutgoingMirror& mirror, bool is_interim =
           mirror.settings.freeze_timeout,
           is_move ? mirror.move->id : VolumeMoveId(),
           is_move ? Duration() : mirror.settings.max_age / 8,
-          is_move ? 0 : mirror.settings.requested_comparisons};
+          is_move ? 0 : mirror.settings.requested_comparisons,
+          is_move ? 0 : mirror.settings.requested_passes};
 }
 
 // The next pass must be complete before the mirror is too old, even if it takes twice as long. The
@@ -40,21 +41,42 @@ Duration delay_after_failure(Duration max_age, Duration took, Duration backoff, 
 
 }  // namespace
 
+ports::MirrorPass MirrorPasses::Mirror::pass(bool is_interim) const {
+  ports::MirrorPass whole = pass_for(assigned, is_interim);
+  whole.companions = companions;
+  return whole;
+}
+
 bool MirrorPasses::Mirror::needs(const Running& running) const {
-  return running.pass == pass_for(assigned, running.is_interim && !stops_tasks());
+  return running.pass == pass(running.is_interim && !stops_tasks());
 }
 
 void MirrorPasses::assign(const std::vector<wire::OutgoingMirror>& mirrors) {
   std::map<VolumeMirrorId, Mirror> before = std::exchange(mirrors_, {});
-  for (const wire::OutgoingMirror& assigned : mirrors) {
-    const auto known = before.find(assigned.id);
-    const bool is_same = known != before.end() &&
-                         known->second.assigned.settings == assigned.settings &&
-                         pass_for(known->second.assigned) == pass_for(assigned);
-    Mirror& mirror = mirrors_[assigned.id] = is_same ? known->second : Mirror();
-    mirror.assigned = assigned;
+  std::map<std::pair<std::string, NodeId>, VolumeMirrorId> firsts;
+  for (const wire::OutgoingMirror& one : mirrors) {
+    const bool is_alone = one.group.empty() || one.move;
+    const VolumeMirrorId first =
+        is_alone ? one.id : firsts.try_emplace({one.group, one.to}, one.id).first->second;
+    Mirror& mirror = mirrors_.try_emplace(first, Mirror{one}).first->second;
+    if (first == one.id) continue;
+    mirror.companions.push_back(pass_for(one));
+    MirrorSettings& settings = mirror.assigned.settings;
+    settings.max_age = std::min(settings.max_age, one.settings.max_age);
+    settings.freeze_timeout = std::max(settings.freeze_timeout, one.settings.freeze_timeout);
+  }
+  for (auto& [id, mirror] : mirrors_) {
+    if (const auto known = before.find(id);
+        known != before.end() && known->second.assigned.settings == mirror.assigned.settings &&
+        known->second.pass() == mirror.pass()) {
+      known->second.assigned = mirror.assigned;
+      mirror = known->second;
+    }
     if (mirror.stops_tasks()) mirror.due = {};
   }
+  std::erase_if(excused_, [&](VolumeMirrorId id) {
+    return std::ranges::count(mirrors, id, &wire::OutgoingMirror::id) == 0;
+  });
 }
 
 void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<Status>& result) {
@@ -70,17 +92,24 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
   Mirror& mirror = assigned->second;
   const Duration max_age = mirror.assigned.settings.max_age;
   const Duration took = now - ended.started_at;
+  const bool is_excused = !result->ok() && result->error().reason == Reason::kMirrorIsSound;
+  for (const ports::MirrorPass& one : members_of(ended.pass)) {
+    if (is_excused)
+      excused_.insert(one.mirror);
+    else
+      excused_.erase(one.mirror);
+  }
   if (ended.is_interim && mirror.assigned.move) {
     mirror.interim_due = now + (result->ok() ? delay_after_pass(max_age, took) : max_age);
     mirror.error = result->ok() ? "" : shortened(result->error().message, kMaxPassErrorBytes);
   } else if (result->ok()) {
-    mirror = {mirror.assigned,
+    mirror = {mirror.assigned, mirror.companions,
               mirror.assigned.move ? kNever : now + delay_after_pass(max_age, took)};
   } else if (!ended.is_cancelled) {
     mirror.error = shortened(result->error().message, kMaxPassErrorBytes);
     // While a move waits for the next attempt with its tasks stopped, the service would be down.
     mirror.failures = mirror.stops_tasks() ? kMaxMoveAttempts : mirror.failures + 1;
-    mirror.refusals += result->error().code != Errc::kUnavailable;
+    mirror.refusals += result->error().code != Errc::kUnavailable && !is_excused;
     const Duration backoff = mirror.backoff.next();
     mirror.due =
         now + (mirror.assigned.move
@@ -91,10 +120,17 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
 
 bool MirrorPasses::may_start(const ports::MirrorPass& pass,
                              const std::vector<VolumeSummary>& volumes) const {
-  const auto volume = std::ranges::find(volumes, pass.volume, &VolumeSummary::name);
-  if (volume == volumes.end() || volume->is_absent || volume->created_at != pass.created_at ||
-      !volume->handed_over.empty() || running_.contains(pass.mirror))
-    return false;
+  for (const ports::MirrorPass& one : members_of(pass)) {
+    const auto volume = std::ranges::find(volumes, one.volume, &VolumeSummary::name);
+    const auto is_in = [&](const auto& running) {
+      return std::ranges::count(members_of(running.second.pass), one.mirror,
+                                &ports::MirrorPass::mirror) > 0;
+    };
+    if (volume == volumes.end() || volume->is_absent || volume->created_at != one.created_at ||
+        !volume->handed_over.empty() || is_unchecked(one.mirror) ||
+        std::ranges::any_of(running_, is_in))
+      return false;
+  }
   size_t mirror_passes = 0;
   for (const auto& [id, other] : running_) {
     // The volumes of a move wait for each other, so moves take turns.
@@ -134,9 +170,10 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
   });
   for (const Mirror* mirror : queue) {
     const wire::OutgoingMirror& assigned = mirror->assigned;
-    const bool is_interim = assigned.move && assigned.settings.max_age > Duration() &&
+    const bool is_interim = assigned.move && assigned.group.empty() &&
+                            assigned.settings.max_age > Duration() &&
                             !may_start(pass_for(assigned), volumes);
-    const ports::MirrorPass pass = pass_for(assigned, is_interim);
+    const ports::MirrorPass pass = mirror->pass(is_interim);
     if (mirror->has_given_up() || !may_start(pass, volumes)) continue;
     if (is_interim && now < mirror->interim_due) {
       next = earlier(next, mirror->interim_due);
@@ -179,7 +216,8 @@ std::vector<wire::MoveReport> MirrorPasses::move_reports() const {
 std::vector<VolumeMirrorId> MirrorPasses::failing() const {
   std::vector<VolumeMirrorId> all;
   for (const auto& [id, mirror] : mirrors_) {
-    if (!mirror.assigned.move && mirror.refusals >= kMaxMirrorFailures) all.push_back(id);
+    if (mirror.assigned.move || mirror.refusals < kMaxMirrorFailures) continue;
+    for (const ports::MirrorPass& one : members_of(mirror.pass())) all.push_back(one.mirror);
   }
   return all;
 }
@@ -187,7 +225,9 @@ std::vector<VolumeMirrorId> MirrorPasses::failing() const {
 std::vector<wire::MirrorReadings> MirrorPasses::failures() const {
   std::vector<wire::MirrorReadings> all;
   for (const auto& [id, mirror] : mirrors_) {
-    if (!mirror.error.empty()) all.push_back({id, mirror.assigned.name, {}, mirror.error});
+    if (mirror.error.empty()) continue;
+    for (const ports::MirrorPass& one : members_of(mirror.pass()))
+      all.push_back({one.mirror, one.volume, {}, mirror.error});
   }
   return all;
 }

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <set>
 #include "core/agent/effects.h"
 #include "core/base/backoff.h"
 #include "core/wire/readings.h"
@@ -43,6 +44,12 @@ class MirrorPasses {
   Instant tick(Instant now, const std::vector<VolumeSummary>& volumes, const IsVolumeOpen& is_open,
                std::vector<Effect>& effects);
 
+  // These mirrors get no pass, because they may be newer than their volumes.
+  void set_unchecked(std::set<VolumeMirrorId> mirrors) { unchecked_ = std::move(mirrors); }
+  bool is_unchecked(VolumeMirrorId mirror) const { return unchecked_.contains(mirror); }
+  // Returns true if the last pass to the mirror has failed with Reason::kMirrorIsSound.
+  bool is_age_excused(VolumeMirrorId mirror) const { return excused_.contains(mirror); }
+
   bool has_move(VolumeMoveId move) const;
   // Returns true if no container may open the volume, because the last round of a move is due.
   bool is_handing_over(const std::string& volume) const;
@@ -62,7 +69,8 @@ class MirrorPasses {
     bool is_cancelled = false;
   };
   struct Mirror {
-    wire::OutgoingMirror assigned;
+    wire::OutgoingMirror assigned;  // with the strictest times of its group
+    std::vector<ports::MirrorPass> companions = {};
     Instant due = {};
     Instant interim_due = {};
     Backoff backoff{kMinPassBackoff, kMaxPassBackoff};
@@ -74,12 +82,15 @@ class MirrorPasses {
       return assigned.move && assigned.move->phase >= MovePhase::kStopping;
     }
     bool has_given_up() const { return assigned.move && failures >= kMaxMoveAttempts; }
+    ports::MirrorPass pass(bool is_interim = false) const;
     bool needs(const Running& running) const;
   };
 
   bool may_start(const ports::MirrorPass& pass, const std::vector<VolumeSummary>& volumes) const;
 
-  std::map<VolumeMirrorId, Mirror> mirrors_;
+  std::map<VolumeMirrorId, Mirror> mirrors_;  // only the first of each group
+  std::set<VolumeMirrorId> unchecked_;
+  std::set<VolumeMirrorId> excused_;
   std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned
 };
 

@@ -10,9 +10,60 @@ namespace es::agent {
 using Change = ports::MirrorChange;
 
 void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
+  for (VolumeSummary& one : volumes) {
+    const VolumeSummary* const known = find_volume(one.name);
+    if (known == nullptr || known->fault == DiskFault::kNone || one.is_absent ||
+        known->created_at != one.created_at)
+      continue;
+    one.fault = known->fault;
+    one.is_absent = true;
+  }
   if (volumes_ == volumes) return;
   volumes_ = std::move(volumes);
   mark_unreported();
+}
+
+Instant NodeVolumes::apply_faults(Instant now, DiskFault fault) {
+  faulty_since_ =
+      fault == DiskFault::kNone
+          ? kNever
+          : earlier(faulty_since_, fault == DiskFault::kHung ? now - kHungDiskTimeout : now);
+  if (!volumes_) return kNever;
+  Instant next = kNever;
+  std::set<std::string> lost;
+  for (size_t i = 0; assignments_ && faulty_since_ != kNever && i < assignments_->outgoing.size();
+       ++i) {
+    const wire::OutgoingMirror& one = assignments_->outgoing[i];
+    const Instant due = faulty_since_ + std::max(one.settings.failover_delay, kHungDiskTimeout);
+    if (now >= due)
+      lost.insert(one.name);
+    else
+      next = earlier(next, due);
+  }
+  for (VolumeSummary& one : *volumes_) {
+    const DiskFault own = behind_mirror_.contains(one.name) ? DiskFault::kLostWrites
+                          : lost.contains(one.name)         ? fault
+                                                            : DiskFault::kNone;
+    if (own == one.fault || (one.is_absent && one.fault == DiskFault::kNone)) continue;
+    one.fault = own;
+    one.is_absent = own != DiskFault::kNone;
+    mark_unreported();
+  }
+  return next;
+}
+
+const VolumeSummary* NodeVolumes::lost_in_group(const std::string& name) const {
+  if (const VolumeSummary* const own = find_volume(name); own != nullptr && own->is_absent)
+    return own;
+  if (!assignments_) return nullptr;
+  const auto own = std::ranges::find(assignments_->outgoing, name, &wire::OutgoingMirror::name);
+  if (own == assignments_->outgoing.end() || own->group.empty()) return nullptr;
+  for (const wire::OutgoingMirror& other : assignments_->outgoing) {
+    const VolumeSummary* const volume =
+        other.group == own->group ? find_volume(other.name) : nullptr;
+    if (volume != nullptr && volume->is_absent) return volume;
+  }
+  return nullptr;
 }
 
 void NodeVolumes::set_mirrors(Instant now, std::vector<MirrorSummary> mirrors) {
@@ -134,7 +185,12 @@ std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name
   if (is_released(name)) return "waiting until volume " + name + " is set aside";
   if (is_in_transit(name)) return "waiting for the move of volume " + name;
   if (const VolumeSummary* const volume = find_volume(name); volume != nullptr && volume->is_absent)
-    return "waiting for volume " + name + ", which is missing; is its disk connected?";
+    return "waiting for volume " + name +
+           (volume->fault == DiskFault::kNone
+                ? ", which is missing; is its disk connected?"
+                : ", whose disk " + std::string(disk_fault_text(volume->fault)));
+  if (assignments_ && assignments_->replacements.contains(name))
+    return "waiting until volume " + name + " is restored";
   if (unconfirmed_.contains(name))
     return "waiting until a leader or its mirror's node confirms that this node still owns "
            "volume " +
@@ -167,6 +223,15 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
       requests[new_name] = SetVolumeAside{name, new_name};
     else
       requests[new_name] = MirrorRequest{Change{Change::Kind::kDemote, demoted_to, name}};
+  }
+  for (const auto& [name, replacement] : assignments_->replacements) {
+    if (find_volume(replacement) != nullptr && !is_open(name))
+      requests[replacement] =
+          MirrorRequest{Change{Change::Kind::kReplace, {}, name, {}, replacement}};
+  }
+  for (const std::string& name : assignments_->discarded) {
+    if (find_volume(name) != nullptr && !is_open(name))
+      requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
   }
   for (const VolumeSummary& volume : *volumes_) {
     if (!volume.handed_over.empty() && !is_released(volume.name) &&

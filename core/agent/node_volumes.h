@@ -45,6 +45,13 @@ class NodeVolumes {
   const std::optional<wire::VolumeAssignments>& assignments() const { return assignments_; }
   // See node::OwnershipCheck.
   void set_unconfirmed(std::set<std::string> names) { unconfirmed_ = std::move(names); }
+  void set_behind_mirror(std::set<std::string> names) { behind_mirror_ = std::move(names); }
+  MirrorPasses& passes() { return passes_; }
+  // Marks the volumes that count as lost, given the fault that their disk has now. Returns when to
+  // call it again.
+  Instant apply_faults(Instant now, DiskFault fault);
+  // Returns the volume if it is absent, or else such a one of its group; null if there is none.
+  const VolumeSummary* lost_in_group(const std::string& name) const;
   // See node::LeaseHolder: no container may open these.
   void set_without_lease(std::set<std::string> names) { without_lease_ = std::move(names); }
   // See node::LeaseGranter: these are not promoted yet.
@@ -88,6 +95,8 @@ class NodeVolumes {
   MirrorPasses passes_;
   NodePaths paths_;
   std::set<std::string> unconfirmed_;
+  std::set<std::string> behind_mirror_;
+  Instant faulty_since_ = kNever;
   std::set<std::string> without_lease_;
   std::set<VolumeMirrorId> leased_;
   std::vector<LeaseReport> lease_reports_;

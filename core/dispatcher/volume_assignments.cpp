@@ -46,13 +46,16 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
           {copy->promoted_from, {}, copy->name, false, copy->created_at, copy->leased_epoch});
       continue;
     }
+    if (!copy->replacement.empty()) all.replacements[copy->name] = copy->replacement;
+    if (copy->is_discarded) all.discarded.push_back(copy->name);
     if (copy->failover.epoch != 0) all.leases.push_back(lease_of(*copy));
     for (const VolumeMirror& mirror : copy->mirrors) {
       const bool is_target = copy->move && copy->move->to == mirror.node_id;
-      if (mirror.is_discarded || !(is_target || copy->is_mirrored())) continue;
+      if (mirror.is_discarded || mirror.has_disk_fault || !(is_target || copy->is_mirrored()))
+        continue;
       all.outgoing.push_back({mirror.id, mirror.node_id, copy->name, copy->created_at,
                               copy->mirror.value_or(MirrorSettings()),
-                              is_target ? copy->move : std::nullopt});
+                              is_target ? copy->move : std::nullopt, copy->group});
     }
   }
   return all;

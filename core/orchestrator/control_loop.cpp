@@ -62,8 +62,9 @@ struct ControlLoop::Impl {
   void track(const state::Altered<VolumeCopy>& copy) {
     volumes.track(copy.object());
     // A single file that is no longer exempt must be bound.
-    if (copy.before &&
-        (copy.before->move != copy.object().move || copy.before->state == CopyState::kExempt))
+    if (copy.before && (copy.before->move != copy.object().move ||
+                        copy.before->replacement != copy.object().replacement ||
+                        copy.before->state == CopyState::kExempt))
       nodes.add(copy.object().node_id);
   }
   void track(const state::Altered<Task>& task) {

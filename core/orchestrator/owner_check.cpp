@@ -29,7 +29,7 @@ std::optional<Filter> try_to_place(const placement::Request& request,
   Task assigned = request.task;
   assigned.node_id = candidate.node->id;
   assigned.status.state = TaskState::kAssigned;
-  candidate.drafted.add(assigned);
+  candidate.add(assigned);
   return std::nullopt;
 }
 

@@ -23,7 +23,8 @@ void start_epoch(VolumeFailover& failover, VolumeMirrorId mirror) {
 // Prefers the one that is in use. Null if no mirror could be promoted.
 const VolumeMirror* mirror_for_failover(const Round& round, const VolumeCopy& copy) {
   const auto rank = [&](const VolumeMirror& one) {
-    return std::pair(!is_node_lost(round, one.node_id), one.id == copy.failover.mirror);
+    return std::pair(!is_node_lost(round, one.node_id) && !one.has_disk_fault,
+                     one.id == copy.failover.mirror);
   };
   const VolumeMirror* best = nullptr;
   for (const VolumeMirror& one : copy.mirrors) {
@@ -48,23 +49,63 @@ bool has_enough_managers(const state::Draft& draft) {
          kMinFailoverManagers;
 }
 
+// Without this, nobody could promote the mirror, and the lease would only tie the tasks to a second
+// node. A manager of which a new leader has not heard yet does not disarm.
+bool has_quorum_without_owner(const Round& round, const VolumeCopy& copy) {
+  const auto managers = round.draft.managers();
+  return 2 * std::ranges::count_if(managers,
+                                   [&](const Ref<Node>& one) {
+                                     const NodeState state = round.liveness.of(one->id);
+                                     return one->id != copy.node_id &&
+                                            (copy.failover.mirror.empty()
+                                                 ? state == NodeState::kReady
+                                                 : state != NodeState::kDown);
+                                   }) >
+         std::ssize(managers);
+}
+
+// Returns why the other volumes of the group could not fail over to the node; empty: they could.
+std::string obstacle_in_group(const Round& round, const VolumeCopies& group,
+                              const VolumeMirror* mirror) {
+  if (group.size() > kMaxVolumesPerMove)
+    return "its tasks have more than " + std::to_string(kMaxVolumesPerMove) + " volumes";
+  for (size_t i = 1; i < group.size(); ++i) {
+    const VolumeCopy& other = *group[i];
+    const std::string subject = "a task has data in " + other.title() + ", too";
+    if (other.has_options) return subject + ", which cannot be mirrored";
+    if (!other.wants_failover() || !other.is_mirrored())
+      return subject + "; give its service --failover";
+    const VolumeMirror* const beside = mirror_for_failover(round, other);
+    if (mirror != nullptr &&
+        (other.group.empty() || beside == nullptr || beside->node_id != mirror->node_id))
+      return subject + ", whose mirror is not beside this one yet";
+    // The passes of a move commit one by one.
+    if (mirror != nullptr && other.move && other.stops_tasks() && other.move->to == mirror->node_id)
+      return "it is being handed over";
+  }
+  return {};
+}
+
 // Returns why the failover cannot be armed; empty: it can.
-std::string obstacle_of(const Round& round, const Ref<VolumeCopy>& copy,
-                        const VolumeMirror* mirror) {
+std::string obstacle_of(const Round& round, const VolumeCopies& group, const VolumeMirror* mirror) {
+  const Ref<VolumeCopy>& copy = group.front();
   const state::Draft& draft = round.draft;
   if (!copy->is_mirrored()) return std::string("it has no label ") + kMirrorLabel;
   if (!has_enough_managers(draft)) return kTooFewManagers;
   if (draft.cluster()->spec.auto_lock) return "the cluster has autolock";
   if (copy->state != CopyState::kBound) return "no task has mounted it yet";
-  if (copy->move) return "it is being moved";
-  const VolumeCopies group = mounted_together(draft, copy);
-  if (group.size() > 1) return "a task has data in " + group[1]->title() + ", too";
+  if (std::string why = obstacle_in_group(round, group, mirror); !why.empty()) return why;
   if (mirror == nullptr) return "it has no complete mirror";
   const Ref<Node> node = draft.node(mirror->node_id);
   std::string fault =
       why_not_owner(draft, round.liveness, group, OwnerCheck(draft, round.liveness, group), *node);
-  if (fault.empty() && !has_images(draft, *copy, node->id)) fault = "lacks the image of a task";
-  return fault.empty() ? "" : "its mirror is on " + node->description.hostname + ", which " + fault;
+  for (const Ref<VolumeCopy>& one : group) {
+    if (fault.empty() && !has_images(draft, *one, node->id)) fault = "lacks the image of a task";
+  }
+  if (!fault.empty()) return "its mirror is on " + node->description.hostname + ", which " + fault;
+  return has_quorum_without_owner(round, *copy)
+             ? ""
+             : "without " + copy->hostname + ", the managers that are up would have no quorum";
 }
 
 bool is_owner_gone(Round& round, const VolumeCopy& copy) {
@@ -136,16 +177,25 @@ bool reconcile_failover(Round& round, const Ref<VolumeCopy>& known) {
       !(round.liveness.of(mirror->node_id) == NodeState::kReady &&
         round.liveness.has_inventory(mirror->node_id)))
     return false;
-  const std::string obstacle = is_wanted ? obstacle_of(round, known, mirror) : "";
+  const VolumeCopies group = mounted_together(round.draft, known);
+  const std::string obstacle = is_wanted ? obstacle_of(round, group, mirror) : "";
   const VolumeMirrorId usable = is_wanted && obstacle.empty() ? mirror->id : VolumeMirrorId();
   VolumeCopy copy = *known;
-  if (copy.failover.lost_span && is_owner_gone(round, copy) && usable == copy.failover.mirror) {
-    promote_mirror(round.draft, copy, *mirror, round.wall, round.prng,
-                   PastFailover{set_aside_name(copy), copy.hostname, *copy.failover.lost_span});
+  const auto is_overdue = [&](const Ref<VolumeCopy>& one) {
+    return one->failover.lost_span && one->failover.mirror == mirror_for_failover(round, *one)->id;
+  };
+  if (!usable.empty() && std::ranges::all_of(group, is_overdue) && is_owner_gone(round, copy)) {
+    for (const Ref<VolumeCopy>& one : group)
+      promote_mirror(
+          round.draft, *one, *mirror_for_failover(round, *one), round.wall, round.prng,
+          PastFailover{set_aside_name(*one), one->hostname, *one->failover.lost_span, copy.fault});
     return true;
   }
   // To disarm only frees the owner. While that is away, the mirror's node may yet return.
-  if (round.liveness.of(copy.node_id) != NodeState::kReady || copy.is_absent) return false;
+  if (round.liveness.of(copy.node_id) != NodeState::kReady ||
+      std::ranges::any_of(group,
+                          [](const auto& one) { return one->is_absent && one->wants_failover(); }))
+    return false;
   if (usable != copy.failover.mirror) start_epoch(copy.failover, usable);
   copy.failover.obstacle = obstacle;
   if (copy != *known) round.draft.put(std::move(copy));

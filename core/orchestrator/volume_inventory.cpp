@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "core/base/text.h"
 #include "core/orchestrator/owner_check.h"
 #include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
@@ -39,11 +40,12 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
                    Ref<VolumeCopy> known, Prng& prng) {
   // The node has the record of an absent volume with o=bind, so it reports that like any other.
   if (volume.is_absent && !volume.has_options) {
-    if (!known || known->is_absent || !known->exists ||
+    if (!known || (known->is_absent && known->fault == volume.fault) || !known->exists ||
         draft.cluster()->feature_level < kHostPathsFeatureLevel)
       return;
     VolumeCopy copy = *known;
     copy.is_absent = true;
+    copy.fault = volume.fault;
     return draft.put(std::move(copy));
   }
   if (known && known->state == CopyState::kReleased && known->exists &&
@@ -63,6 +65,13 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.exists = true;
   record_mirror_settings(node, volume, copy);
   copy.is_missing = false;
+  copy.fault = DiskFault::kNone;
+  if (!volume.damage.empty() && copy.damage.empty()) {
+    const auto [owner, what] = cut_at(volume.damage, ' ');
+    copy.damage = "the disk of " +
+                  state::hostname_of(draft, NodeId::parse(owner).value_or(NodeId())) + " " +
+                  std::string(what);
+  }
   copy.is_absent = volume.is_absent && draft.cluster()->feature_level >= kHostPathsFeatureLevel;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {

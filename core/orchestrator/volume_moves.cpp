@@ -69,6 +69,8 @@ std::string why_not_mirror(const state::Draft& draft, const state::Liveness& liv
   if (liveness.of(node.id) != NodeState::kReady) return "is not ready";
   if (node.spec.availability == NodeAvailability::kDrain) return "is drained";
   if (!state::runs_tasks(node)) return "runs no tasks";
+  if (const DiskFault fault = node.description.board.disk_fault; fault != DiskFault::kNone)
+    return std::string("has a disk that ") + disk_fault_text(fault);
   if (state::copy_on(draft, copy.name, node.id)) return "has a volume " + copy.name + " already";
   return {};
 }
@@ -109,6 +111,9 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
     }
     if (copy->has_options)
       return refuse("has driver options, so it cannot move; copy its files yourself");
+    if (copy->fault != DiskFault::kNone)
+      return refuse(where + "has a failed disk; use `edgeswarm volume promote " + copy->name + "`");
+    if (!copy->replacement.empty()) return refuse("is being restored; try again afterwards");
     if (copy->is_absent) return refuse("is missing on its node; connect its disk");
     if (!copy->exists) return refuse("is still being created; try again in a moment");
     if (copy->move)
@@ -198,6 +203,7 @@ void release_copy(state::Draft& draft, const VolumeCopy& copy) {
   released.claims.clear();
   released.mirrors.clear();
   released.move.reset();
+  released.replacement.clear();
   released.failover = {};
   released.move_error.clear();
   draft.put(std::move(released));
@@ -214,6 +220,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.claims = copy.claims;
   promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
   promoted.mirror = copy.mirror;
+  promoted.service_mirror = copy.service_mirror;
   promoted.promoted_from = mirror.id;
   const bool is_handed_over =
       copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id;
@@ -230,6 +237,17 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
   release_copy(draft, copy);
   draft.put(std::move(promoted));
+  // The tasks may have crashed again and again on a dying card, which says nothing about this one.
+  for (const VolumeClaim& claim : live_claims(draft, {std::make_shared<const VolumeCopy>(copy)})) {
+    for (const Ref<Task>& known :
+         draft.tasks_of_service(draft.service_by_name(claim.service)->id)) {
+      if (known->slot != claim.slot || !state::needs_node(*known)) continue;
+      Task task = *known;
+      task.start_delay = {};
+      task.status.restarts.failure_streak = 0;
+      if (task != *known) draft.put(std::move(task));
+    }
+  }
 }
 
 }  // namespace es::orchestrator

@@ -6,6 +6,7 @@
 
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/volume_failover.h"
+#include "core/orchestrator/volume_groups.h"
 #include "core/state/image_catalog.h"
 
 namespace es::orchestrator {
@@ -16,14 +17,28 @@ using state::Ref;
 bool needs_supervision(const VolumeCopy& copy) {
   return copy.state != CopyState::kReleased &&
          (copy.is_mirrored() || !copy.mirrors.empty() || copy.wants_failover() ||
-          !copy.failover.mirror.empty() || !copy.failover.obstacle.empty());
+          copy.service_mirror || !copy.replacement.empty() || !copy.failover.mirror.empty() ||
+          !copy.failover.obstacle.empty());
+}
+
+// The mirrors of a group follow those of its first volume, as far as they can. Returns true if that
+// leads the copy's mirror to another node than this.
+bool belongs_elsewhere(const Round& round, const VolumeCopy& copy, NodeId node) {
+  const Ref<VolumeCopy> first = state::copy_on(round.draft, copy.group, copy.node_id);
+  if (!first || first->id == copy.id || first->mirror_on(node) != nullptr) return false;
+  return std::ranges::any_of(first->mirrors, [&](const VolumeMirror& one) {
+    const Ref<Node> other = round.draft.node(one.node_id);
+    return other && !one.is_discarded && MirrorCheck(round.draft, copy).allows(*other) &&
+           why_not_mirror(round.draft, round.liveness, copy, *other).empty();
+  });
 }
 
 // Returns false if the mirror needs a replacement.
 bool is_useful(Round& round, const VolumeCopy& copy, const VolumeMirror& mirror) {
   const Ref<Node> node = round.draft.node(mirror.node_id);
   const Ref<VolumeCopy> other = state::copy_on(round.draft, copy.name, mirror.node_id);
-  if (mirror.is_discarded || node->spec.availability == NodeAvailability::kDrain ||
+  if (mirror.is_discarded || mirror.has_disk_fault || belongs_elsewhere(round, copy, node->id) ||
+      node->spec.availability == NodeAvailability::kDrain ||
       (other && other->state != CopyState::kReleased))
     return false;
   if (round.liveness.of(node->id) != NodeState::kDown) return true;
@@ -43,14 +58,15 @@ Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
     return std::tuple(
         std::ranges::none_of(group, [&](const auto& one) { return one->mirror_on(node.id); }),
         !why_not_owner(round.draft, round.liveness, group, owners, node).empty(),
-        node.description.board.is_impaired(), round.draft.base().copies_mirrored_on(node.id).size(),
-        node.meta.created_index);
+        node.description.board.is_impaired() ||
+            (copy->failed_over && copy->failed_over->hostname == node.description.hostname),
+        round.draft.base().copies_mirrored_on(node.id).size(), node.meta.created_index);
   };
   Ref<Node> best;
   for (const Ref<Node>& node : round.draft.nodes()) {
     if (why_not_mirror(round.draft, round.liveness, *copy, *node).empty() &&
         copy->mirror_on(node->id) == nullptr && mirrors.allows(*node) &&
-        (!best || rank(*node) < rank(*best)))
+        !belongs_elsewhere(round, *copy, node->id) && (!best || rank(*node) < rank(*best)))
       best = node;
   }
   return best;
@@ -89,6 +105,13 @@ void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy)
 void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   VolumeCopy copy = *known;
   std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
+  for (VolumeMirror& one : copy.mirrors)
+    one.has_disk_fault =
+        round.draft.node(one.node_id)->description.board.disk_fault != DiskFault::kNone;
+  if (!copy.replacement.empty() && !state::copy_on(round.draft, copy.replacement, copy.node_id)) {
+    copy.replacement.clear();
+    if (copy.mirror) ++copy.mirror->requested_passes;
+  }
   if (is_node_lost(round, copy.node_id) || copy.is_absent) {
     for (VolumeMirror& mirror : copy.mirrors) {
       const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
@@ -102,6 +125,25 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   if (copy != *known) round.draft.put(std::move(copy));
 }
 
+// Of each volume, the oldest and the newest copy stay, and those that were kept for a damage.
+void discard_old_copies(state::Draft& draft, NodeId node) {
+  std::map<std::string, VolumeCopies> by_volume;
+  for (const Ref<VolumeCopy>& one : draft.all<VolumeCopy>()) {
+    if (one->is_old_copy() && !one->is_discarded && !one->is_absent && one->meta.created_index != 0)
+      by_volume[original_volume_name(one->name)].push_back(one);
+  }
+  for (auto& [name, copies] : by_volume) {
+    std::ranges::sort(copies, {}, [](const auto& one) { return one->meta.created_index; });
+    const Ref<VolumeCopy> present = state::copy_on(draft, name, node);
+    for (size_t i = 1; i + 1 < copies.size(); ++i) {
+      VolumeCopy copy = *copies[i];
+      copy.is_discarded = copy.node_id == node && copy.damage.empty() &&
+                          !(present && present->replacement == copy.name);
+      if (copy.is_discarded) draft.put(std::move(copy));
+    }
+  }
+}
+
 // Returns why the move cannot go on; empty: it can. It waits for an owner that is down.
 std::string fault_of_move(const Round& round, const VolumeCopies& copies) {
   const NodeId to = copies.front()->move->to;
@@ -110,6 +152,8 @@ std::string fault_of_move(const Round& round, const VolumeCopies& copies) {
   if (!target) return "that node was removed";
   if (round.liveness.of(to) == NodeState::kDown) return "that node is down";
   if (target->spec.availability == NodeAvailability::kDrain) return "that node is drained";
+  if (target->description.board.disk_fault != DiskFault::kNone)
+    return "the disk of that node has failed";
   for (const Ref<VolumeCopy>& copy : copies) {
     if (copy->mirror_on(to) == nullptr || state::copy_on(round.draft, copy->name, to))
       return "that node has got another volume " + copy->name;
@@ -220,14 +264,18 @@ std::set<NodeId> VolumeSupervisor::run(Round& round) {
   }
   std::erase_if(caught_up_at_, [&](const auto& one) { return !moves.contains(one.first); });
   std::erase_if(retries_, [&](const auto& one) { return !round.draft.node(one.first); });
-  for (const Ref<Node>& node : round.draft.nodes()) advance_drain(round, *node);
+  for (const Ref<Node>& node : round.draft.nodes()) {
+    advance_drain(round, *node);
+    if (node->description.board.lacks_room) discard_old_copies(round.draft, node->id);
+  }
   for (const VolumeCopyId id : std::set(watched_)) {
     const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
     if (!copy || !needs_supervision(*copy)) {
       watched_.erase(id);
       continue;
     }
-    reconcile_mirrors(round, copy);
+    if (copy->state == CopyState::kBound) reconcile_group(round.draft, copy);
+    reconcile_mirrors(round, round.draft.find<VolumeCopy>(id));
     if (reconcile_failover(round, round.draft.find<VolumeCopy>(id))) affected.insert(copy->node_id);
   }
   deadline_ = round.wake;

@@ -24,6 +24,13 @@ struct Candidate {
 
   bool has_inventory = false;  // see Liveness::has_inventory()
   bool is_isolated = false;    // see state::is_isolated()
+  // What the node keeps free for the slots that would fail over to it, or are about to start on it.
+  std::vector<std::pair<VolumeClaim, Resources>> standby = {};
+
+  // Returns `free` without what is kept for other slots than that of the task.
+  Resources free_for(const Task& task) const;
+  // Counts the task, in the place of what was kept for it.
+  void add(const Task& task);
 
   // Returns true if the node takes new tasks. A node that has just returned takes none until it is
   // decided which of its old tasks resume.

@@ -22,7 +22,7 @@ bool can_reserve_memory(const Request& request, const Candidate& candidate) {
 }
 
 bool has_resources(const Request& request, const Candidate& candidate) {
-  return state::fits(candidate.free, candidate.drafted.reserved,
+  return state::fits(candidate.free_for(request.task), candidate.drafted.reserved,
                      request.task.spec->resources.reservations);
 }
 
@@ -223,8 +223,10 @@ std::string missing_resources(const Request& request, const Candidates& candidat
       best = &one;
   }
   if (best == nullptr) return {};
-  return ": " + shortage_text(task.spec->resources.reservations, best->free,
-                              best->node->description.hostname);
+  return ": " +
+         shortage_text(task.spec->resources.reservations, best->free_for(task),
+                       best->node->description.hostname) +
+         (best->standby.empty() ? "" : ", beside what it keeps for a failover");
 }
 
 Request request_for(const state::Draft& draft, const Task& task) {

@@ -228,7 +228,9 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
   const bool is_absent = copy.is_absent && owner != nullptr && owner->state == NodeState::kReady;
   const std::string where =
-      copy.title() + (is_absent
+      copy.title() + (is_absent && copy.fault != DiskFault::kNone
+                          ? " is on " + hostname + ", whose disk " + disk_fault_text(copy.fault)
+                      : is_absent
                           ? " is missing on " + hostname + "; the task waits until its disk is back"
                           : " is on " + hostname + ", which " + fault);
   const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname);

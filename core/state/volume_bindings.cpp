@@ -41,7 +41,7 @@ bool has_bound_copy(const Draft& draft, const std::string& name) {
 }
 
 bool is_written_file(const Draft& draft, const Volume& volume) {
-  return volume.labels.contains(kSingleFileLabel) &&
+  return binds_when_written(volume) &&
          std::ranges::any_of(draft.copies_named(volume.name), [](const Ref<VolumeCopy>& copy) {
            return copy->state == CopyState::kUnbound;
          });
@@ -76,7 +76,8 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
   std::vector<std::string> names;
   for (Volume& volume : volumes_on(draft, task, node, description)) {
     // The options of a mount do not change a volume that exists.
-    if (is_bindable(volume) || has_bound_copy(draft, volume.name) || is_written_file(draft, volume))
+    if ((is_bindable(volume) && !binds_when_written(volume)) ||
+        has_bound_copy(draft, volume.name) || is_written_file(draft, volume))
       names.push_back(std::move(volume.name));
   }
   for (BindSource& source : sources_on(draft, task, node, description)) {
@@ -134,6 +135,10 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
         if (volume.name == name && !copy.mirror) copy.mirror = mirror_settings_of(volume.labels);
       }
     }
+    // The volume supervisor fills this in.
+    if (!copy.service_mirror && !copy.has_options && mirror_settings_of(service.spec.labels))
+      copy.service_mirror.emplace();
+    copy.is_discarded = false;
     if (claims && !copy.has_claim(claim)) copy.claims.push_back(claim);
     if (copy.claims.size() > kMaxTasksPerNode) copy.claims.erase(copy.claims.begin());
     if (own == copies.end() || copy != **own) draft.put(std::move(copy));
@@ -154,6 +159,7 @@ std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
   std::optional<MovePhase> phase;
   for (const Volume& volume : volumes_on(draft, task, node->id, node->description)) {
     const Ref<VolumeCopy> copy = copy_on(draft, volume.name, node->id);
+    if (copy && !copy->replacement.empty()) return MovePhase::kStopping;
     if (copy && copy->move) phase = std::max(copy->move->phase, phase.value_or(MovePhase()));
   }
   return phase;

@@ -274,10 +274,23 @@ Status ClusterScenario::volume(Line& line) {
       return Command(orchestrator::UpdateVolume{name, {{kMirrorLabel, value.value_or("")}}});
     });
   }
+  if (verb == "accept-loss" || verb == "restore" || verb == "discard") {
+    ES_TRY(const auto from, line.option("from"));
+    return submit_command(line, [&]() -> Result<Command> {
+      return Command(orchestrator::UpdateVolume{
+          name, {}, false, false, verb == "accept-loss", from.value_or(""), verb == "discard"});
+    });
+  }
   if (!node) return invalid("'volume' needs node=");
   ES_TRY(sim::Board * board, world_.board(*node));
   ES_CHECK(line.finish());
-  if (verb == "create")
+  BoardDescription state;
+  state.lacks_room = name == "low";
+  if (verb == "disk" && (state.lacks_room || from_string(name, state.disk_fault)))
+    board->report_board(state);
+  else if (verb == "newer-mirror")
+    board->mirrors().set_newer(name);
+  else if (verb == "create")
     board->runtime().create_volume({name, {}, {}});
   else if (verb == "rm")
     board->runtime().remove_volume(name);

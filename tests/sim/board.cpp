@@ -83,6 +83,11 @@ void Board::become_only_manager(ClusterId cluster, NodeId self, WallTime issued_
   lifecycle_->handle(membership::InitRequested{kMembershipRequest, false});
 }
 
+void Board::report_board(const BoardDescription& board) {
+  description_.board = board;
+  if (driver_) driver_->describe(description_);
+}
+
 void Board::report_upgrade(const UpgradeReport& report) {
   description_.upgrade = report;
   if (driver_) driver_->describe(description_);

@@ -136,6 +136,7 @@ class Board : private ports::Transport,
   void install(uint32_t feature_level) { feature_level_ = feature_level; }
   // Changes what the node says about its last upgrade, now and after each start.
   void report_upgrade(const UpgradeReport& report);
+  void report_board(const BoardDescription& board);
   // Replaces the card with a new, empty one. Pre: !is_up().
   void wipe();
   const LanPort& lan() const { return lan_; }

@@ -27,7 +27,8 @@ void ScriptedMirrors::later(Duration delay, std::function<void()> action) {
 void ScriptedMirrors::report() {
   std::vector<MirrorSummary> all;
   for (const auto& [id, one] : stored_) {
-    all.push_back({id, one.volume.name, one.taken_at.has_value()});
+    all.push_back(
+        {id, one.volume.name, one.taken_at.has_value(), {}, one.volume.created_at, one.is_newer});
     if (one.taken_at) all.back().age = schedule_.now() - *one.taken_at;
   }
   if (listener_ != nullptr) listener_->mirrors_changed(std::move(all));
@@ -71,8 +72,20 @@ void ScriptedMirrors::run_later(VolumeMirrorId mirror, Step step) {
   });
 }
 
+void ScriptedMirrors::set_newer(const std::string& volume) {
+  for (auto& [id, one] : stored_) one.is_newer = one.volume.name == volume;
+  report();
+}
+
 Status ScriptedMirrors::run(Pass& pass, Step step) {
-  const ports::MirrorPass& order = pass.order;
+  const std::shared_ptr<bool> alive = alive_;
+  for (const ports::MirrorPass& order : members_of(pass.order)) {
+    if (*alive) ES_CHECK(run(pass, order, step));
+  }
+  return {};
+}
+
+Status ScriptedMirrors::run(Pass& pass, const ports::MirrorPass& order, Step step) {
   const auto found = runtime_.volumes().find(order.volume);
   if (found == runtime_.volumes().end() || found->second.created_at != order.created_at)
     return not_found("the volume is gone");
@@ -89,12 +102,17 @@ Status ScriptedMirrors::run(Pass& pass, Step step) {
       peer->sources_.at(order.mirror) != self_)
     return unavailable("the connection was lost");
   if (peer->is_full_) return Error{Errc::kIo, "no space left on device"};
+  if (peer->stored_.contains(order.mirror) && peer->stored_.at(order.mirror).is_newer) {
+    peer->change({ports::MirrorChange::Kind::kSetAside, order.mirror,
+                  set_aside_name(order.volume, order.mirror)});
+    return Error{Errc::kConflict, "the mirror is set aside"};
+  }
   if (step == Step::kLastRound) {
-    pass.sent = {std::move(volume), schedule_.now()};
+    pass.sent[order.mirror] = {std::move(volume), schedule_.now()};
     return {};
   }
   if (step == Step::kCommit)
-    peer->stored_[order.mirror] = pass.sent;
+    peer->stored_[order.mirror] = pass.sent.at(order.mirror);
   else if (!peer->stored_.emplace(order.mirror, Stored{std::move(volume)}).second)
     return {};
   peer->later({}, [peer] { peer->report(); });
@@ -109,6 +127,11 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   using enum ports::MirrorChange::Kind;
   const auto found = runtime_.volumes().find(change.name);
   const bool has_volume = found != runtime_.volumes().end();
+  if (change.kind == kDiscard) return runtime_.remove_volume(change.name);
+  if (change.kind == kReplace) {
+    runtime_.create_volume({replaced_volume_name(change.replacement), {}, {}});
+    return runtime_.remove_volume(change.replacement);
+  }
   if (change.kind == kTakeBack || change.kind == kDemote) {
     if (!has_volume) return;
     Volume volume = found->second;

@@ -38,6 +38,8 @@ class ScriptedMirrors final : public ports::Mirrors {
   size_t count() const { return stored_.size(); }
   // While it is full, passes to this board fail.
   void set_full(bool is_full) { is_full_ = is_full; }
+  // The present mirror of the volume has writes that its owner's card has lost. The next pass sets it aside.
+  void set_newer(const std::string& volume);
   void wipe() { stored_.clear(); }
   // Its driver is destroyed later, when the next one may already be watching.
   void daemon_died();
@@ -47,10 +49,11 @@ class ScriptedMirrors final : public ports::Mirrors {
   struct Stored {
     Volume volume;
     std::optional<Instant> taken_at = {};  // not set: incomplete
+    bool is_newer = false;
   };
   struct Pass {
     ports::MirrorPass order;
-    Stored sent = {};
+    std::map<VolumeMirrorId, Stored> sent = {};
     bool is_waiting = false;
     bool is_cancelled = false;
   };
@@ -59,6 +62,7 @@ class ScriptedMirrors final : public ports::Mirrors {
   void later(Duration delay, std::function<void()> action);
   void run_later(VolumeMirrorId mirror, Step step);
   Status run(Pass& pass, Step step);
+  Status run(Pass& pass, const ports::MirrorPass& order, Step step);
   void apply(const ports::MirrorChange& change);
   void report();
 

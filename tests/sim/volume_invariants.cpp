@@ -100,7 +100,7 @@ std::string VolumeInvariants::check_failover(const state::Tables& tables, const 
       continue;
     const Duration lost =
         from->runtime().last_open(old.name) - to->mirrors().taken_at(copy->promoted_from);
-    if (lost > old.mirror->max_age * 2 + kLeaseGuardTime)
+    if (lost > max_failover_age(old.mirror->max_age) + kLeaseGuardTime)
       return "its mirror lacks the writes of " + age_text(lost);
   }
   return {};

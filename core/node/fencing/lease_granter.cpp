@@ -57,13 +57,21 @@ void LeaseGranter::receive(Step& step, NodeId from, const wire::OwnershipQuery& 
         (assigned != nullptr && assigned->from != from))
       continue;
     const std::optional<Duration> age = agent_.volumes().mirror_age(step.now, request.mirror);
-    const bool is_stale = !age || *age / 2 > request.max_age;
+    const bool is_old =
+        !age || *age > max_failover_age(std::clamp(request.max_age, {}, hours(24 * 30)));
+    const bool is_stale = is_old && (!request.is_age_excused || stale_.contains(request.mirror));
     owners_[request.mirror] = {step.now, age.value_or(Duration()), request.is_leaving};
     set_stale(request.mirror, is_stale);
     // The owner must not write on while the disk here still calls the mirror fresh.
     if (is_stale && writes_.holds_record(kStaleMirrorsRecord)) continue;
     reply.grants.push_back({request.mirror, request.incarnation, request.requested_at_ns,
                             !is_stale && !is_daemon_stopping});
+  }
+  for (const VolumeMirrorId mirror : query.lost) {
+    if (const wire::IncomingMirror* const one = assignment_of(mirror);
+        one != nullptr && one->from == from)
+      owners_.try_emplace(mirror, Owner{started_at_, max_failover_age(one->settings.max_age)})
+          .first->second.has_lost_disk = true;
   }
   if (!reply.grants.empty()) step.send(from, {}, std::move(reply));
 }
@@ -84,11 +92,14 @@ void LeaseGranter::advance(Step& step, bool is_daemon_stopping, std::vector<Leas
     if (one.promoted_at) promoted_.insert(one.id);
     if (one.armed_epoch == 0) continue;
     const auto known = owners_.find(one.id);
-    // A fresh mirror was at most twice as old as it should be.
-    const Owner owner =
-        known != owners_.end() ? known->second : Owner{started_at_, one.settings.max_age * 2, true};
-    const Duration delay =
-        std::max(one.settings.failover_delay, owner.is_leaving ? kOwnerBootTimeout : Duration());
+
+    const Owner owner = known != owners_.end()
+                            ? known->second
+                            : Owner{started_at_, max_failover_age(one.settings.max_age), true};
+    const Duration delay = owner.has_lost_disk
+                               ? kLeaseGuardTime
+                               : std::max(one.settings.failover_delay,
+                                          owner.is_leaving ? kOwnerBootTimeout : Duration());
     if (one.promoted_at) {
       if (!has_passed(owner.heard_at + kLeaseGuardTime)) leased.insert(one.id);
     } else if (stale_.contains(one.id) || (is_daemon_stopping && !agent_.is_shutting_down())) {

@@ -30,6 +30,7 @@ class LeaseGranter {
     Instant heard_at;
     Duration mirror_age;  // at that time
     bool is_leaving = false;
+    bool has_lost_disk = false;  // it has waited for the set time itself
   };
 
   const wire::IncomingMirror* assignment_of(VolumeMirrorId mirror) const;

@@ -86,11 +86,17 @@ void LeaseHolder::forget_removed_volumes() {
   });
 }
 
-void LeaseHolder::request(Step& step, const Lease& lease) const {
+// A disk that is only missing may return, so the set time begins with the last request.
+void LeaseHolder::request(Step& step, const Lease& lease, const VolumeSummary* lost) const {
+  if (lost != nullptr && lost->fault == DiskFault::kNone) return;
   const wire::LeaseAssignment& assigned = lease.assigned;
   wire::OwnershipQuery query;
-  query.leases.push_back({assigned.mirror, step.incarnation, step.now.ns, assigned.max_age,
-                          agent_.is_shutting_down()});
+  if (lost != nullptr)
+    query.lost.push_back(assigned.mirror);
+  else
+    query.leases.push_back({assigned.mirror, step.incarnation, step.now.ns, assigned.max_age,
+                            agent_.is_shutting_down(),
+                            agent_.volumes().passes().is_age_excused(assigned.mirror)});
   step.send(assigned.node, addresses_.mirror_address(assigned.node), std::move(query));
 }
 
@@ -135,21 +141,22 @@ void LeaseHolder::advance(Step& step, bool is_daemon_stopping, std::vector<Lease
   std::set<std::string> closed;
   for (auto& [name, lease] : leases_) {
     // Without its disk, the owner lets the lease run out, so that the mirror takes over.
-    const VolumeSummary* const volume = agent_.volumes().find_volume(name);
-    const bool is_absent = volume != nullptr && volume->is_absent;
+    const VolumeSummary* const lost = agent_.volumes().lost_in_group(name);
+    const bool is_unchecked = agent_.volumes().passes().is_unchecked(lease.assigned.mirror);
     const bool must_withdraw = is_daemon_stopping && !is_leaving;
-    if (is_due && !is_absent && (lease.is_promised || !must_withdraw)) request(step, lease);
+    if (is_due && (lease.is_promised || !must_withdraw)) request(step, lease, lost);
     deadline_ = earlier(deadline_, next_request_);
     const Instant withdraw_at = lease.renewed_at + kLeaseWithdrawTimeout;
-    if (lease.is_withdrawn ||
-        (lease.is_promised && !is_absent && (must_withdraw || step.now >= withdraw_at)))
+    if (lease.is_promised ? lost == nullptr && (must_withdraw || step.now >= withdraw_at ||
+                                                (lease.is_withdrawn && !is_unchecked))
+                          : lease.is_withdrawn)
       reports.push_back({name, lease.assigned.epoch, LeaseState::kWithdrawn});
     else if (lease.is_promised && !writes_.holds_record(kPromisesRecord))
       reports.push_back({name, lease.assigned.epoch, LeaseState::kPromised});
     if (!lease.is_promised) continue;
     expire(step, lease);
     deadlines[name] = lease.expires_at;
-    if (!lease.expires_at || lease.has_expired) closed.insert(name);
+    if (!lease.expires_at || lease.has_expired || is_unchecked) closed.insert(name);
     for (const Instant at : {withdraw_at, lease.expires_at.value_or(kNever)}) {
       if (at > step.now) deadline_ = earlier(deadline_, at);
     }

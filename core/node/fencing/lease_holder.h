@@ -46,7 +46,7 @@ class LeaseHolder {
 
   void follow_leader(Instant now, const std::vector<wire::LeaseAssignment>& assignments);
   void forget_removed_volumes();
-  void request(Step& step, const Lease& lease) const;
+  void request(Step& step, const Lease& lease, const VolumeSummary* lost) const;
   void expire(Step& step, Lease& lease);
   void save();
 

@@ -5,10 +5,14 @@
 //   - the nodes of all its mirrors say that these are still mirrors, or
 //   - kOwnershipTimeout has passed, unless a manager or such a node has told it of a promotion.
 // A manager without a quorum cannot confirm anything, because its tables may be old.
+//
+// It also compares the stamps of the volume and its mirrors, because a card may have lost writes
+// (docs/decisions/0077). With a leader, the volume waits at most kStampTimeout for that.
 
 #include <optional>
 #include <set>
 
+#include <map>
 #include "core/agent/agent.h"
 #include "core/node/manager/manager.h"
 #include "core/wire/ownership.h"
@@ -17,6 +21,7 @@ namespace es::node {
 
 constexpr Duration kOwnershipTimeout = seconds(60);
 constexpr Duration kOwnershipQueryInterval = seconds(1);
+constexpr Duration kStampTimeout = seconds(10);
 
 class OwnershipCheck {
  public:
@@ -42,7 +47,9 @@ class OwnershipCheck {
   SocketAddress mirror_address(NodeId node) const;
 
  private:
-  void follow_leader(const wire::VolumeAssignments& assignments);
+  void compare_stamps(Step& step, const wire::KnownMirror& mirror,
+                      const wire::OwnershipReply& reply);
+  void follow_leader(Instant now, const wire::VolumeAssignments& assignments);
   SocketAddress address_of(NodeId node) const;
   void update_agent();
   void save();
@@ -52,8 +59,12 @@ class OwnershipCheck {
   const gossip::Gossip& gossip_;
   agent::Agent& agent_;
   const Manager& manager_;
-  wire::OwnershipQuery known_;  // as on the disk
-  std::set<VolumeMirrorId> unconfirmed_;
+  wire::OwnershipQuery known_;            // as on the disk
+  std::set<VolumeMirrorId> unconfirmed_;  // their volumes are closed
+  std::set<VolumeMirrorId> unchecked_;    // their stamps are unknown
+  // The mirrors that are newer than their volumes, with MirrorSettings::accepted_losses at that time.
+  std::map<VolumeMirrorId, std::optional<uint64_t>> newer_;
+  bool has_had_leader_ = false;
   Instant timeout_at_;
   Instant next_query_ = kNever;
 };

@@ -37,13 +37,14 @@ class VolumeFencing {
   void advance(Step& step) {
     std::vector<LeaseReport> reports;
     ownership_.advance(step);
+    faults_due_ = agent_.volumes().apply_faults(step.now, agent_.disk_fault());
     holder_.advance(step, is_daemon_stopping_, reports);
     granter_.advance(step, is_daemon_stopping_, reports);
     agent_.volumes().set_lease_reports(std::move(reports));
   }
   Instant next_deadline() const {
-    return std::min(
-        {ownership_.next_deadline(), holder_.next_deadline(), granter_.next_deadline()});
+    return std::min({ownership_.next_deadline(), holder_.next_deadline(), granter_.next_deadline(),
+                     faults_due_});
   }
 
   bool needs_lease(const std::string& volume) const { return holder_.has_promised(volume); }
@@ -55,6 +56,7 @@ class VolumeFencing {
   OwnershipCheck ownership_;
   LeaseHolder holder_;
   LeaseGranter granter_;
+  Instant faults_due_ = kNever;
   bool is_daemon_stopping_ = false;
 };
 

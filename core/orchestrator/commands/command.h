@@ -183,18 +183,25 @@ struct PromoteVolume {
   bool operator==(const PromoteVolume&) const = default;
 };
 
-// Changes the MirrorSettings of all copies of a volume.
+// Changes the MirrorSettings of all copies of a volume, or asks their nodes for some work.
 struct UpdateVolume {
   std::string name;
   Labels labels;  // those of MirrorSettings; one that is missing stays as it is
   bool requests_pass = false;
   bool requests_comparison = false;
+  bool accepts_loss = false;  // see MirrorSettings::accepted_losses
+  // See VolumeCopy::replacement. Errors: kNotFound until its node has reported it.
+  std::string replacement = {};
+  bool discards = false;  // the volume was set aside, and is deleted
 
   static constexpr auto fields() {
     return field_list(field(1, "Name", &UpdateVolume::name),
                       field(2, "Labels", &UpdateVolume::labels),
                       field(3, "Pass", &UpdateVolume::requests_pass, since(10)),
-                      field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)));
+                      field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)),
+                      field(5, "AcceptsLoss", &UpdateVolume::accepts_loss, since(11)),
+                      field(6, "Replacement", &UpdateVolume::replacement, since(11)),
+                      field(7, "Discards", &UpdateVolume::discards, since(11)));
   }
   bool operator==(const UpdateVolume&) const = default;
 };

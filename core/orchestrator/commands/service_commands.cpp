@@ -23,6 +23,7 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/volume_groups.h"
 #include "core/state/bounds.h"
 #include "core/state/draft.h"
 #include "core/state/growth.h"
@@ -177,6 +178,7 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   ES_TRY(const size_t bytes, checked_size(service));
   ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
   CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
+  std::ranges::move(mirror_warnings(service.spec), std::back_inserter(result.warnings));
   apply_mirror_labels(draft, nullptr, service);
   draft.put(std::move(service));
   return result;
@@ -238,6 +240,7 @@ Result<CommandResult> change_service(const Service& before, const ServiceSpec& s
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
   CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
   apply_mirror_labels(draft, &before, after);
+  std::ranges::move(mirror_warnings(spec), std::back_inserter(result.warnings));
   mark_superseded_images(draft, before, after);
   draft.put_update(std::move(after));
   return result;

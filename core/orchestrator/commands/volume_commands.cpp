@@ -88,6 +88,41 @@ bool cannot_move(const VolumeCopy& copy, const Node& owner) {
                         owner.spec.availability == NodeAvailability::kDrain);
 }
 
+Status start_replacement(state::Draft& draft, const std::string& name,
+                         const std::string& replacement) {
+  const VolumeCopies found = draft.copies_named(replacement);
+  if (found.empty()) return not_found("no node has reported a volume " + shortened(replacement));
+  ES_TRY(const Ref<VolumeCopy> known,
+         one_copy(draft, name, found.front()->node_id.to_string(), "--node"));
+  if (!found.front()->is_old_copy() || found.front()->has_options || known->has_options ||
+      name == replacement)
+    return precondition(
+        "only a plain volume can be replaced, and only by a copy that was set aside");
+  if (known->move || known->is_absent ||
+      !(known->replacement.empty() || known->replacement == replacement))
+    return precondition("volume " + name +
+                        " is missing, or is being moved or restored; see `edgeswarm status`");
+  for (const Ref<Task>& task : state::tasks_using(draft, *known)) {
+    if (task->slot == 0)
+      return precondition("the global service " + task->service_name + " mounts volume " + name +
+                          "; stop its stack first");
+  }
+  VolumeCopy copy = *known;
+  copy.replacement = replacement;
+  draft.put(std::move(copy));
+  return {};
+}
+
+Status discard_volume(state::Draft& draft, const std::string& name) {
+  ES_TRY(const Ref<VolumeCopy> known, one_copy(draft, name, "", "-H"));
+  if (!known->is_old_copy())
+    return precondition("volume " + name + " is in use; remove it on " + known->hostname);
+  VolumeCopy copy = *known;
+  copy.is_discarded = true;
+  draft.put(std::move(copy));
+  return {};
+}
+
 }  // namespace
 
 Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft,
@@ -163,22 +198,42 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
           OwnerCheck(draft, context.liveness, {copy}).why_ineligible(mirror->node_id);
       !fault.empty())
     result.warnings.push_back(holder + " " + fault + "; tasks wait until you change that");
+  for (const Ref<VolumeCopy>& other : mounted_together(draft, copy)) {
+    const VolumeMirror* const beside = other->mirror_on(mirror->node_id);
+    if (other->id == copy->id || beside == nullptr || !beside->is_complete ||
+        state::copy_on(draft, other->name, mirror->node_id))
+      continue;
+    result.warnings.push_back("volume " + other->name + " is promoted, too: a task mounts both");
+    promote_mirror(draft, *other, *beside, context.wall, context.prng);
+  }
   promote_mirror(draft, *copy, *mirror, context.wall, context.prng);
   return result;
 }
 
 Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& draft) {
+  if (command.discards || !command.replacement.empty()) {
+    ES_CHECK(command.discards ? discard_volume(draft, command.name)
+                              : start_replacement(draft, command.name, command.replacement));
+    return CommandResult();
+  }
   for (const auto& [name, value] : command.labels) {
     if (name == kMirrorLabel || name == kFailoverLabel || name == kFreezeTimeoutLabel) continue;
     return invalid("the label " + shortened(name) + " of a volume cannot change; only " +
                    kMirrorLabel + ", " + kFailoverLabel + " and " + kFreezeTimeoutLabel + " can");
   }
   ES_CHECK(check_labels(LabelPlace::kVolume, command.labels));
-  const bool is_request = command.requests_pass || command.requests_comparison;
+  const bool is_request =
+      command.requests_pass || command.requests_comparison || command.accepts_loss;
   if (command.labels.empty() && !is_request) return invalid("nothing to update: name a label");
   ES_TRY(const VolumeCopies copies, current_copies(draft, command.name));
+  if (command.accepts_loss && std::ranges::none_of(copies, [](const auto& one) {
+        return one->fault == DiskFault::kLostWrites;
+      }))
+    return precondition("volume " + command.name +
+                        " is not older than its mirror; see `edgeswarm status`");
   const auto settings_of = [&](const VolumeCopy& copy) {
     MirrorSettings settings = copy.mirror.value_or(MirrorSettings());
+    settings.accepted_losses += command.accepts_loss;
     settings.requested_passes += command.requests_pass;
     settings.requested_comparisons += command.requests_comparison;
     return mirror_settings_of(command.labels, settings).value_or(settings);

@@ -1,0 +1,80 @@
+#include "core/orchestrator/volume_groups.h"
+
+#include <algorithm>
+
+#include "core/model/host_path.h"
+#include "core/model/task_volumes.h"
+#include "core/orchestrator/volume_moves.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+// Returns the shortest times that a service asks for; nothing if the volumes have no service now.
+std::optional<MirrorSettings> settings_of_services(const state::Draft& draft,
+                                                   const VolumeCopies& group) {
+  std::optional<MirrorSettings> wanted;
+  for (const VolumeClaim& claim : live_claims(draft, group)) {
+    const Labels& labels = draft.service_by_name(claim.service)->spec.labels;
+    MirrorSettings own = mirror_settings_of(labels).value_or(MirrorSettings());
+    if (own.failover_delay.ns > 0 && !labels.contains(kMirrorLabel))
+      own.max_age = kDefaultMirrorAge;
+    if (!wanted) wanted = own;
+    for (const auto time : {&MirrorSettings::max_age, &MirrorSettings::failover_delay}) {
+      if ((own.*time).ns > 0 && ((*wanted.*time).ns == 0 || own.*time < *wanted.*time))
+        *wanted.*time = own.*time;
+    }
+  }
+  return wanted;
+}
+
+}  // namespace
+
+void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
+  const VolumeCopies group = mounted_together(draft, copy);
+  const std::optional<MirrorSettings> wanted = settings_of_services(draft, group);
+  std::vector<VolumeCopy> members;
+  std::set<std::string> mirrored;
+  for (const state::Ref<VolumeCopy>& known : group) {
+    if (known->has_options) continue;
+    VolumeCopy& one = members.emplace_back(*known);
+    const MirrorSettings before = one.service_mirror.value_or(MirrorSettings());
+    if (wanted && *wanted != before) {
+      MirrorSettings& settings = one.mirror ? *one.mirror : one.mirror.emplace();
+      if (wanted->max_age != before.max_age) settings.max_age = wanted->max_age;
+      if (wanted->failover_delay != before.failover_delay)
+        settings.failover_delay = wanted->failover_delay;
+      one.service_mirror = wanted;
+    }
+    if (one.is_mirrored()) mirrored.insert(one.name);
+  }
+  const bool is_group = mirrored.size() > 1 && group.size() <= kMaxVolumesPerMove &&
+                        draft.cluster()->feature_level >= 11;
+  for (VolumeCopy& one : members) {
+    one.group = is_group && one.is_mirrored() ? *mirrored.begin() : "";
+    if (one != *draft.find<VolumeCopy>(one.id)) draft.put(std::move(one));
+  }
+}
+
+std::vector<std::string> mirror_warnings(const ServiceSpec& spec) {
+  if (mirror_settings_of(spec.labels).value_or(MirrorSettings()) == MirrorSettings()) return {};
+  if (!spec.mode.replicated)
+    return {
+        "only the volumes of a replicated service get a mirror from its labels; use `edgeswarm "
+        "volume update`"};
+  std::vector<std::string> warnings;
+  for (const Mount& mount : spec.task->container.mounts) {
+    if (mount.read_only || mount.source.ends_with(".sock")) continue;
+    if (mount.type == MountType::kBind && !has_shared_binds(*spec.task))
+      warnings.push_back("host directory " + mount.source +
+                         " is not mirrored, and prevents a failover; use a named volume");
+    else if (mount.is_volume() && mount.source.empty())
+      warnings.push_back("the anonymous volume at " + mount.target +
+                         " is not mirrored; give it a name");
+  }
+  if (warnings.empty() && !mounts_named_volume(*spec.task))
+    warnings.emplace_back("it has no named volume, so nothing is mirrored");
+  return warnings;
+}
+
+}  // namespace es::orchestrator
