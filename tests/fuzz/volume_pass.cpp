@@ -70,7 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   NoWriters writers;
   feed(frame({Record::kHello}) + bytes, [&](int socket) {
-    return send_pass(socket, {source, [&] { return origin; }, writers, index}, cancellation);
+    return send_pass({{socket, source, [&] { return origin; }, index}}, writers, cancellation);
   });
   layers::StringSource archive(bytes);
   const Status unpacked = unpack_volume(archive, layers::RootedDir::open(top + "/import").value());

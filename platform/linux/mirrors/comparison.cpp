@@ -17,26 +17,45 @@ namespace {
 // Of one record, and between two answers, so that the receiver does not fall behind: 4 MiB.
 constexpr size_t kComparedBlocks = 512;
 
-std::vector<Block> differing_blocks(int file, const std::string& key,
-                                    std::span<const Block> blocks) {
+// Returns nothing if one cannot be read. It is the card that must have them, and not the cache.
+std::optional<std::vector<Block>> differing_blocks(int file, const std::string& key,
+                                                   std::span<const Block> blocks) {
   std::vector<Block> differing;
+  if (blocks.empty()) return differing;
+  posix_fadvise(file, static_cast<off_t>(blocks.front().offset()),
+                static_cast<off_t>(blocks.back().end() - blocks.front().offset()),
+                POSIX_FADV_DONTNEED);
   std::string bytes;
   for (const Block& block : blocks) {
     bytes.resize(block.length);
-    if (pread(file, bytes.data(), bytes.size(), static_cast<off_t>(block.offset())) !=
-            block.length ||
-        crypto::keyed_hash(key, bytes) != block.hash)
+    const ssize_t size =
+        pread(file, bytes.data(), bytes.size(), static_cast<off_t>(block.offset()));
+    if (size < 0) return std::nullopt;
+    if (size != block.length || crypto::keyed_hash(key, bytes) != block.hash)
       differing.push_back(block);
   }
   return differing;
 }
 
+bool has_file(const layers::RootedDir& mirror, const std::string& key, const Record& expected,
+              std::span<const Block> blocks) {
+  const Result<Node> node = Node::open(mirror, expected.path);
+  if (!node.ok() || (expected.type != kHardLink && node->type() != expected.type)) return false;
+  if (expected.type != S_IFREG) return true;
+  const Result<os::FileHandle> file = node->reopen(O_RDONLY);
+  return file.ok() && static_cast<uint64_t>(node->info.st_size) == expected.length &&
+         differing_blocks(file->get(), key, blocks) == std::vector<Block>();
+}
+
 // Returns true if one of the blocks has changed, and the next round would not read it.
-bool has_missed_change(const Node& node, TreeIndex& index, const Entry& entry,
+bool has_missed_change(const Node& node, TreeIndex& index, const std::string& path,
                        std::span<const Block> blocks) {
   const Result<os::FileHandle> file = node.reopen(O_RDONLY);
   if (!file.ok()) return false;
-  const std::vector<Block> differing = differing_blocks(file->get(), index.key, blocks);
+  const Entry& entry = index.entries.at(path);
+  const auto read = differing_blocks(file->get(), index.key, blocks);
+  if (!read) index.unreadable = path;
+  const std::vector<Block> differing = read.value_or(std::vector<Block>());
   struct stat info{};
   if (differing.empty() || fstat(file->get(), &info) != 0 ||
       Inode{info.st_dev, info.st_ino} != entry.inode)
@@ -64,7 +83,8 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
     if (is_at_end || unanswered >= kComparedBlocks) {
       unanswered = 0;
       ES_TRY(const std::string path, mirror.ask());
-      if (!path.empty()) return "\"" + path + "\" had changed on the mirror's disk";
+      if (!path.empty() && index.mirror_fault.empty())
+        index.mirror_fault = "\"" + path + "\" had changed on the mirror's disk";
       if (is_at_end) index.comparison.cursor.reset();
       if (is_at_end || os::steady_now() >= deadline) return std::string();
     }
@@ -80,10 +100,10 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
          .length = entry.size,
          .data = std::string(reinterpret_cast<const char*>(blocks.data()), blocks.size_bytes())}));
     if (const Result<Node> node = Node::open(root, path);
-        node.ok() && has_missed_change(*node, index, entry, blocks)) {
+        node.ok() && has_missed_change(*node, index, path, blocks)) {
       ES_CHECK(cancellation.sleep(kSettlingDelay));  // a write may still be on its way
-      if (has_missed_change(*node, index, entry, blocks))
-        return "\"" + shortened(path) + "\" had changed on the owner's disk without a trace";
+      if (has_missed_change(*node, index, path, blocks))
+        return "has changed \"" + shortened(path) + "\" without a trace";
     }
     unanswered += blocks.size() + 1;
     cursor.offset = blocks.empty() ? 0 : blocks.back().end();
@@ -94,20 +114,25 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
 
 bool matches(const layers::RootedDir& mirror, const std::string& key, const Record& expected) {
   if (layers::RootedDir::clean(expected.path).value_or("/") != expected.path) return false;
-  const Result<Node> node = Node::open(mirror, expected.path);
-  if (!node.ok() || (expected.type != kHardLink && node->type() != expected.type)) return false;
-  if (expected.type != S_IFREG) return true;
-  const Result<os::FileHandle> file = node->reopen(O_RDONLY);
-  if (!file.ok() || static_cast<uint64_t>(node->info.st_size) != expected.length) return false;
   std::vector<Block> blocks(std::min(expected.data.size() / sizeof(Block), kComparedBlocks));
-  if (blocks.empty()) return true;
-  std::memcpy(static_cast<void*>(blocks.data()), expected.data.data(),
-              blocks.size() * sizeof(Block));
-  // It is the card that must have them.
-  posix_fadvise(file->get(), static_cast<off_t>(blocks.front().offset()),
-                static_cast<off_t>(blocks.back().end() - blocks.front().offset()),
-                POSIX_FADV_DONTNEED);
-  return differing_blocks(file->get(), key, blocks).empty();
+  expected.data.copy(reinterpret_cast<char*>(blocks.data()), blocks.size() * sizeof(Block));
+  return has_file(mirror, key, expected, blocks);
+}
+
+Result<std::string> first_difference(const layers::RootedDir& mirror, const TreeIndex& owner,
+                                     const os::Cancellation& cancellation) {
+  ES_TRY(const Entries found, scan_tree(mirror, {}, cancellation));
+  for (const auto& [path, entry] : found) {
+    if (!owner.entries.contains(path) || owner.entries.at(path).target != entry.target)
+      return "/" + path;
+  }
+  for (const auto& [path, entry] : owner.entries) {
+    ES_CHECK(cancellation.check());
+    if (!has_file(mirror, owner.key, {.path = path, .type = entry.type, .length = entry.size},
+                  entry.content->blocks))
+      return "/" + path;
+  }
+  return std::string();
 }
 
 }  // namespace es::mirrors

@@ -1,6 +1,6 @@
 #pragma once
 // The full comparison: it checks that both the volume and its mirror still have what the index says,
-// a part in each pass (docs/decisions/0066). It only finds a difference; a new index repairs it.
+// a part in each pass (docs/decisions/0066). It only finds differences.
 
 #include <functional>
 #include <string>
@@ -19,7 +19,8 @@ struct ComparedMirror {
 };
 
 // Goes on at the cursor of index.comparison until `deadline`, and clears the cursor at the end. Returns
-// a description of the first difference; empty: none. Pre: the mirror has the index's generation.
+// a description of a damage on the owner's disk; empty: none. Other findings go to the index.
+// Pre: the mirror has the index's generation.
 // Errors: those of `mirror`; kPrecondition if cancelled.
 Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index,
                                  const ComparedMirror& mirror, Instant deadline,
@@ -27,5 +28,9 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
 
 // Returns true if the mirror has what an untrusted Record::kCompare says.
 bool matches(const layers::RootedDir& mirror, const std::string& key, const Record& expected);
+
+// Returns the first file in which the mirror differs from the index of its owner; empty: none.
+Result<std::string> first_difference(const layers::RootedDir& mirror, const TreeIndex& owner,
+                                     const os::Cancellation& cancellation);
 
 }  // namespace es::mirrors

@@ -21,7 +21,7 @@ Result<std::optional<Instant>> FrozenTasks::pause() {
   const Result<Instant> deadline = job_.call<Instant>([state = state_](Done<Instant> done) {
     const auto alive = state->freezer.lock();
     if (!alive) return done(freezer_gone());
-    state->ticket = alive->freeze(state->volume, state->timeout, std::move(done));
+    state->ticket = alive->freeze(state->volumes, state->timeout, std::move(done));
   });
   if (!deadline.ok()) return explained(deadline.error());
   return std::optional(*deadline);

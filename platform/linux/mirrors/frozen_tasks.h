@@ -14,10 +14,10 @@ class FrozenTasks final : public Writers {
  public:
   // `job` outlives this object. `timeout`: see Freezer::freeze().
   FrozenTasks(const loop::Job& job, loop::Post post, std::weak_ptr<volumes::Freezer> freezer,
-              std::string volume, Duration timeout)
+              std::vector<std::string> volumes, Duration timeout)
       : job_(job),
         post_(std::move(post)),
-        state_(new State{std::move(freezer), std::move(volume), timeout}) {}
+        state_(new State{std::move(freezer), std::move(volumes), timeout}) {}
   // Thaws them, even if the job was cancelled.
   ~FrozenTasks() override;
 
@@ -28,7 +28,7 @@ class FrozenTasks final : public Writers {
  private:
   struct State {
     const std::weak_ptr<volumes::Freezer> freezer;
-    const std::string volume;
+    const std::vector<std::string> volumes;
     const Duration timeout;
     uint64_t ticket = 0;  // for the loop's thread, like thaw()
 

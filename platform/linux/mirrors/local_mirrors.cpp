@@ -20,6 +20,7 @@ constexpr Duration kLoadRetryInterval = seconds(10);
 constexpr Duration kClockPollInterval = seconds(5);
 // Beside those for passes, so that a promotion waits for none of them.
 constexpr size_t kMaxChangeThreads = 8;
+constexpr size_t kMaxIncomingPasses = 4 * kMaxVolumesPerMove;  // each volume of a group is one
 
 }  // namespace
 
@@ -27,7 +28,7 @@ LocalMirrors::LocalMirrors(MirrorPorts ports)
     : ports_(std::move(ports)),
       load_timer_(ports_.loop, [this] { load(); }),
       clock_timer_(ports_.loop, [this] { poll_clock(); }),
-      jobs_(ports_.volumes.post(), ports::kMaxPasses + kMaxChangeThreads) {}
+      jobs_(ports_.volumes.post(), kMaxIncomingPasses + kMaxChangeThreads) {}
 
 LocalMirrors::~LocalMirrors() {
   for (const auto& [mirror, slot] : slots_) {
@@ -56,7 +57,8 @@ void LocalMirrors::load() {
       if (!id || id->empty() || found->size() >= kMaxVolumesPerNode) continue;
       const MirrorDirectory mirror = directory_of(*id);
       ES_TRY(auto state, mirror.state());
-      static_cast<void>(os::remove_tree(state ? mirror.pending_path() : mirror.path()).ok());
+      mirror.drop_unprepared();
+      if (!state) static_cast<void>(os::remove_tree(mirror.path()).ok());
       if (state) (*found)[*id].state = std::move(state);
     }
     return errno == 0 ? Status() : os::os_error("cannot read " + ports_.volumes.mirrors_path());
@@ -73,18 +75,25 @@ void LocalMirrors::load() {
   });
 }
 
+std::vector<MirrorSummary> LocalMirrors::list() const {
+  std::vector<MirrorSummary> summaries;
+  for (const auto& [id, slot] : slots_) {
+    if (const std::optional<MirrorState>& state = slot.state)
+      summaries.push_back({id, state->origin.volume.name, state->is_complete(),
+                           state->is_complete() ? state->copied_at.age() : std::nullopt,
+                           state->origin.volume.created_at, state->stamp.number});
+  }
+  return summaries;
+}
+
 void LocalMirrors::report() {
   if (listener_ == nullptr) return;
   clock_timer_.cancel();
   const bool is_synchronized = is_clock_synchronized();
-  std::vector<MirrorSummary> summaries;
-  for (const auto& [id, slot] : slots_) {
-    if (const std::optional<MirrorState>& state = slot.state) {
-      summaries.push_back({id, state->origin.volume.name, state->is_complete(),
-                           state->is_complete() ? state->copied_at.age() : std::nullopt});
-      if (!is_synchronized && !summaries.back().age && state->copied_at.wall.ns > 0)
-        clock_timer_.after(kClockPollInterval);
-    }
+  std::vector<MirrorSummary> summaries = list();
+  for (const MirrorSummary& one : summaries) {
+    if (!is_synchronized && !one.age && slots_.at(one.id).state->copied_at.wall.ns > 0)
+      clock_timer_.after(kClockPollInterval);
   }
   listener_->mirrors_changed(std::move(summaries));
 }
@@ -116,6 +125,7 @@ const os::Cancellation& LocalMirrors::begin_job(VolumeMirrorId mirror, NodeId se
   Slot& slot = slots_[mirror];
   slot.is_busy = true;
   slot.is_recovered = false;
+  slot.owner_index.reset();
   if (const std::shared_ptr<Hold> hold = std::exchange(slot.hold, {}).lock())
     hold->is_broken = true;
   slot.sender = sender;
@@ -149,11 +159,11 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     if (!slot->second.sender.empty()) slot->second.cancellation->cancel();
     return Error{Errc::kConflict, "it is still busy with this mirror"};
   }
-  // As with a lost link, the sender must not take this for a fault of the mirror.
+
   if (const auto slot = slots_.find(mirror); slot != slots_.end() && !slot->second.hold.expired())
-    return unavailable("the mirror is being exported");
+    return Error{Errc::kUnavailable, "the mirror is being exported", Reason::kMirrorIsSound};
   const auto is_receiving = [](const auto& one) { return !one.second.sender.empty(); };
-  if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= ports::kMaxPasses)
+  if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= kMaxIncomingPasses)
     return Error{Errc::kLimit, "it receives too many copies at once"};
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
@@ -166,7 +176,8 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     *socket = {};
     job.post(reread(mirror, pass.ok() ? std::optional(pass->copied_at) : std::nullopt));
     if (!pass.ok()) return pass.error();
-    job.post([this, mirror, bytes = pass->written_bytes] {
+    job.post([this, mirror, bytes = pass->written_bytes, index = pass->owner_index] {
+      slots_[mirror].owner_index = index;
       ports_.log.debug("pass received", {{"mirror", mirror}, {"written_bytes", bytes}});
     });
     return {};
@@ -182,8 +193,12 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
     if (!status.ok() && status.error().code == Errc::kConflict && state) {
       crypto::OsRandom random;
       const auto suffix = VolumeMirrorId::draw(random);  // the mirror's ID stays in use
-      change({ports::MirrorChange::Kind::kSetAside, mirror,
-              set_aside_name(state->origin.volume.name, suffix)});
+      change({ports::MirrorChange::Kind::kSetAside,
+              mirror,
+              set_aside_name(state->origin.volume.name, suffix),
+              {},
+              {},
+              from.to_string() + " " + status.error().message});
     }
     end_job(mirror);
     os::release_free_memory();
@@ -192,16 +207,33 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
 }
 
 std::shared_ptr<LocalMirrors::Hold> LocalMirrors::hold(VolumeMirrorId mirror,
-                                                       const std::string& volume, Instant since) {
+                                                       const std::string& volume,
+                                                       std::optional<Instant> since) {
   const auto found = slots_.find(mirror);
   if (found == slots_.end()) return nullptr;
   Slot& slot = found->second;
-  if (slot.is_busy || !slot.is_recovered || !slot.state || slot.state->origin.volume.name != volume)
+  if (slot.is_busy || !slot.state || !slot.state->is_complete() ||
+      slot.state->origin.volume.name != volume)
     return nullptr;
   const std::optional<Duration> age = slot.state->copied_at.age();
-  if (!age || os::steady_now() - *age < since) return nullptr;
+  if (since && (!slot.owner_index || !age || os::steady_now() - *age < *since)) return nullptr;
+  if (!slot.is_recovered) {
+    const auto recover = [this, mirror,
+                          &cancellation = begin_job(mirror, {})](const loop::Job& job) {
+      Status status = directory_of(mirror).recover(cancellation);
+      job.post(reread(mirror));
+      return status;
+    };
+    jobs_.start(recover, [this, mirror](const Status& status) {
+      slots_[mirror].is_recovered = status.ok();
+      end_job(mirror);
+    });
+    return nullptr;
+  }
   std::shared_ptr<Hold> hold = slot.hold.lock();
-  if (!hold) slot.hold = hold = std::shared_ptr<Hold>(new Hold{directory_of(mirror).data_path()});
+  if (!hold)
+    slot.hold = hold =
+        std::shared_ptr<Hold>(new Hold{directory_of(mirror).data_path(), slot.owner_index});
   return hold;
 }
 
@@ -229,7 +261,7 @@ void LocalMirrors::start_change(const ports::MirrorChange& change) {
   const os::Cancellation& cancellation = begin_job(change.mirror, {});
   const auto work = [this, change, &cancellation](const loop::Job& job) -> Status {
     const MirrorDirectory mirror = directory_of(change.mirror);
-    const bool has_mirror = change.kind != Kind::kTakeBack;
+    const bool has_mirror = change.kind < Kind::kTakeBack;
     if (has_mirror && change.mirror.empty()) return invalid("no mirror is named");
     Status status = change.kind == Kind::kRemove ? mirror.remove()
                     : has_mirror                 ? mirror.recover(cancellation)

@@ -31,10 +31,14 @@ class LocalMirrors final : public ports::Mirrors {
   // No pass changes a mirror while this exists. Any thread may use and destroy it.
   struct Hold {
     std::string data_path;
+    std::shared_ptr<const TreeIndex> owner_index;  // may be null without `since`
     std::atomic<bool> is_broken = false;  // the mirror was promoted or removed all the same
   };
-  // Returns null unless the mirror of `volume` is idle, and has the data of `since` or later.
-  std::shared_ptr<Hold> hold(VolumeMirrorId mirror, const std::string& volume, Instant since);
+  // Returns null unless the mirror of `volume` is idle, and has the data of `since` or later, with
+  // the hashes of its owner. Without `since`, any complete mirror will do; call it again for that.
+  std::shared_ptr<Hold> hold(VolumeMirrorId mirror, const std::string& volume,
+                             std::optional<Instant> since);
+  std::vector<MirrorSummary> list() const;
 
  private:
   struct Slot {
@@ -44,6 +48,7 @@ class LocalMirrors final : public ports::Mirrors {
     NodeId sender;                                   // if the job is a pass
     bool is_recovered = false;                       // see receive_pass()
     std::weak_ptr<Hold> hold;
+    std::shared_ptr<const TreeIndex> owner_index;  // if the last pass has brought it
   };
   using Slots = std::map<VolumeMirrorId, Slot>;
 

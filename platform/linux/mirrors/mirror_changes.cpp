@@ -23,6 +23,7 @@ Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
   else
     volume.labels[kReleasedLabel] = volume.name;
   volume.name = change.name;
+  if (!change.damage.empty()) volume.labels[kDamageLabel] = change.damage;
   return store.move_in(mirror.path(), volume);
 }
 
@@ -56,8 +57,10 @@ Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string&
   timespec born{};
   born.tv_sec = info.stx_btime.tv_sec;
   born.tv_nsec = static_cast<long>(info.stx_btime.tv_nsec);
-  return Origin{
-      std::move(volume), {}, (info.stx_mask & STATX_BTIME) ? to_wall_time(born) : WallTime()};
+  return Origin{std::move(volume),
+                {},
+                (info.stx_mask & STATX_BTIME) ? to_wall_time(born) : WallTime(),
+                store.is_restored(name)};
 }
 
 // The state is for the mirror that the volume may become.
@@ -72,6 +75,11 @@ Status hand_over(const volumes::VolumeStore& store, const std::string& name, Vol
 Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
                     const ports::MirrorChange& change) {
   ES_CHECK(check_volume_name(change.name));
+  if (change.kind == Kind::kReplace) return store.replace(change.name, change.replacement);
+  if (change.kind == Kind::kDiscard) {
+    ES_CHECK(store.remove(change.name));
+    return {};
+  }
   if (change.kind == Kind::kTakeBack) return store.set_handed_over(change.name, {});
   return change.kind == Kind::kDemote ? demote(store, mirror, change.name)
                                       : promote(store, mirror, change);

@@ -99,6 +99,7 @@ Status MirrorDirectory::create(const Origin& origin) const {
 Status MirrorDirectory::remove() const {
   if (!os::exists(path_)) return {};
   ES_CHECK(os::remove_file(path_ + kStateFile));
+  ES_CHECK(os::remove_file(path_ + ".commit"));
   return os::remove_tree(path_);
 }
 
@@ -107,8 +108,30 @@ Status MirrorDirectory::commit(const MirrorState& state) const {
   return os::rename_durably(pending_path(), journal_path());
 }
 
+Status MirrorDirectory::prepare(const MirrorState& state) const {
+  ES_CHECK(MirrorDirectory(pending_path()).save(state));
+  ES_TRY(const os::FileHandle directory, os::open_file(path_, O_RDONLY | O_DIRECTORY));
+  return fsync(directory.get()) == 0 ? Status() : os::os_error("cannot sync " + path_);
+}
+
+Status MirrorDirectory::commit_prepared(const MirrorState& state) const {
+  if (path_.ends_with(state.coordinator.to_string()))
+    ES_CHECK(os::write_file_atomically(decision_path(state.coordinator), state.transaction, 0600));
+  return os::rename_durably(pending_path(), journal_path());
+}
+
+void MirrorDirectory::drop_unprepared() const {
+  if (!os::exists(pending_path() + kStateFile))
+    static_cast<void>(os::remove_tree(pending_path()).ok());
+}
+
 Status MirrorDirectory::recover(const os::Cancellation& cancellation) const {
   if (!os::exists(path_)) return {};
+  ES_TRY(const std::optional<MirrorState> prepared, read_state(pending_path()));
+  if (prepared && !prepared->transaction.empty() &&
+      os::read_small_file(decision_path(prepared->coordinator)).value_or("") ==
+          prepared->transaction)
+    ES_CHECK(os::rename_durably(pending_path(), journal_path()));
   ES_CHECK(os::remove_tree(pending_path()));
   ES_CHECK(checkpoint());
   ES_TRY(std::optional<MirrorState> committed, read_state(journal_path()));

@@ -8,12 +8,16 @@
 //   pending/           the journal that a pass is writing
 //   journal/1, 2...  a committed journal, as far as it has not been applied: one file per barrier
 //   journal/mirror   the state after it
+//   overwritten/     see UnexplainedChanges
+//   ../<id>.commit   the last transaction that this mirror has decided; it outlasts a promotion
 
 #include <optional>
 #include <string>
 
 #include "core/model/volume.h"
+#include "core/model/volume_mirror.h"
 #include "platform/linux/mirrors/copy_time.h"
+#include "platform/linux/mirrors/record.h"
 #include "platform/linux/os/cancellation.h"
 
 namespace es::mirrors {
@@ -25,11 +29,13 @@ constexpr size_t kMaxJournalFiles = 1024;
 struct Origin {
   Volume volume;
   NodeId node;
-  WallTime data_born_at;  // of its "_data"; 0: the file system does not tell
+  WallTime data_born_at;     // of its "_data"; 0: the file system does not tell
+  bool is_restored = false;  // `volume restore` has brought that directory
 
   static constexpr auto fields() {
     return field_list(field(1, "Volume", &Origin::volume), field(2, "Node", &Origin::node),
-                      field(3, "DataBornAt", &Origin::data_born_at));
+                      field(3, "DataBornAt", &Origin::data_born_at),
+                      field(4, "Restored", &Origin::is_restored));
   }
   bool operator==(const Origin&) const = default;
 };
@@ -38,6 +44,10 @@ struct MirrorState {
   Origin origin;
   std::string generation = {};  // random, and new after each change; empty: it is not complete
   CopyTime copied_at = {};
+  Stamp stamp = {};
+  // A prepared journal counts if the ".commit" file of this mirror has the transaction.
+  VolumeMirrorId coordinator = {};
+  std::string transaction = {};
 
   bool is_complete() const { return !generation.empty(); }
   static std::string new_generation();
@@ -45,7 +55,9 @@ struct MirrorState {
   static constexpr auto fields() {
     using M = MirrorState;
     return field_list(field(1, "Origin", &M::origin), field(2, "Generation", &M::generation),
-                      field(3, "CopiedAt", &M::copied_at));
+                      field(3, "CopiedAt", &M::copied_at), field(4, "Stamp", &M::stamp),
+                      field(5, "Coordinator", &M::coordinator),
+                      field(6, "Transaction", &M::transaction));
   }
 };
 
@@ -74,6 +86,11 @@ class MirrorDirectory {
   Status checkpoint() const;
   // Makes the journal in pending_path() valid. Pre: its files are synced, and there is no log.
   Status commit(const MirrorState& state) const;
+  // The two phases of a commit together with other mirrors. The second one is called for the
+  // coordinator first, and from then on, recover() completes all of them.
+  Status prepare(const MirrorState& state) const;
+  Status commit_prepared(const MirrorState& state) const;
+  void drop_unprepared() const;
   // Applies a committed journal, and deletes any other. Call it before using the files. Errors:
   // also kPrecondition if cancelled; kInvalid if the journal does not fit the files, which makes the
   // mirror incomplete; kUnsupported if it is applied, except for an extended attribute.
@@ -81,6 +98,9 @@ class MirrorDirectory {
 
  private:
   std::string journal_path() const { return path_ + "/journal"; }
+  std::string decision_path(VolumeMirrorId coordinator) const {
+    return path_.substr(0, path_.rfind('/') + 1) + coordinator.to_string() + ".commit";
+  }
   std::string log_path() const { return path_ + "/log"; }
   Status replay(const os::Cancellation& cancellation) const;
 

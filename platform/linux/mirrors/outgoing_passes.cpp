@@ -1,5 +1,6 @@
 #include "platform/linux/mirrors/outgoing_passes.h"
 
+#include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/mirror_changes.h"
 #include "platform/linux/mirrors/pass_sender.h"
@@ -14,6 +15,8 @@ constexpr Duration kIndexTtl = hours(25);
 // Between the rounds of a move that waits for its tasks to stop. A round that is running delays the
 // last one, so this is longer than tasks usually take.
 constexpr Duration kWaitingRoundInterval = seconds(20);
+// An export may miss the pass that it has asked for, so those that follow soon have the index, too.
+constexpr Duration kExportStartTimeout = seconds(20);
 
 }  // namespace
 
@@ -26,6 +29,7 @@ struct OutgoingPasses::Pass {
   os::Cancellation cancellation;
   std::atomic<bool> is_finishing = false;
   Instant started_at;
+  Instant sends_index_until;
   Instant ended_at = kNever;
   size_t index_bytes = 0;  // after its end
 };
@@ -56,23 +60,52 @@ OutgoingPasses::OutgoingPasses(const MirrorPorts& ports, ports::Mirrors::Listene
     : ports_(ports),
       listener_(listener),
       expiry_timer_(ports.loop, [this] { drop_unused_indexes(); }),
-      jobs_(ports.volumes.post(), ports::kMaxPasses) {}
+      jobs_(ports.volumes.post(), ports::kMaxPasses) {
+  // Containers get their volumes through the same queue, so none changes a directory before this.
+  const auto scan = [this](const loop::Job& job) {
+    return ports_.volumes.inspect([&](const volumes::VolumeStore& store) {
+      for (const Volume& one : store.list().value_or({})) {
+        if (!one.labels.contains(kReleasedLabel) &&
+            volumes::read_stamp(store.directory_of(one.name)) > 0)
+          at_boot_[one.name] = scan_directories(store.data_path(one.name), job.cancellation());
+      }
+      return Status();
+    });
+  };
+  jobs_.start(scan, [](const Status&) {});
+}
 
 OutgoingPasses::~OutgoingPasses() {
   for (const auto& [mirror, pass] : passes_) pass->cancellation.cancel();
 }
 
 void OutgoingPasses::start(const ports::MirrorPass& request) {
-  const auto pass = std::make_shared<Pass>();
-  pass->request = request;
-  pass->started_at = os::steady_now();
-  if (const auto previous = std::exchange(passes_[request.mirror], pass)) {
-    ES_ASSERT(previous->ended_at != kNever);
-    pass->index = std::move(previous->index);
-    pass->findings = std::move(previous->findings);
+  Group group;
+  for (ports::MirrorPass& member : members_of(request)) {
+    const auto& pass = group.emplace_back(std::make_shared<Pass>());
+    pass->started_at = os::steady_now();
+    const auto previous = std::exchange(passes_[member.mirror], pass);
+    if (previous) {
+      ES_ASSERT(previous->ended_at != kNever);
+      pass->index = std::move(previous->index);
+      pass->findings = std::move(previous->findings);
+      pass->sends_index_until = previous->sends_index_until;
+    }
+    if (member.request != (previous ? previous->request.request : 0))
+      pass->sends_index_until = pass->started_at + kExportStartTimeout;
+    pass->request = std::move(member);
   }
-  jobs_.start([this, pass](const loop::Job& job) { return run(job, *pass); },
-              [this, pass](const Status& status) { end(*pass, status); });
+  const auto done = [this, group](Status status) {
+    for (const auto& pass : group) end(*pass, status);
+    drop_unused_indexes();
+    // If its disk is gone, the node must know before the mirror becomes too old for a failover.
+    if (!status.ok()) ports_.volumes.poll_disk();
+    if (!status.ok() && status.error().code == Errc::kIo)
+      status = Error{Errc::kIo, "on the owner's disk: " + status.error().message,
+                     Reason::kMirrorIsSound};
+    if (listener_ != nullptr) listener_->pass_ended(group.front()->request.mirror, status);
+  };
+  jobs_.start([this, group](const loop::Job& job) { return run(job, group); }, done);
 }
 
 void OutgoingPasses::finish(VolumeMirrorId mirror) {
@@ -85,26 +118,50 @@ void OutgoingPasses::cancel(VolumeMirrorId mirror) {
     pass->second->cancellation.cancel();
 }
 
-Status OutgoingPasses::run(const loop::Job& job, Pass& pass) {
-  const ports::MirrorPass& request = pass.request;
-  const auto origin = [&]() -> Result<Origin> {
-    Origin found;
-    ES_CHECK(ports_.volumes.inspect([&](const volumes::VolumeStore& store) -> Status {
-      ES_TRY(found, find_origin(store, request.volume));
-      return {};
+Result<Origin> OutgoingPasses::origin_of(const ports::MirrorPass& request) const {
+  Origin found;
+  ES_CHECK(ports_.volumes.inspect([&](const volumes::VolumeStore& store) -> Status {
+    ES_TRY(found, find_origin(store, request.volume));
+    return {};
+  }));
+  if (found.volume.created_at != request.created_at || found.volume.labels.contains(kReleasedLabel))
+    return Error{Errc::kConflict, "the volume on this node was released, or created again"};
+  found.node = ports_.self;
+  return found;
+}
+
+Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
+  std::vector<os::FileHandle> sockets;
+  std::vector<PassSource> sources;
+  std::vector<std::string> names;
+  for (const auto& one : group) {
+    const ports::MirrorPass& member = one->request;
+    ES_CHECK(origin_of(member));
+    ES_TRY(sockets.emplace_back(),
+           job.call<os::FileHandle>([this, member](Done<os::FileHandle> done) {
+             ports_.connect(member.to, member.mirror, std::move(done));
+           }));
+    names.push_back(member.volume);
+    sources.push_back({sockets.back().get(),
+                       ports_.volumes.data_path(member.volume),
+                       [this, &member] { return origin_of(member); },
+                       one->index,
+                       kSettlingDelay,
+                       member.comparison_time,
+                       member.comparison,
+                       member.mirror,
+                       ports_.volumes.directory_of(member.volume),
+                       {},
+                       one->started_at < one->sends_index_until});
+    ES_CHECK(ports_.volumes.inspect([&](const volumes::VolumeStore&) {
+      if (one->index.stamp != 0) at_boot_.erase(member.volume);
+      if (at_boot_.contains(member.volume)) sources.back().at_boot = at_boot_.at(member.volume);
+      return Status();
     }));
-    if (found.volume.created_at != request.created_at ||
-        found.volume.labels.contains(kReleasedLabel))
-      return Error{Errc::kConflict, "the volume on this node was released, or created again"};
-    found.node = ports_.self;
-    return found;
-  };
-  ES_CHECK(origin());
-  ES_TRY(const os::FileHandle socket,
-         job.call<os::FileHandle>([this, request](Done<os::FileHandle> done) {
-           ports_.connect(request.to, request.mirror, std::move(done));
-         }));
-  FrozenTasks frozen(job, ports_.volumes.post(), ports_.freezer.weak(), request.volume,
+  }
+  Pass& pass = *group.front();
+  const ports::MirrorPass& request = pass.request;
+  FrozenTasks frozen(job, ports_.volumes.post(), ports_.freezer.weak(), names,
                      std::max(request.freeze_timeout, milliseconds(1)));
   StoppingTasks stopping(pass, [&] {
     job.post([this, mirror = request.mirror] {
@@ -112,11 +169,8 @@ Status OutgoingPasses::run(const loop::Job& job, Pass& pass) {
     });
   });
   Writers& writers = request.move.empty() ? static_cast<Writers&>(frozen) : stopping;
-  ES_TRY(pass.sent,
-         send_pass(socket.get(),
-                   {ports_.volumes.data_path(request.volume), origin, writers, pass.index,
-                    kSettlingDelay, request.comparison_time, request.comparison},
-                   pass.cancellation));
+  ES_TRY(const std::vector<SentPass> sent, send_pass(sources, writers, pass.cancellation));
+  for (size_t i = 0; i < sent.size(); ++i) group[i]->sent = sent[i];
   if (request.move.empty()) return {};
   ES_CHECK(pass.cancellation.check());
   return ports_.volumes.change([&](const volumes::VolumeStore& store) {
@@ -137,19 +191,18 @@ void OutgoingPasses::end(Pass& pass, const Status& status) {
     if (pass.sent.difference) {
       pass.findings.comparison = request.comparison;
       pass.findings.difference = *pass.sent.difference;
+      pass.findings.is_of_owner = pass.sent.is_of_owner;
     }
     if (!pass.sent.difference.value_or("").empty()) {
-      ports_.log.error("a mirror differed from its volume, and was repaired",
+      ports_.log.error(pass.sent.is_of_owner
+                           ? "this disk is failing"
+                           : "a mirror differed from its volume, and was repaired",
                        {{"volume", request.volume}, {"difference", *pass.sent.difference}});
     }
     if (listener_ != nullptr) listener_->pass_found(request.mirror, pass.findings);
   }
-  // If its disk is gone, the node must know before the mirror becomes too old for a failover.
-  if (!status.ok()) ports_.volumes.poll_disk();
   if (pass.index.generation.empty() || (status.ok() && !request.move.empty())) pass.index = {};
   pass.index_bytes = IndexBudget(pass.index.entries).bytes();
-  drop_unused_indexes();
-  if (listener_ != nullptr) listener_->pass_ended(request.mirror, status);
 }
 
 // All indexes together get the memory that a single one may have.

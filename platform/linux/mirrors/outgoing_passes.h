@@ -9,6 +9,7 @@
 
 #include "core/base/log.h"
 #include "core/ports/mirrors.h"
+#include "platform/linux/mirrors/pass_sender.h"
 #include "platform/linux/mirrors/tree_index.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/volumes/freezer.h"
@@ -41,13 +42,18 @@ class OutgoingPasses {
   struct Pass;
   class StoppingTasks;
 
-  Status run(const loop::Job& job, Pass& pass);
+  using Group = std::vector<std::shared_ptr<Pass>>;  // the first one stands for all
+
+  Result<Origin> origin_of(const ports::MirrorPass& request) const;
+  Status run(const loop::Job& job, const Group& group);
   void end(Pass& pass, const Status& status);
   void drop_unused_indexes();
 
   const MirrorPorts& ports_;
   ports::Mirrors::Listener* const& listener_;
   std::map<VolumeMirrorId, std::shared_ptr<Pass>> passes_;  // also the last one that has ended
+  // By volume, until its first pass has succeeded. Only the queue of the volumes uses it.
+  std::map<std::string, BootDirectories> at_boot_;
   loop::Timer expiry_timer_;
   loop::Jobs jobs_;  // last: its threads end first
 };

@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <bit>
 
+#include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/mirrors/change_log.h"
 #include "platform/linux/mirrors/comparison.h"
+#include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/hello.h"
+#include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_stream.h"
 #include "platform/linux/mirrors/tree_differ.h"
 #include "platform/linux/mirrors/tree_writer.h"
@@ -35,17 +38,16 @@ Result<Hello> receive_hello(RecordStream& stream) {
     return invalid("the greeting is malformed");
   volume.labels.erase(kAnonymousLabel);
   volume.labels.erase(kReleasedLabel);
+  volume.labels.erase(kDamageLabel);
   return hello;
 }
 
 // A node gives a volume an empty "_data" if that is missing.
 Status check_same_data(const Origin& old, const Origin& now) {
-  if (old.node != now.node || old.volume.created_at != now.volume.created_at ||
+  if (now.is_restored || old.node != now.node || old.volume.created_at != now.volume.created_at ||
       old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
     return {};
-  return Error{Errc::kConflict,
-               "the directory of the volume was replaced, so the mirror keeps the earlier data, "
-               "and is set aside"};
+  return Error{Errc::kConflict, "has another directory for the volume, which was replaced"};
 }
 
 class PassReceiver {
@@ -59,19 +61,34 @@ class PassReceiver {
         cancellation_(cancellation) {}
 
   Result<ReceivedPass> run(const Hello& hello) {
-    ES_CHECK(stream_.send({.kind = Record::kHello, .data = state_.generation}));
+    static const uint64_t incarnation = static_cast<uint64_t>(os::steady_now().ns) | 1;
+    Stamp stamp =
+        state_.is_complete() && state_.origin.volume.created_at == hello.origin.volume.created_at
+            ? state_.stamp
+            : Stamp();
+    if (state_.origin.data_born_at != hello.origin.data_born_at) stamp.settled_before = {};
+    ES_CHECK(stream_.send({.kind = Record::kHello,
+                           .offset = incarnation,
+                           .data = state_.generation,
+                           .stamp = stamp}));
     if (!state_.is_complete() || hello.generation != state_.generation)
       ES_CHECK(send_index(hello.key));
     for (;;) {
       ES_TRY(Record record, stream_.receive());
       if (record.kind == 0) return unavailable("the sender has given up");
-      if (record.kind == Record::kCommit) return commit(hello.origin, record.length);
+      if (record.kind == Record::kDamage)
+        return Error{Errc::kConflict, shortened(record.data, kMaxPassErrorBytes)};
+      const bool is_final = record.kind == Record::kCommit || record.kind == Record::kPrepare;
+      if (is_final || record.kind == Record::kSync) ES_CHECK(unexplained_.finish_round());
+      if (is_final) return commit(hello.origin, record);
       if (record.kind == Record::kBarrier || record.kind == Record::kSync)
         ES_CHECK(sync());
       else if (record.kind == Record::kCompare)
         ES_CHECK(compare(hello.key, record));
       else if (record.kind == Record::kSendIndex)
         ES_CHECK(send_index(hello.key));
+      else if (record.kind == Record::kOwnerIndex)
+        ES_CHECK(receive_owner_index(hello.key));
       else
         ES_CHECK(take(record));
       if (record.kind == Record::kSync) ES_CHECK(stream_.send({.kind = Record::kDone}));
@@ -89,27 +106,18 @@ class PassReceiver {
   }
 
   Status send_index(const std::string& key) {
-    static_assert(std::endian::native == std::endian::little && sizeof(Block) == 20);
     ES_CHECK(stream_.flush());
     TreeIndex index;
     index.key = key;
     ES_CHECK(TreeDiffer(root_, index, nullptr, cancellation_).run(true));
-    for (const auto& [path, entry] : index.entries) {
-      ES_CHECK(stream_.send({.kind = Record::kIndexEntry,
-                             .path = path,
-                             .target = entry.target,
-                             .type = entry.type,
-                             .length = entry.size,
-                             .data = {entry.attributes.begin(), entry.attributes.end()}}));
-      const std::string_view blocks(reinterpret_cast<const char*>(entry.content->blocks.data()),
-                                    entry.content->blocks.size() * sizeof(Block));
-      constexpr size_t kPartBytes = 4096 * sizeof(Block);
-      for (size_t at = 0; at < blocks.size(); at += kPartBytes) {
-        ES_CHECK(stream_.send(
-            {.kind = Record::kIndexBlocks, .data = std::string(blocks.substr(at, kPartBytes))}));
-      }
-    }
-    return stream_.send({.kind = Record::kDone});
+    return send_entries(index.entries, [this](const Record& one) { return stream_.send(one); });
+  }
+
+  Status receive_owner_index(const std::string& key) {
+    result_.owner_index = std::make_shared<TreeIndex>();
+    result_.owner_index->key = key;
+    ES_TRY(result_.owner_index->entries, receive_entries([this] { return stream_.receive(); }));
+    return {};
   }
 
   Status take(Record& change) {
@@ -127,15 +135,32 @@ class PassReceiver {
       ES_CHECK(writer_.apply(change));
       return writer_.refused_attribute();
     }
+    if (change.is_unexplained) ES_CHECK(unexplained_.examine(change, cancellation_));
     replay_need_.bytes += need.bytes;
     replay_need_.files += need.files;
     if (is_logged) return {};
-    if (!logged_.empty()) {
-      for (const Record& earlier : std::exchange(logged_, {}))
-        ES_CHECK(add_to_journal(frame(earlier)));
-      ES_CHECK(sync());  // they may be of an earlier round
-    }
+    ES_CHECK(move_log_to_journal());
     return add_to_journal(framed);
+  }
+
+  Status move_log_to_journal() {
+    if (logged_.empty()) return {};
+    for (const Record& earlier : std::exchange(logged_, {}))
+      ES_CHECK(add_to_journal(frame(earlier)));
+    return sync();  // they may be of an earlier round
+  }
+
+  // The first mirror of the transaction decides for all, when its sender tells it to commit.
+  Status commit_in_transaction(MirrorState next, const Record& prepare) {
+    next.coordinator = VolumeMirrorId::parse(prepare.path).value_or(VolumeMirrorId());
+    next.transaction = prepare.data;
+    if (next.coordinator.empty() || next.transaction.size() != next.generation.size())
+      return invalid("the transaction is malformed");
+    ES_CHECK(mirror_.prepare(next));
+    ES_CHECK(stream_.send({.kind = Record::kDone}));
+    ES_TRY(const Record decision, stream_.receive());
+    if (decision.kind != Record::kCommit) return unavailable("the sender has given up");
+    return mirror_.commit_prepared(next);
   }
 
   Status add_to_journal(const std::string& framed) {
@@ -159,19 +184,22 @@ class PassReceiver {
     return os::os_error("cannot sync " + mirror_.path());
   }
 
-  Result<ReceivedPass> commit(const Origin& origin, uint64_t age_ns) {
-    result_.copied_at = CopyTime::ago({static_cast<int64_t>(std::min(age_ns, kMaxCopyAgeNs))});
+  Result<ReceivedPass> commit(const Origin& origin, const Record& request) {
+    const bool prepares = request.kind == Record::kPrepare;
+    if (prepares) ES_CHECK(move_log_to_journal());
+    result_.copied_at =
+        CopyTime::ago({static_cast<int64_t>(std::min(request.length, kMaxCopyAgeNs))});
     ES_CHECK(sync());
     const bool is_new = has_changes_ || !state_.is_complete();
     const MirrorState next{origin, is_new ? MirrorState::new_generation() : state_.generation,
-                           result_.copied_at};
-    if (!logged_.empty()) {
+                           result_.copied_at, request.stamp};
+    if (!logged_.empty() || (!is_new && next.stamp != state_.stamp)) {
       ES_CHECK(space_.take({replay_need_.bytes + logged_bytes_, 1}));
       ES_CHECK(mirror_.log({std::move(logged_), next}));
     } else if (journal_files_ > 0) {
       ES_CHECK(space_.take(replay_need_));
       ES_CHECK(mirror_.checkpoint());
-      ES_CHECK(mirror_.commit(next));
+      ES_CHECK(prepares ? commit_in_transaction(next, request) : mirror_.commit(next));
       ES_CHECK(mirror_.recover(cancellation_));
     } else if (is_new || origin != state_.origin) {
       // What an earlier pass has written may not be on the disk yet.
@@ -191,6 +219,7 @@ class PassReceiver {
   const MirrorState state_;  // before the pass; changes go to the journal if it is complete
   const os::Cancellation& cancellation_;
   TreeWriter writer_{root_};
+  UnexplainedChanges unexplained_{root_, mirror_.path() + "/overwritten"};
   DiskSpace space_{root_.descriptor()};
   os::WritePacer pacer_;  // of the journal
   os::FileHandle journal_;
@@ -209,7 +238,10 @@ Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& m
   ES_TRY(const Hello hello, receive_hello(stream));
   ES_TRY(std::optional<MirrorState> state, mirror.state());
   if (state && os::exists(mirror.data_path())) {
-    if (!is_recovered) ES_CHECK(mirror.recover(cancellation));
+    if (!is_recovered) {
+      ES_CHECK(mirror.recover(cancellation));
+      ES_TRY(state, mirror.state());
+    }
   } else {
     ES_CHECK(mirror.create(hello.origin));
     state = MirrorState{hello.origin};
@@ -227,9 +259,13 @@ Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
   RecordStream stream(socket, cancellation);
   Result<ReceivedPass> result = receive_from(stream, mirror, cancellation, is_recovered);
   if (result.ok()) return result;
-  static_cast<void>(os::remove_tree(mirror.pending_path()).ok());
-  static_cast<void>(stream.send({.kind = Record::kError, .data = result.error().message}).ok() &&
-                    stream.flush().ok());
+  mirror.drop_unprepared();
+  const char* const prefix = result.error().code == Errc::kConflict
+                                 ? "the mirror is set aside, because the owner's disk "
+                                 : "";
+  static_cast<void>(
+      stream.send({.kind = Record::kError, .data = prefix + result.error().message}).ok() &&
+      stream.flush().ok());
   return result;
 }
 

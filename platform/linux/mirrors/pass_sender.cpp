@@ -2,10 +2,15 @@
 
 #include <cstring>
 
+#include <deque>
+#include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/mirrors/comparison.h"
+#include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/hello.h"
+#include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_stream.h"
+#include "platform/linux/volumes/volume_store.h"
 
 namespace es::mirrors {
 
@@ -18,87 +23,150 @@ constexpr size_t kMaxHeldBytes = 4 << 20;
 
 Error malformed_reply() { return corrupt("the receiving node has sent a malformed reply"); }
 
+// Sends one volume of a pass.
 class PassSender {
  public:
-  PassSender(int socket, const PassSource& source, const os::Cancellation& cancellation)
-      : stream_(socket, cancellation), source_(source), cancellation_(cancellation) {}
+  PassSender(const PassSource& source, const os::Cancellation& cancellation)
+      : stream_(source.socket, cancellation),
+        source_(source),
+        index_(source.index),
+        cancellation_(cancellation) {}
 
-  Result<SentPass> run() {
-    Result<SentPass> sent = send();
-    TreeIndex& index = source_.index;
-    if (!sent.ok() && before_) std::tie(index.generation, index.entries) = std::move(*before_);
-    const std::string reason = index.tracker->end_pass(sent.ok());
-    if (sent.ok()) sent->full_read_reason = reason;
-    return sent;
-  }
-
- private:
-  Result<SentPass> send() {
-    TreeIndex& index = source_.index;
-    ES_TRY(const Origin origin, source_.origin());
-    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(source_.data_path));
-    const std::string hello = wire::encode(Hello{origin, index.key, index.generation});
+  // Makes the index that of the mirror, and returns the differ for the rounds.
+  Result<TreeDiffer*> begin() {
+    ES_TRY(origin_, source_.origin());
+    ES_TRY(root_, layers::RootedDir::open(source_.data_path));
+    const std::string hello = wire::encode(Hello{origin_, index_.key, index_.generation});
     if (hello.size() > kMaxHelloBytes) return Error{Errc::kLimit, "its labels are too large"};
-    ES_TRY(const std::string generation, ask({.kind = Record::kHello, .data = hello}));
-    SentPass sent;
-    const bool knows_mirror = !generation.empty() && generation == index.generation;
-    if (knows_mirror) {
-      ES_TRY(sent.difference, compare(root));
+    ES_TRY(greeting_, ask({.kind = Record::kHello, .data = hello}));
+    if (is_complete() && greeting_.data == index_.generation) {
+      ES_CHECK(compare());
+    } else {
+      if (is_complete() && greeting_.stamp.number < index_.stamp)
+        index_.mirror_fault = "the mirror's disk had lost writes that it had confirmed";
+      ES_CHECK(receive_index(greeting_.stamp.settled_before));
     }
-    if (knows_mirror && !sent.difference.value_or("").empty())
-      ES_CHECK(explained(stream_.send({.kind = Record::kSendIndex})));
-    if (!knows_mirror || !sent.difference.value_or("").empty()) {
-      // Both nodes now read everything, which is a comparison, too.
-      ES_CHECK(receive_index());
-      index.generation = generation;
-      index.comparison = {os::steady_now() + kComparisonInterval, source_.comparison, {}};
-      sent.difference = sent.difference.value_or("");
-    }
-    if (!generation.empty()) before_.emplace(generation, index.entries);
+    index_.receiver = greeting_.offset;
+    if (has_stamp() && volumes::read_stamp(source_.directory) < greeting_.stamp.number)
+      return report_damage(disk_fault_text(DiskFault::kLostWrites));
+    if (is_complete()) before_.emplace(index_.generation, index_.entries);
     const auto sink = [this](Record record) -> Status {
       held_bytes_ += record.data.size() + record.path.size() + sizeof record;
       held_.push_back(std::move(record));
       return differ_->is_last() && held_bytes_ <= kMaxHeldBytes ? Status() : send_held();
     };
-    const auto sync = [this]() -> Status {
-      ES_CHECK(ask({.kind = Record::kSync}));
-      return {};
+    differ_.emplace(*root_, index_, sink, cancellation_, source_.settling_delay);
+    differ_->check_scan = [this, is_first = true](const Entries& found) mutable -> Status {
+      if (!std::exchange(is_first, false) || !is_complete()) return {};
+      const std::string lost = find_lost_files(*root_, index_, found, source_.at_boot.get());
+      return lost.empty() ? Status() : report_damage(lost);
     };
-    differ_.emplace(root, index, sink, cancellation_, source_.settling_delay);
-    ES_TRY(sent.copied_at, run_rounds(*differ_, sync, !generation.empty(), source_.writers));
+    return &*differ_;
+  }
+
+  bool is_complete() const { return !greeting_.data.empty(); }
+  // Returns true if the commit replaces one complete copy with another.
+  bool replaces_data() const { return is_complete() && index_.generation.empty(); }
+  VolumeMirrorId mirror() const { return source_.mirror; }
+
+  Status sync() {
+    ES_CHECK(ask({.kind = Record::kSync}));
+    return {};
+  }
+
+  // Call this after the last round.
+  Status finish(Instant copied_at) {
+    sent_.copied_at = copied_at;
     ES_CHECK(send_held());
     ES_TRY(const Origin now, source_.origin());
-    if (now.data_born_at != origin.data_born_at)
+    if (now.data_born_at != origin_.data_born_at)
       return Error{Errc::kConflict, "the directory of the volume was replaced during the copy"};
-    const auto age_ns = static_cast<uint64_t>((os::steady_now() - sent.copied_at).ns);
-    ES_TRY(index.generation, ask({.kind = Record::kCommit, .length = age_ns}));
-    sent.sent_bytes = stream_.sent_bytes();
-    return sent;
+    if (has_stamp()) advance_stamp();
+    if (!source_.sends_index || greeting_.offset == 0) return {};
+    ES_CHECK(send({.kind = Record::kOwnerIndex}));
+    return send_entries(index_.entries, [this](const Record& one) { return send(one); });
   }
+
+  // `request`: a kPrepare or a kCommit.
+  Status commit(Record request) {
+    request.length = static_cast<uint64_t>((os::steady_now() - sent_.copied_at).ns);
+    request.stamp = stamp_;
+    ES_TRY(const Record reply, ask(request));
+    if (request.kind != Record::kCommit) return {};
+    index_.generation = reply.data;
+    index_.stamp = stamp_.number;
+    has_committed_ = true;
+    return {};
+  }
+
+  // Call this last, also after an error.
+  SentPass end() {
+    if (!has_committed_ && before_)
+      std::tie(index_.generation, index_.entries) = std::move(*before_);
+    sent_.full_read_reason = index_.tracker->end_pass(has_committed_);
+    sent_.sent_bytes = stream_.sent_bytes();
+    if (has_committed_ && std::exchange(index_.comparison.has_ended, false)) {
+      sent_.difference = std::exchange(index_.mirror_fault, {});
+      sent_.is_of_owner = !index_.unreadable.empty();
+      if (sent_.is_of_owner)
+        sent_.difference =
+            "cannot read \"" + shortened(std::exchange(index_.unreadable, {})) + "\"";
+    }
+    return sent_;
+  }
+
+ private:
+  // A receiver of feature level 10 keeps none.
+  bool has_stamp() const { return !source_.directory.empty() && greeting_.offset != 0; }
+
+  // The mirror gets only a stamp that this disk has confirmed.
+  void advance_stamp() {
+    const Stamp next{volumes::read_stamp(source_.directory) + 1, settled_time_of(index_.entries)};
+    stamp_ = greeting_.stamp;
+    if (!index_.generation.empty() && next.settled_before <= stamp_.settled_before) return;
+    stamp_.settled_before = std::min(stamp_.settled_before, next.settled_before);
+    if (volumes::write_stamp(source_.directory, next.number).ok()) stamp_ = next;
+  }
+
+  // The receiver answers with an error, and sets the mirror aside.
+  Error report_damage(const std::string& damage) {
+    const Result<Record> reply = ask({.kind = Record::kDamage, .data = damage});
+    return reply.ok() ? malformed_reply() : reply.error();
+  }
+
+  Status send(const Record& record) { return explained(stream_.send(record)); }
 
   Status send_held() {
     held_bytes_ = 0;
     for (Record& record : std::exchange(held_, {})) {
       compress(record);
-      ES_CHECK(explained(stream_.send(record)));
+      ES_CHECK(send(record));
     }
     return {};
   }
 
-  // Returns nothing unless a comparison has ended.
-  Result<std::optional<std::string>> compare(const layers::RootedDir& root) {
-    Comparison& state = source_.index.comparison;
+  // A mirror is compared after its node has started, because e2fsck may have changed it. It is
+  // repaired only at the end, when all of the owner's data has been checked.
+  Status compare() {
+    Comparison& state = index_.comparison;
     const Instant now = os::steady_now();
-    if (source_.comparison_time == Duration()) return std::optional<std::string>();
-    if (state.number != source_.comparison || now >= state.due)
+    if (source_.comparison_time == Duration()) return {};
+    if (state.number != source_.comparison || now >= state.due ||
+        index_.receiver != greeting_.offset)
       state = {now + kComparisonInterval, source_.comparison, ComparisonCursor()};
-    if (!state.cursor) return std::optional<std::string>();
-    const ComparedMirror mirror{
-        [this](const Record& record) { return explained(stream_.send(record)); },
-        [this] { return ask({.kind = Record::kCompare}); }};
-    ES_TRY(const std::string difference,
-           compare_part(root, source_.index, mirror, now + source_.comparison_time, cancellation_));
-    return difference.empty() && state.cursor ? std::nullopt : std::optional(difference);
+    if (!state.cursor) return {};
+    const ComparedMirror mirror{[this](const Record& record) { return send(record); },
+                                [this]() -> Result<std::string> {
+                                  ES_TRY(Record reply, ask({.kind = Record::kCompare}));
+                                  return std::move(reply.data);
+                                }};
+    ES_TRY(const std::string damage,
+           compare_part(*root_, index_, mirror, now + source_.comparison_time, cancellation_));
+    if (!damage.empty()) return report_damage(damage);
+    state.has_ended = !state.cursor;
+    if (state.cursor || index_.mirror_fault.empty()) return {};
+    ES_CHECK(send({.kind = Record::kSendIndex}));
+    return receive_index({});
   }
 
   Result<Record> receive() {
@@ -119,65 +187,86 @@ class PassSender {
     return last.ok() ? sent : last.error();
   }
 
-  // Returns the data of the reply.
-  Result<std::string> ask(const Record& request) {
-    ES_CHECK(explained(stream_.send(request)));
+  Result<Record> ask(const Record& request) {
+    ES_CHECK(send(request));
     ES_CHECK(explained(stream_.flush()));
     ES_TRY(const Record reply, receive());
     if (reply.kind != (request.kind == Record::kHello ? Record::kHello : Record::kDone) ||
         reply.data.size() > kMaxGenerationBytes)
       return malformed_reply();
-    return reply.data;
+    return reply;
   }
 
-  // Its paths are only compared and sent back, never opened.
-  Status receive_index() {
-    TreeIndex& index = source_.index;
-    index.generation.clear();
-    index.entries.clear();
-    IndexBudget budget;
-    Entry* last = nullptr;
-    std::shared_ptr<Content> content;  // of `last`
-    for (;;) {
-      ES_TRY(const Record record, receive());
-      if (record.kind == Record::kDone) return {};
-      if (record.kind == Record::kIndexEntry && record.data.size() == sizeof(crypto::KeyedHash) &&
-          layers::RootedDir::clean(record.path).value_or("/") == record.path) {
-        last = &index.entries[record.path];
-        last->content = content = std::make_shared<Content>();
-        last->type = record.type;
-        last->target = record.target;
-        last->size = record.length;
-        std::memcpy(last->attributes.data(), record.data.data(), record.data.size());
-        ES_CHECK(budget.take(IndexBudget::bytes_of(record.path, *last)));
-      } else if (record.kind == Record::kIndexBlocks && last != nullptr && !record.data.empty() &&
-                 record.data.size() % sizeof(Block) == 0) {
-        ES_CHECK(budget.take(record.data.size()));
-        const size_t before = content->blocks.size();
-        content->blocks.resize(before + record.data.size() / sizeof(Block));
-        std::memcpy(static_cast<void*>(&content->blocks[before]), record.data.data(),
-                    record.data.size());
-      } else {
-        return malformed_reply();
-      }
-    }
+  // Both nodes then read everything, which is a comparison, too.
+  Status receive_index(WallTime settled_before) {
+    index_.generation.clear();
+    index_.entries.clear();
+    ES_TRY(index_.entries, receive_entries([this] { return receive(); }));
+    index_.generation = greeting_.data;
+    index_.settled_before = settled_before;
+    index_.comparison = {os::steady_now() + kComparisonInterval, source_.comparison, {}, true};
+    return {};
   }
 
   RecordStream stream_;
   const PassSource& source_;
+  TreeIndex& index_;
   const os::Cancellation& cancellation_;
+  Origin origin_;
+  std::optional<layers::RootedDir> root_;
+  Record greeting_;  // of the receiver
   std::optional<TreeDiffer> differ_;
   // The generation and the entries before the first round, if the mirror is complete.
   std::optional<std::pair<std::string, Entries>> before_;
   std::vector<Record> held_;
   size_t held_bytes_ = 0;
+  Stamp stamp_;
+  SentPass sent_;
+  bool has_committed_ = false;
 };
+
+// A mirror without changes fits both instants, and an incomplete one is never promoted. So a
+// transaction is needed only if several others change.
+Status commit_together(std::deque<PassSender>& senders) {
+  std::vector<PassSender*> changed;
+  std::vector<PassSender*> others;
+  for (PassSender& one : senders) (one.replaces_data() ? changed : others).push_back(&one);
+  const std::string transaction = MirrorState::new_generation();
+  for (size_t i = 0; changed.size() > 1 && i < changed.size(); ++i)
+    ES_CHECK(changed[i]->commit(
+        {.kind = Record::kPrepare, .path = changed[0]->mirror().to_string(), .data = transaction}));
+  changed.insert(changed.end(), others.begin(), others.end());
+  for (PassSender* one : changed) ES_CHECK(one->commit({.kind = Record::kCommit}));
+  return {};
+}
+
+Status send_together(std::deque<PassSender>& senders, Writers& writers) {
+  std::vector<TreeDiffer*> differs;
+  for (PassSender& one : senders) {
+    ES_TRY(differs.emplace_back(), one.begin());
+  }
+  const auto sync = [&]() -> Status {
+    for (PassSender& one : senders) ES_CHECK(one.sync());
+    return {};
+  };
+  ES_TRY(
+      const Instant copied_at,
+      run_rounds(differs, sync, std::ranges::all_of(senders, &PassSender::is_complete), writers));
+  for (PassSender& one : senders) ES_CHECK(one.finish(copied_at));
+  return commit_together(senders);
+}
 
 }  // namespace
 
-Result<SentPass> send_pass(int socket, const PassSource& source,
-                           const os::Cancellation& cancellation) {
-  return PassSender(socket, source, cancellation).run();
+Result<std::vector<SentPass>> send_pass(const std::vector<PassSource>& sources, Writers& writers,
+                                        const os::Cancellation& cancellation) {
+  std::deque<PassSender> senders;
+  for (const PassSource& source : sources) senders.emplace_back(source, cancellation);
+  const Status status = send_together(senders, writers);
+  std::vector<SentPass> sent;
+  for (PassSender& one : senders) sent.push_back(one.end());
+  ES_CHECK(status);
+  return sent;
 }
 
 }  // namespace es::mirrors

@@ -37,6 +37,18 @@ struct Attributes {
 // The type of a further name of a file. All other types are those of stat(2), such as S_IFREG.
 constexpr uint32_t kHardLink = 1;
 
+// What an owner had on its disk when it made a pass (docs/decisions/0077).
+struct Stamp {
+  uint64_t number = 0;           // see VolumeSummary::stamp
+  WallTime settled_before = {};  // a file with an earlier ctime was as in the mirror, and durable
+
+  static constexpr auto fields() {
+    return field_list(field(1, "Number", &Stamp::number),
+                      field(2, "SettledBefore", &Stamp::settled_before));
+  }
+  bool operator==(const Stamp&) const = default;
+};
+
 struct Record {
   // The numbers are part of the format.
   enum Kind : uint32_t {
@@ -61,6 +73,10 @@ struct Record {
     // answered with kDone and the first path that has differed.
     kCompare = 16,
     kSendIndex = 17,  // answered like a kHello with another generation
+    kDamage = 18,     // the mirror must be set aside; `data` says why
+    kPrepare =
+        19,  // like kCommit, but it takes effect when mirror `path` commits the transaction `data`
+    kOwnerIndex = 20,  // the sender's index follows, for an export
   };
 
   uint32_t kind = 0;
@@ -71,6 +87,9 @@ struct Record {
   uint64_t length = 0;
   std::string data = {};
   Attributes attributes = {};
+  // The times of the file do not show that a task has made this change.
+  bool is_unexplained = false;
+  Stamp stamp = {};  // in kPrepare, kCommit, and the reply to kHello
 
   bool is_change() const { return kind >= kRename && kind <= kSetAttributes; }
 
@@ -79,7 +98,8 @@ struct Record {
     return field_list(field(1, "Kind", &R::kind), field(2, "Path", &R::path),
                       field(3, "Target", &R::target), field(4, "Type", &R::type),
                       field(5, "Offset", &R::offset), field(6, "Length", &R::length),
-                      field(7, "Data", &R::data), field(8, "Attributes", &R::attributes));
+                      field(7, "Data", &R::data), field(8, "Attributes", &R::attributes),
+                      field(9, "Unexplained", &R::is_unexplained), field(10, "Stamp", &R::stamp));
   }
 };
 

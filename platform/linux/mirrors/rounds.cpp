@@ -1,5 +1,6 @@
 #include "platform/linux/mirrors/rounds.h"
 
+#include <algorithm>
 #include "core/base/log.h"
 
 namespace es::mirrors {
@@ -12,9 +13,21 @@ constexpr int kMaxRounds = 400;
 constexpr int kMaxRestarts = 2;
 constexpr Duration kShortRoundOfMove = seconds(1);
 
-Result<Instant> run_last_round(TreeDiffer& differ, Instant deadline, Writers& writers) {
+Result<TreeDiffer::Round> run_each(const std::vector<TreeDiffer*>& differs, bool is_last,
+                                   Instant deadline = kNever) {
+  TreeDiffer::Round all;
+  for (TreeDiffer* differ : differs) {
+    ES_TRY(const TreeDiffer::Round one, differ->run(is_last, deadline));
+    all = {all.has_changes || one.has_changes, all.is_whole && one.is_whole,
+           all.paused + one.paused};
+  }
+  return all;
+}
+
+Result<Instant> run_last_round(const std::vector<TreeDiffer*>& differs, Instant deadline,
+                               Writers& writers) {
   const Instant begun = os::steady_now();
-  const Result<TreeDiffer::Round> round = differ.run(true, deadline);
+  const Result<TreeDiffer::Round> round = run_each(differs, true, deadline);
   const Status resumed = writers.resume();
   if (!round.ok() && round.error().code == Errc::kTimeout)
     return freeze_too_short(writers.pause_limit());
@@ -34,8 +47,9 @@ Error freeze_too_short(Duration limit) {
                               "edgeswarm.volume.freeze-timeout"};
 }
 
-Result<Instant> run_rounds(TreeDiffer& differ, const std::function<Status()>& sync,
-                           bool is_consistent, Writers& writers) {
+Result<Instant> run_rounds(const std::vector<TreeDiffer*>& differs,
+                           const std::function<Status()>& sync, bool is_consistent,
+                           Writers& writers) {
   const Duration limit = writers.pause_limit();
   const Duration short_round = limit == kNoPauseLimit ? kShortRoundOfMove : limit / 4;
   Duration previous;
@@ -44,7 +58,7 @@ Result<Instant> run_rounds(TreeDiffer& differ, const std::function<Status()>& sy
     const Instant begun = os::steady_now();
     Duration paused;
     if (number <= kMaxRounds) {
-      ES_TRY(const TreeDiffer::Round round, differ.run(false));
+      ES_TRY(const TreeDiffer::Round round, run_each(differs, false));
       paused = round.paused;
       // Each file was still as in the copy after the round had begun.
       is_consistent = is_consistent && !round.has_changes && round.is_whole;
@@ -58,14 +72,14 @@ Result<Instant> run_rounds(TreeDiffer& differ, const std::function<Status()>& sy
     previous = taken;
     has_caught_up = has_caught_up || taken <= short_round || has_stalled;
     // The last round would read whole files, with the tasks frozen.
-    if (differ.has_lost_track() && restarts++ < kMaxRestarts) {
+    if (std::ranges::any_of(differs, &TreeDiffer::has_lost_track) && restarts++ < kMaxRestarts) {
       number = 0;
       has_caught_up = false;
     }
     if (!has_caught_up) continue;
     if (limit != kNoPauseLimit && reading > limit) return freeze_too_short(limit);
     ES_TRY(const std::optional<Instant> deadline, writers.pause());
-    if (deadline) return run_last_round(differ, *deadline, writers);
+    if (deadline) return run_last_round(differs, *deadline, writers);
   }
 }
 

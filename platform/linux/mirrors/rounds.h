@@ -1,5 +1,5 @@
 #pragma once
-// Repeats the rounds of a TreeDiffer until its copy is crash-consistent.
+// Repeats the rounds of some TreeDiffers until their copies are crash-consistent, as of one instant.
 
 #include <functional>
 
@@ -29,7 +29,8 @@ Error freeze_too_short(Duration limit);
 // `sync` ends each round but the last, and returns when the copy has caught up. `is_consistent`: the
 // copy is crash-consistent before the first round. Returns the time at which the tree was as the
 // copy is. Errors: those of the differ, of `sync` and of `writers`; freeze_too_short().
-Result<Instant> run_rounds(TreeDiffer& differ, const std::function<Status()>& sync,
-                           bool is_consistent, Writers& writers);
+Result<Instant> run_rounds(const std::vector<TreeDiffer*>& differs,
+                           const std::function<Status()>& sync, bool is_consistent,
+                           Writers& writers);
 
 }  // namespace es::mirrors

@@ -22,11 +22,6 @@ constexpr Duration kMinDiskReadTime = milliseconds(2);
 // While its disk has requests in flight, a file needs this many settling delays: one minute.
 constexpr int kBusyDiskDelays = 30;
 
-std::string parent_path(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return path.substr(0, slash == path.npos ? 0 : slash);
-}
-
 // A store to a mapped page sets the ctime only if the page is clean: writing it back protects it
 // again. tmpfs never does that, and other file systems are not known to.
 bool arm_change_time(int file) {
@@ -70,6 +65,7 @@ struct TreeDiffer::FileDiff {
   uint64_t position = 0;
   std::vector<Block> blocks = {};
   bool has_changes = false;
+  std::optional<WallTime> rests_since = {};  // its ctime, if no change is expected
 
   const Block* old_block() {
     while (next_old < old_blocks.size() && old_blocks[next_old].end() <= position) ++next_old;
@@ -108,6 +104,7 @@ Result<TreeDiffer::Round> TreeDiffer::run(bool is_last, Instant deadline) {
   deadline_ = deadline;
   ES_TRY(const Entries found, scan_tree(root_, index_.entries, cancellation_));
   index_.entries[""].type = S_IFDIR;
+  if (check_scan) ES_CHECK(check_scan(found));
   ES_CHECK(rename_moved(found));
   ES_CHECK(remove_stale(found));
   budget_ = IndexBudget(index_.entries);
@@ -128,6 +125,15 @@ Status TreeDiffer::emit(Record record) {
   return sink_ ? sink_(std::move(record)) : Status();
 }
 
+// A write sets the ctime before it changes the data.
+Status TreeDiffer::emit(FileDiff& diff, Record record) {
+  diff.has_changes = true;
+  struct stat info{};
+  record.is_unexplained = diff.rests_since && fstat(diff.file, &info) == 0 &&
+                          to_wall_time(info.st_ctim) == *diff.rests_since;
+  return emit(std::move(record));
+}
+
 Status TreeDiffer::check_time() const {
   if (os::steady_now() > deadline_) return Error{Errc::kTimeout, "the round took too long"};
   return cancellation_.check();
@@ -137,7 +143,7 @@ void TreeDiffer::touch_parent(const std::string& path) {
   Entry& parent = index_.entries[parent_path(path)];
   parent.type = S_IFDIR;
   parent.attributes = {};
-  parent.is_trusted = false;
+  parent.is_trusted = parent.is_settled = false;
 }
 
 bool TreeDiffer::has_room_for(const std::string& path) const {
@@ -192,7 +198,10 @@ Status TreeDiffer::remove_stale(const Entries& found) {
 
 Result<Entries::iterator> TreeDiffer::remove(Entries::iterator entry) {
   const std::string& path = entry->first;
-  ES_CHECK(emit({.kind = Record::kRemove, .path = path}));
+  ES_CHECK(
+      emit({.kind = Record::kRemove,
+            .path = path,
+            .is_unexplained = entry->second.inode.number == 0 && entry->second.type != kHardLink}));
   touch_parent(path);
   constexpr char kAfterSlash = '/' + 1;
   index_.entries.erase(index_.entries.lower_bound(path + '/'),
@@ -239,12 +248,14 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
     if (entry != nullptr) entry->epoch = 0;  // the writes of this round are forgotten at its end
     return {};
   }
+  const bool is_at_rest = entry != nullptr && index_.is_at_rest(*entry, entry_of(node->info));
   if (entry == nullptr) {
     ES_TRY(entry, create(path, found));
     if (entry == nullptr) return {};
   }
   entry->inode = {node->info.st_dev, node->info.st_ino};
   entry->changed_at = to_wall_time(node->info.st_ctim);
+  entry->modified_at = to_wall_time(node->info.st_mtim);
   entry->is_trusted = false;  // until all of it is read
   bool is_trusted = entry->inode == found.inode && entry->changed_at == found.changed_at &&
                     is_older_than(entry->changed_at, settling_delay_);
@@ -253,11 +264,16 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
     if (!file.ok()) return about_file(path, file.error());
     is_trusted = is_trusted && !is_last_ && arm_change_time(file->get()) &&
                  !may_have_writes_in_flight(*node, settling_delay_);
-    ES_CHECK(update_content(path, file->get(), static_cast<uint64_t>(node->info.st_size), *entry));
+    const Status read = update_content(path, file->get(), static_cast<uint64_t>(node->info.st_size),
+                                       *entry, is_at_rest);
+    // The mirror has what cannot be read, so the other files can go on.
+    if (!read.ok() && !(is_at_rest && read.error().code == Errc::kIo && check_scan)) return read;
+    if (!read.ok()) index_.unreadable = path;
   }
   Result<Attributes> attributes = node->attributes();
   if (!attributes.ok()) return about_file(path, attributes.error());
   entry->is_trusted = is_trusted;
+  entry->is_settled = is_trusted || is_at_rest;
   // Reading a file is not a change.
   const WallTime accessed_at = std::exchange(attributes->accessed_at, {});
   const crypto::KeyedHash hash = crypto::keyed_hash(index_.key, wire::encode(*attributes));
@@ -266,7 +282,8 @@ Status TreeDiffer::update(const std::string& path, const Entry& found) {
   return emit({.kind = Record::kSetAttributes, .path = path, .attributes = *std::move(attributes)});
 }
 
-Status TreeDiffer::update_content(const std::string& path, int file, uint64_t size, Entry& entry) {
+Status TreeDiffer::update_content(const std::string& path, int file, uint64_t size, Entry& entry,
+                                  bool is_at_rest) {
   if (size > kMaxFileBytes) return about_file(path, {Errc::kLimit, "it is larger than 128 TiB"});
   auto changes = sink_ ? index_.tracker->examine(file, size, entry) : std::nullopt;
   const bool is_tracked = changes && changes->is_tracked;
@@ -274,12 +291,11 @@ Status TreeDiffer::update_content(const std::string& path, int file, uint64_t si
   if (is_tracked) posix_fadvise(file, 0, 0, POSIX_FADV_RANDOM);
   const std::shared_ptr<const Content> old = entry.content;
   FileDiff diff{path, file, old->blocks, changes ? &changes->mappings : nullptr};
+  if (is_at_rest && !is_tracked) diff.rests_since = entry.changed_at;
   diff.blocks.reserve(old->blocks.size());
   budget_.give_back(old->bytes());
-  if (std::exchange(entry.size, size) != size) {
-    diff.has_changes = true;
-    ES_CHECK(emit({.kind = Record::kResize, .path = path, .length = size}));
-  }
+  if (std::exchange(entry.size, size) != size)
+    ES_CHECK(emit(diff, {.kind = Record::kResize, .path = path, .length = size}));
   for (const Extent range : changes ? changes->ranges : std::vector<Extent>{{0, size}}) {
     ES_CHECK(keep_blocks(diff, range.begin));
     ES_CHECK(read_range(diff, range));
@@ -330,6 +346,12 @@ Status TreeDiffer::read_data(FileDiff& diff, uint64_t end) {
   const bool was_in_place = may_move && is_in_place(diff.file, range, *diff.mappings);
   const Instant begun = os::steady_now();
   const ssize_t got = read_to(buffer_.data());
+  // What a mirror cannot read gets hashes that match nothing, so the owner sends it again.
+  if (got < 0 && errno == EIO && !sink_) {
+    for (size_t i = 0; i < wanted; ++i) buffer_[i] = index_.key[i % index_.key.size()];
+    index_.unreadable = diff.path;
+    return compare(diff, diff.position, {buffer_.data(), wanted});
+  }
   if (got < 0) return about_file(diff.path, os::os_error("cannot read it"));
   if (got == 0) {
     diff.unsettled.push_back({diff.position, end});
@@ -354,8 +376,8 @@ Status TreeDiffer::skip_hole(FileDiff& diff, uint64_t end) {
   const Block* const old = diff.old_block();
   const uint64_t begin = std::exchange(diff.position, end);
   if (begin == end || old == nullptr || old->offset() >= end) return {};
-  diff.has_changes = true;
   return emit(
+      diff,
       {.kind = Record::kPunchHole, .path = diff.path, .offset = begin, .length = end - begin});
 }
 
@@ -364,12 +386,11 @@ Status TreeDiffer::compare(FileDiff& diff, uint64_t offset, std::string_view byt
   size_t changed_from = 0;
   const auto write_until = [&](size_t end) -> Status {
     if (end == changed_from || !sink_) return {};
-    diff.has_changes = true;
-    return emit({.kind = Record::kWrite,
-                 .path = diff.path,
-                 .offset = offset + changed_from,
-                 .length = end - changed_from,
-                 .data = std::string(bytes.substr(changed_from, end - changed_from))});
+    return emit(diff, {.kind = Record::kWrite,
+                       .path = diff.path,
+                       .offset = offset + changed_from,
+                       .length = end - changed_from,
+                       .data = std::string(bytes.substr(changed_from, end - changed_from))});
   };
   for (size_t at = 0; at < bytes.size();) {
     const std::string_view part = bytes.substr(at, kBlockBytes - diff.position % kBlockBytes);

@@ -27,6 +27,8 @@ class TreeDiffer {
   // kTimeout after `deadline`; kIo; kLimit; kPrecondition if cancelled; those of the sink. The index
   // is useless after an error, unless it still has a generation.
   Result<Round> run(bool is_last, Instant deadline = kNever);
+  // Called with the scan of each round, before any change is emitted. An error ends the round.
+  std::function<Status(const Entries& found)> check_scan;
   bool is_last() const { return is_last_; }
   // Returns true if the next round must read large files whole, although the last one has not.
   bool has_lost_track() const { return index_.tracker->has_lost_track(); }
@@ -41,8 +43,10 @@ class TreeDiffer {
   Result<Entries::iterator> remove(Entries::iterator entry);
   Status update(const std::string& path, const Entry& found);
   Result<Entry*> create(const std::string& path, const Entry& found);
-  Status update_content(const std::string& path, int file, uint64_t size, Entry& entry);
+  Status update_content(const std::string& path, int file, uint64_t size, Entry& entry,
+                        bool is_at_rest);
   struct FileDiff;
+  Status emit(FileDiff& diff, Record record);
   Status read_range(FileDiff& diff, Extent range);
   Status read_data(FileDiff& diff, uint64_t end);
   Status keep_blocks(FileDiff& diff, uint64_t end);

@@ -52,8 +52,8 @@ struct Mapping {
 struct Content {
   std::vector<Block> blocks;           // ascending
   std::vector<Mapping> mappings = {};  // ascending; only with Entry::epoch
-  std::vector<Extent> unsettled =
-      {};  // these had moved when they were read, so they are read again
+  // These had moved when they were read, so they are read again.
+  std::vector<Extent> unsettled = {};
 
   size_t bytes() const { return blocks.size() * sizeof(Block) + mappings.size() * sizeof(Mapping); }
   static std::shared_ptr<const Content> none() {
@@ -78,7 +78,9 @@ struct Entry {
   // The original, when it was read.
   Inode inode;
   WallTime changed_at;
+  WallTime modified_at;     // also in an entry that has come from the mirror
   bool is_trusted = false;  // any later change gives it another `changed_at`
+  bool is_settled = false;  // it was trusted, and has not changed since
   uint64_t epoch = 0;       // of the WriteMonitor that has seen all writes since; 0: none has
 };
 
@@ -120,10 +122,15 @@ struct Comparison {
   Instant due = kNever;
   uint64_t number = 0;                     // the last one that a client has asked for
   std::optional<ComparisonCursor> cursor;  // while one is under way
+  bool has_ended = false;                  // and no pass has reported that yet
 };
 
 class ChangeTracker;
 std::shared_ptr<ChangeTracker> make_change_tracker();
+
+// The directories of a volume before any task of this daemon could change them. `size` counts the
+// entries in each.
+using BootDirectories = std::shared_ptr<const Entries>;
 
 struct TreeIndex {
   // Of all hashes. Tasks never learn it, so they cannot write data that collides.
@@ -132,6 +139,20 @@ struct TreeIndex {
   Entries entries;
   std::shared_ptr<ChangeTracker> tracker = make_change_tracker();
   Comparison comparison;
+  WallTime settled_before = {};  // see Stamp; for the entries that have come from the mirror
+  uint64_t stamp = 0;            // that the mirror has confirmed
+  uint64_t receiver = 0;         // changes with each start of the mirror's daemon
+  // What was found since the last comparison ended: a file that cannot be read, and a fault of the mirror.
+  std::string unreadable = {};
+  std::string mirror_fault = {};
+
+  // Returns true if no task has changed the file since `known` was copied, by the times that it has `now`.
+  bool is_at_rest(const Entry& known, const Entry& now) const {
+    return known.modified_at == now.modified_at &&
+           (known.inode.number == 0 ? now.changed_at < settled_before
+                                    : known.is_settled && known.changed_at == now.changed_at &&
+                                          known.inode.number == now.inode.number);
+  }
 };
 
 }  // namespace es::mirrors

@@ -42,11 +42,7 @@ class TreeScan {
     if (fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0) return failure(path);
     if (depth > layers::RootedDir::kMaxDepth || path.size() > layers::RootedDir::kMaxPathBytes)
       return about_file(path, {Errc::kLimit, "its path is too long"});
-    Entry entry;
-    entry.type = info.st_mode & S_IFMT;
-    entry.inode = {info.st_dev, info.st_ino};
-    entry.changed_at = to_wall_time(info.st_ctim);
-    if (entry.type == S_IFREG) entry.size = static_cast<uint64_t>(info.st_size);
+    Entry entry = entry_of(info);
     if (entry.type == S_IFCHR || entry.type == S_IFBLK) entry.target = std::to_string(info.st_rdev);
     if (entry.type == S_IFLNK && !read_link(parent, name, path, entry)) return failure(path);
     ES_CHECK(budget_.take(IndexBudget::bytes_of(path, entry)));
@@ -112,6 +108,21 @@ timespec to_timespec(WallTime time) {
   converted.tv_sec = time.ns / kNsPerSecond - (borrows ? 1 : 0);
   converted.tv_nsec = static_cast<long>(time.ns % kNsPerSecond + (borrows ? kNsPerSecond : 0));
   return converted;
+}
+
+Entry entry_of(const struct stat& info) {
+  Entry entry;
+  entry.type = info.st_mode & S_IFMT;
+  entry.inode = {info.st_dev, info.st_ino};
+  entry.changed_at = to_wall_time(info.st_ctim);
+  entry.modified_at = to_wall_time(info.st_mtim);
+  if (entry.type == S_IFREG) entry.size = static_cast<uint64_t>(info.st_size);
+  return entry;
+}
+
+std::string parent_path(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return path.substr(0, slash == path.npos ? 0 : slash);
 }
 
 Result<Entries> scan_tree(const layers::RootedDir& root, const Entries& known,

@@ -15,6 +15,9 @@
 namespace es::mirrors {
 
 timespec to_timespec(WallTime time);
+// Returns the type, size, inode and times.
+Entry entry_of(const struct stat& info);
+std::string parent_path(const std::string& path);
 
 // Returns the entries of the tree, without attributes and blocks. Of several names of a file, all but
 // the first are hard links. `known` saves reading symbolic links again, which counts as an access.

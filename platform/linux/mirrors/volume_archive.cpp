@@ -154,7 +154,7 @@ Status copy_volume(const layers::RootedDir& from, const layers::RootedDir& to, W
   TreeBuilder builder(to);
   TreeDiffer differ(
       from, index, [&](const Record& change) { return builder.apply(change); }, cancellation);
-  ES_CHECK(run_rounds(differ, [] { return Status(); }, false, writers));
+  ES_CHECK(run_rounds({&differ}, [] { return Status(); }, false, writers));
   return {};
 }
 

@@ -57,9 +57,9 @@ std::optional<BlockCounters> read_block_counters(const std::string& file) {
   const std::string text = read_small_file(file).value_or("");
   const auto columns = split_nonempty(text, ' ');
   if (columns.size() <= kIoTicks) return std::nullopt;
-  return BlockCounters{leading_number<uint64_t>(columns[kWrites]),
-                       leading_number<uint64_t>(columns[kIoTicks]),
-                       leading_number<uint64_t>(columns[kInFlight])};
+  return BlockCounters{
+      leading_number<uint64_t>(columns[kWrites]), leading_number<uint64_t>(columns[kIoTicks]),
+      leading_number<uint64_t>(columns[kInFlight]), leading_number<uint64_t>(columns[0])};
 }
 
 }  // namespace es::os

@@ -17,11 +17,12 @@ bool has_block_device(uint64_t device);
 // Btrfs is not among them. Empty after an error.
 std::set<uint64_t> mounted_block_devices(int64_t pid);
 
-// The first two count since the boot, and may wrap around on a 32-bit kernel.
+// All but the requests in flight count since the boot, and may wrap around on a 32-bit kernel.
 struct BlockCounters {
   uint64_t completed_writes = 0;
   uint64_t busy_ms = 0;  // time with requests in flight
   uint64_t requests_in_flight = 0;
+  uint64_t completed_reads = 0;
 };
 
 // Returns the file in sysfs for the device of the file system that has `path`; empty if that has no

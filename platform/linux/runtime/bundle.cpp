@@ -153,6 +153,11 @@ Labels default_network_sysctls(const std::string& proc) {
   Labels sysctls;
   if (os::exists(proc + "/sys/net/ipv4/ip_unprivileged_port_start"))
     sysctls["net.ipv4.ip_unprivileged_port_start"] = "0";
+  // A client that waits for a server on a dead board gives up after a minute, not after two hours.
+  if (os::exists(proc + "/sys/net/ipv4/tcp_keepalive_time"))
+    sysctls.insert({{"net.ipv4.tcp_keepalive_time", "30"},
+                    {"net.ipv4.tcp_keepalive_intvl", "5"},
+                    {"net.ipv4.tcp_keepalive_probes", "6"}});
   // In a user namespace, such as an unprivileged LXC container, the kernel refuses groups that are
   // not mapped.
   if (is_initial_user_namespace(proc) && os::exists(proc + "/sys/net/ipv4/ping_group_range"))

@@ -22,8 +22,8 @@ Error freeze_expired() { return {Errc::kTimeout, "its tasks were thawed too earl
 
 }  // namespace
 
-uint64_t Freezer::freeze(std::string volume, Duration timeout, Done<Instant> done) {
-  freezes_.push_back({++last_ticket_, std::move(volume), std::min(timeout, hours(24)),
+uint64_t Freezer::freeze(std::vector<std::string> volumes, Duration timeout, Done<Instant> done) {
+  freezes_.push_back({++last_ticket_, std::move(volumes), std::min(timeout, hours(24)),
                       ports_.loop.now() + kFreezeStartTimeout, std::move(done)});
   timer_.after({});
   return last_ticket_;
@@ -44,7 +44,8 @@ Status Freezer::thaw(uint64_t ticket) {
 
 void Freezer::volume_opened(const std::string& volume) {
   for (Freeze& freeze : freezes_) {
-    if (freeze.has_begun && freeze.volume == volume) freeze.was_opened = true;
+    if (freeze.has_begun && std::ranges::count(freeze.volumes, volume) > 0)
+      freeze.was_opened = true;
   }
 }
 
@@ -89,7 +90,8 @@ Status Freezer::begin(Freeze& freeze) {
                                    "--freeze-ms=" + std::to_string(freeze.timeout.ms()), "--"};
   for (const auto& [task, volumes] : ports_.volumes.uses()) {
     const ContainerState state = ports_.state_of(task);
-    if (state == ContainerState::kEnded || std::ranges::count(volumes, freeze.volume) == 0)
+    if (state == ContainerState::kEnded ||
+        std::ranges::find_first_of(volumes, freeze.volumes) == volumes.end())
       continue;
     if (freeze.timeout.ms() <= 0) return Error{Errc::kConflict, "a task uses the volume"};
     if (state == ContainerState::kStarting || freeze_of(task) != nullptr) {

@@ -32,7 +32,7 @@ class Freezer final : public volumes::Freezer {
   explicit Freezer(Ports ports)
       : ports_(std::move(ports)), timer_(ports_.loop, [this] { advance(); }) {}
 
-  uint64_t freeze(std::string volume, Duration timeout, Done<Instant> done) override;
+  uint64_t freeze(std::vector<std::string> volumes, Duration timeout, Done<Instant> done) override;
   Status thaw(uint64_t ticket) override;
 
   // Call it before a container gets the volume.
@@ -43,7 +43,7 @@ class Freezer final : public volumes::Freezer {
  private:
   struct Freeze {
     uint64_t ticket = 0;
-    std::string volume;
+    std::vector<std::string> volumes;
     Duration timeout;
     Instant deadline;    // for the start, and then for the thaw
     Done<Instant> done;  // until all are frozen

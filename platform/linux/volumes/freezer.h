@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include <vector>
 #include "core/base/done.h"
 #include "core/base/time.h"
 
@@ -14,11 +15,12 @@ class Freezer {
  public:
   virtual ~Freezer() = default;
 
-  // Freezes all containers that mount the volume. Calls `done` later, when they are still, with the
+  // Freezes all containers that mount one of the volumes. Calls `done` later, when they are still, with the
   // time at which they are thawed in any case: kNever if none runs. Returns a ticket, for which
   // thaw() must be called, also after an error. Errors: kTimeout; kConflict if one runs and `timeout`
   // is 0; kUnavailable; kUnsupported; kIo.
-  virtual uint64_t freeze(std::string volume, Duration timeout, Done<Instant> done) = 0;
+  virtual uint64_t freeze(std::vector<std::string> volumes, Duration timeout,
+                          Done<Instant> done) = 0;
   // `done` is not called afterwards. Errors: kTimeout if they were thawed earlier; kConflict if
   // another container has got the volume meanwhile.
   virtual Status thaw(uint64_t ticket) = 0;

@@ -7,8 +7,10 @@
 #include <utility>
 
 #include "platform/linux/os/block_device.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/volumes/volume_merge.h"
 
 namespace es::volumes {
 
@@ -17,6 +19,19 @@ namespace {
 // Tasks may wait for the report, but a disk that fails to read rarely recovers at once.
 constexpr Duration kScanRetryInterval = seconds(10);
 constexpr const char* kTransfersDirectory = ".transfers";
+
+void watch_tree(int inotify, const std::string& path, std::set<int>& watches) {
+  constexpr size_t kMaxWatches = 8'192;
+  const int watch = inotify_add_watch(
+      inotify, path.c_str(),
+      IN_MODIFY | IN_CLOSE_WRITE | IN_CREATE | IN_DELETE | IN_MOVE | IN_ONLYDIR | IN_DONT_FOLLOW);
+  if (watch < 0 || !watches.insert(watch).second) return;
+  os::DirectoryReader names(path);
+  while (const dirent* one = names && watches.size() < kMaxWatches ? names.next() : nullptr) {
+    if (one->d_type == DT_DIR || one->d_type == DT_UNKNOWN)
+      watch_tree(inotify, path + "/" + one->d_name, watches);
+  }
+}
 
 bool is_named_volume(const Mount& mount) {
   return mount.is_volume() && !mount.volume.labels.contains(kAnonymousLabel);
@@ -204,7 +219,7 @@ void LocalVolumes::rescan() {
 }
 
 // The leader must hear of the first write before it replaces a task that crashes right after it.
-void LocalVolumes::watch_single_files(const std::vector<VolumeSummary>& volumes) {
+void LocalVolumes::watch_unwritten(const std::vector<VolumeSummary>& volumes) {
   const std::set<int> before = std::exchange(watches_, {});
   for (const VolumeSummary& volume : volumes) {
     if (volume.is_bindable || volume.has_options) continue;
@@ -216,9 +231,12 @@ void LocalVolumes::watch_single_files(const std::vector<VolumeSummary>& volumes)
         if (read(file_writes_->file().get(), events, sizeof events) > 0) scan_timer_.after({});
       });
     }
+    if (!os::exists(store_.directory_of(volume.name) + kMergeRecordFile)) continue;
+    watch_tree(file_writes_->file().get(), data_path(volume.name), watches_);
+    // A write through the mount of a single file is not reported to its directory.
     watches_.insert(inotify_add_watch(file_writes_->file().get(),
                                       (data_path(volume.name) + layers::kSingleFilePath).c_str(),
-                                      IN_MODIFY | IN_CLOSE_WRITE | IN_DONT_FOLLOW));
+                                      IN_MODIFY | IN_CLOSE_WRITE | IN_DONT_FOLLOW | IN_MASK_ADD));
   }
   for (const int watch : before) {
     if (!watches_.contains(watch)) inotify_rm_watch(file_writes_->file().get(), watch);
@@ -227,7 +245,7 @@ void LocalVolumes::watch_single_files(const std::vector<VolumeSummary>& volumes)
 
 void LocalVolumes::report(const Result<std::vector<VolumeSummary>>& volumes) {
   if (!listener_) return;
-  if (volumes.ok()) watch_single_files(*volumes);
+  if (volumes.ok()) watch_unwritten(*volumes);
   if (!volumes.ok()) {
     log_.error("cannot list the volumes of this node", {{"error", volumes.error()}});
     scan_timer_.after(kScanRetryInterval);

@@ -70,6 +70,7 @@ class LocalVolumes final : public ports::Volumes {
   loop::Post post() {
     return [this](std::function<void()> work) { results_.post(std::move(work)); };
   }
+  std::string directory_of(const std::string& name) const { return store_.directory_of(name); }
   std::string mirrors_path() const { return store_.directory_of(".mirrors"); }
 
  private:
@@ -77,7 +78,7 @@ class LocalVolumes final : public ports::Volumes {
   Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
 
   void start_scan();
-  void watch_single_files(const std::vector<VolumeSummary>& volumes);
+  void watch_unwritten(const std::vector<VolumeSummary>& volumes);
   void report(const Result<std::vector<VolumeSummary>>& volumes);
 
   loop::Loop& loop_;
@@ -86,7 +87,8 @@ class LocalVolumes final : public ports::Volumes {
   Listener listener_;
   std::optional<std::vector<VolumeSummary>> reported_;  // to this listener
   loop::Timer scan_timer_;                              // after a failure, and after a write
-  std::optional<loop::Readable> file_writes_;  // inotify, for the single files that are unwritten
+  // Inotify, for the files of projects that are unwritten.
+  std::optional<loop::Readable> file_writes_;
   std::set<int> watches_;
   std::map<TaskId, std::vector<std::string>> uses_;  // no list is empty
   uint64_t transfers_ = 0;

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstdio>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/stack.h"
 #include "core/ports/volumes.h"
@@ -32,6 +33,30 @@ namespace es::volumes {
 namespace {
 
 constexpr const char* kHandedOverFile = "/handed-over";
+constexpr const char* kStampFile = "/stamp";
+constexpr const char* kRestoredFile = "/restored";
+// Each needs an inotify watch while its volume is unwritten.
+constexpr int64_t kMaxUnwrittenDirectories = 256;
+
+std::string inode_text(const std::string& path) {
+  struct stat info{};
+  return stat(path.c_str(), &info) == 0 ? std::to_string(info.st_ino) + " " : "none ";
+}
+
+// The mark keeps a directory bound when its last temporary file is gone.
+Result<bool> was_written(const std::string& directory, const Volume& volume) {
+  if (os::exists(directory + "/written")) return true;
+  ES_TRY(const VolumeMerge files, VolumeMerge::open(directory));
+  if (volume.labels.contains(kSingleFileLabel)) return files.is_written();
+  const auto is_directory = [](const auto& one) {
+    return one.second.kind == layers::TarEntry::Kind::kDirectory;
+  };
+  if (std::ranges::count_if(files.base(), is_directory) <= kMaxUnwrittenDirectories &&
+      !files.is_written())
+    return false;
+  static_cast<void>(os::create_file(directory + "/written", {}, 0600).ok());
+  return true;
+}
 
 Result<os::FileHandle> open_directory(const std::string& path) {
   return os::open_file(path, O_RDONLY | O_DIRECTORY);
@@ -132,6 +157,22 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
 
 }  // namespace
 
+uint64_t read_stamp(const std::string& directory) {
+  return leading_number<uint64_t>(os::read_small_file(directory + kStampFile).value_or(""));
+}
+
+// It is overwritten in place, which costs less than a new file, and works on a full disk.
+Status write_stamp(const std::string& directory, uint64_t stamp) {
+  const std::string path = directory + kStampFile;
+  std::string text = std::to_string(stamp);
+  text.resize(20, ' ');
+  if (!os::exists(path)) return os::write_file_atomically(path, text, 0600);
+  ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
+  return os::write_all(file.get(), text) && fsync(file.get()) == 0
+             ? Status()
+             : os::os_error("cannot write " + path);
+}
+
 // Stops at one more than the limit, which only a user who copies directories can exceed.
 Result<std::vector<std::string>> VolumeStore::names() const {
   std::vector<std::string> found;
@@ -199,9 +240,10 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     ES_TRY(const VolumeMoveId move, handed_over(name));
     summaries.push_back(summary_of(volume, move));
     summaries.back().is_absent = volume.is_bind() && !check_has_disk(volume.option("device")).ok();
-    if (!volume.labels.contains(kSingleFileLabel) || !has_data) continue;
-    ES_TRY(const VolumeMerge file, VolumeMerge::open(directory_of(name)));
-    summaries.back().is_bindable = file.is_written();
+    summaries.back().stamp = read_stamp(directory_of(name));
+    summaries.back().damage = label_value(volume.labels, kDamageLabel);
+    if (!binds_when_written(volume) || !has_data || !released_name(volume).empty()) continue;
+    ES_TRY(summaries.back().is_bindable, was_written(directory_of(name), volume));
   }
   return summaries;
 }
@@ -300,6 +342,31 @@ Status VolumeStore::move_out(const std::string& name, const std::string& directo
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
   ES_CHECK(index_.remove(name));
   return os::rename_durably(directory_of(name), directory);
+}
+
+bool VolumeStore::is_restored(const std::string& name) const {
+  return os::read_small_file(directory_of(name) + kRestoredFile)
+      .value_or("")
+      .starts_with(inode_text(data_path(name)));
+}
+
+// The record comes first, so that a second attempt can tell whether the exchange has happened.
+Status VolumeStore::replace(const std::string& name, const std::string& replacement) const {
+  ES_CHECK(check_volume_name(replacement));
+  if (original_volume_name(replacement).empty() || !holds_volume(directory_of(replacement)))
+    return {};
+  const std::string record = directory_of(name) + kRestoredFile;
+  if (os::read_small_file(record).value_or("") != inode_text(data_path(name)) + replacement) {
+    ES_CHECK(
+        os::write_file_atomically(record, inode_text(data_path(replacement)) + replacement, 0600));
+    if (renameat2(AT_FDCWD, data_path(name).c_str(), AT_FDCWD, data_path(replacement).c_str(),
+                  RENAME_EXCHANGE) != 0)
+      return os::os_error("cannot replace " + data_path(name));
+  }
+  ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
+  if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
+  ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
+  return set_aside(replacement, replaced_volume_name(replacement));
 }
 
 // A damaged file still means that the volume was given up.

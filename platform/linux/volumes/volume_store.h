@@ -6,6 +6,9 @@
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
 //   <name>/handed-over  the ID of a move, see VolumeSummary
+//   <name>/stamp     VolumeSummary::stamp, in decimal
+//   <name>/restored  the inode of the _data that the last replace() has brought, and its volume
+//   <name>/written   exists once a container has written to the files of a project
 //   <name>/merged, <name>/replaced/  see VolumeMerge
 //   .mirrors/<id>/   see mirrors::MirrorDirectory
 //   .nfs/<name>/     a mount point; not below <name>, so that no removal can reach the server
@@ -34,6 +37,11 @@ struct StackContents {
   std::map<std::string, ports::VolumeContent> by_volume;
   std::optional<FileOwner> owner = {};  // of new files; not set: as in the project
 };
+
+// Any thread may call these two for the directory of a volume. The stamp of a new volume is 0.
+uint64_t read_stamp(const std::string& directory);
+// On ext4, this also commits the journal, and so all earlier changes of metadata. Errors: kIo.
+Status write_stamp(const std::string& directory, uint64_t stamp);
 
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {
@@ -68,6 +76,11 @@ class VolumeStore {
   Status move_in(const std::string& directory, const Volume& volume) const;
   // Renames the directory of the volume to `directory`, which must not exist.
   Status move_out(const std::string& name, const std::string& directory) const;
+  // Exchanges the data of the two volumes in one step, and sets the second aside. If it fails or is
+  // interrupted, call it again. Pre: no container has either open.
+  Status replace(const std::string& name, const std::string& replacement) const;
+  // Returns true if replace() has brought the volume's present directory.
+  bool is_restored(const std::string& name) const;
   // See VolumeSummary::handed_over.
   Result<VolumeMoveId> handed_over(const std::string& name) const;
   Status set_handed_over(const std::string& name, VolumeMoveId move) const;

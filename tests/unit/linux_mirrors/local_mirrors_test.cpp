@@ -52,7 +52,7 @@ struct MirrorNode final : ports::Mirrors::Listener, volumes::Freezer {
   void pass_ended(VolumeMirrorId, Status status) override {
     seen += " ended:" + (status.ok() ? "ok" : status.error().message);
   }
-  uint64_t freeze(std::string, Duration, Done<Instant> done) override {
+  uint64_t freeze(std::vector<std::string>, Duration, Done<Instant> done) override {
     seen += " frozen";
     done(kNever);
     return 1;

@@ -159,7 +159,8 @@ TEST_CASE("a pass reads what was written, also after a failed one, and no reserv
 }
 
 TEST_CASE(
-    "a comparison goes on in the next pass, and finds and repairs a difference on either side") {
+    "a comparison goes on in the next pass, repairs the mirror, and keeps a damage of the owner "
+    "from it") {
   TrackedTree tree;
   tree.settling_delay = kSettlingDelay;
   write_at(tree.source + "/zero", 0, "last");
@@ -189,8 +190,10 @@ TEST_CASE(
   for (int i = 0; i < 2; ++i) tree.index.tracker->begin_round({});  // these calls forget the write
   tree.index.tracker->end_round();
   tree.index.tracker->end_pass(true);
-  CHECK(compare().first == "\"table\" had changed on the owner's disk without a trace");
-  CHECK(tree.is_equal());
+  ++tree.comparison;
+  const std::string before = tree.copy();
+  CHECK(tree.pass().ends_with("the owner's disk has changed \"table\" without a trace"));
+  CHECK(tree.copy() == before);
 }
 
 TEST_CASE(

@@ -162,11 +162,13 @@ struct MirroredTree {
     sent_bytes = result.ok() ? result->sent_bytes : 0;
     return result.ok() ? "ok" : result.error().message;
   }
+  PassSource source_for(int socket) {
+    return {socket,     source, [this] { return origin; }, index,  settling_delay, comparison_time,
+            comparison, id,     stamp_directory,           at_boot};
+  }
   Result<SentPass> send(int socket) {
-    return send_pass(socket,
-                     {source, [&] { return origin; }, writers, index, settling_delay,
-                      comparison_time, comparison},
-                     cancellation);
+    ES_TRY(const auto all, send_pass({source_for(socket)}, writers, cancellation));
+    return all.front();
   }
   bool is_complete() const { return mirror.state().value().value_or(MirrorState()).is_complete(); }
   std::string original() const { return describe_tree(source); }
@@ -183,6 +185,9 @@ struct MirroredTree {
   Duration comparison_time;
   uint64_t comparison = 0;
   bool is_recovered = false;
+  VolumeMirrorId id;
+  std::string stamp_directory;
+  BootDirectories at_boot;
   SentPass sent;  // of the last pass that has succeeded
   uint64_t sent_bytes = 0;
   ReceivedPass received;

@@ -35,7 +35,7 @@ struct FrozenProcess {
 
   uint64_t freeze(const char* volume, Duration timeout) {
     result.reset();
-    return freezer->freeze(volume, timeout, [this](Result<Instant> done) { result = done; });
+    return freezer->freeze({volume}, timeout, [this](Result<Instant> done) { result = done; });
   }
   bool await(const std::function<bool()>& condition, Duration limit = seconds(10)) {
     for (const Instant end = loop.now() + limit; !condition() && loop.now() < end;)

@@ -1,0 +1,57 @@
+#pragma once
+// Finds the changes of a volume that no task has made, before they reach its mirror
+// (docs/decisions/0077). All functions block.
+
+#include <map>
+#include <string>
+
+#include "platform/linux/mirrors/record.h"
+#include "platform/linux/mirrors/tree_reader.h"
+
+namespace es::mirrors {
+
+// Returns null if the tree cannot be read.
+BootDirectories scan_directories(const std::string& data_path,
+                                 const os::Cancellation& cancellation);
+
+// For the sender. Describes the files that have vanished from directories at rest; empty: none has.
+// One that the mirror lacks in such a directory is noted in the index. `at_boot` may be null.
+std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Entries& found,
+                            const Entries* at_boot);
+
+// Returns Stamp::settled_before for a mirror with these entries.
+WallTime settled_time_of(const Entries& entries);
+
+// For the receiver of one pass. A power cut can keep a write and lose its time, so other content in
+// a file at rest is no proof of a damage. But a file that has only turned blank is.
+class UnexplainedChanges {
+ public:
+  // `root` outlives this object. What the changes destroy is kept in `directory`, whose earlier
+  // content gets the suffix ".1".
+  UnexplainedChanges(const layers::RootedDir& root, std::string directory)
+      : root_(root), directory_(std::move(directory)) {}
+
+  // Pre: the change is unpacked, and the mirror is as before the pass. Errors: kIo.
+  Status examine(const Record& change, const os::Cancellation& cancellation);
+  // Call this after each round. Errors: kConflict with a description of the damage; kIo.
+  Status finish_round();
+
+ private:
+  struct Evidence {
+    bool has_blanked = false;
+    bool has_new_data = false;
+  };
+
+  Status examine_range(const Record& change, int file, uint64_t offset, std::string_view now);
+  // Returns where to keep so many bytes; empty if the bound is reached.
+  Result<std::string> reserve(std::string name, uint64_t bytes, uint64_t& total_bytes);
+
+  const layers::RootedDir& root_;
+  const std::string directory_;
+  std::map<std::string, Evidence> files_;
+  uint64_t overwritten_bytes_ = 0;
+  uint64_t removed_bytes_ = 0;
+  bool is_dirty_ = false;
+};
+
+}  // namespace es::mirrors
