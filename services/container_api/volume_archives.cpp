@@ -4,6 +4,7 @@
 
 #include "core/base/amount.h"
 #include "core/model/label_registry.h"
+#include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/directory.h"
@@ -144,7 +145,8 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
          layers::RootedDir::open(volume.is_bind() ? volume.option("device") + "/."
                                                   : transfer.data_path));
   const loop::Post& post = context_of(call).post;
-  if (mirrors::FrozenTasks none(job, post, transfer.freezer, volume.name, {}); none.pause().ok()) {
+  if (mirrors::FrozenTasks none(job, post, transfer.freezer, {volume.name}, {});
+      none.pause().ok()) {
     return send_tree(job, *call, root, [&] {
       const Status unused = none.resume();
       return unused.ok() ? check_same_volume() : unused;
@@ -153,7 +155,7 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir copy, scratch.create_data());
   const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
-  mirrors::FrozenTasks tasks(job, post, transfer.freezer, volume.name,
+  mirrors::FrozenTasks tasks(job, post, transfer.freezer, {volume.name},
                              freeze_timeout.value_or(settings.freeze_timeout));
   ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
   ES_CHECK(check_same_volume());
@@ -171,9 +173,9 @@ std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transf
   return std::nullopt;
 }
 
-// `since`: the mirror must have the data of this time, so a pass is due.
+// `since`: the mirror must have the data of this time, so a pass is due. Not set: it is taken as it is.
 Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirrorId mirror,
-                           Instant since) {
+                           std::optional<Instant> since) {
   constexpr Duration kPassTimeout = minutes(2);
   using Hold = std::shared_ptr<mirrors::LocalMirrors::Hold>;
   for (const Instant end = os::steady_now() + kPassTimeout; os::steady_now() < end;) {
@@ -186,11 +188,18 @@ Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirr
       continue;
     }
     ES_TRY(const layers::RootedDir root, layers::RootedDir::open(hold->data_path));
-    return send_tree(job, *call, root, [&] {
-      return hold->is_broken
-                 ? Error{Errc::kConflict, "its mirror was promoted or removed meanwhile"}
-                 : Status();
-    });
+    const auto check = [&]() -> Status {
+      ES_TRY(const std::string path,
+             since ? mirrors::first_difference(root, *hold->owner_index, job.cancellation())
+                   : std::string());
+      if (hold->is_broken)
+        return Error{Errc::kConflict, "its mirror was promoted or removed meanwhile"};
+      return path.empty() ? Status()
+                          : corrupt("its mirror differs from the volume in " + shortened(path));
+    };
+    // Before the first byte, the owner can still stand in. The card may also fail while it is read.
+    ES_CHECK(check());
+    return send_tree(job, *call, root, check);
   }
   return Error{Errc::kTimeout, "no pass has reached its mirror"};
 }
@@ -203,7 +212,7 @@ std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transf
         call.cluster.liveness(owner) != NodeState::kReady)
       continue;
     for (const VolumeMirror& one : copy->mirrors) {
-      if (one.is_complete && !one.is_discarded && !one.is_failing &&
+      if (one.is_complete && !one.is_discarded && !one.is_failing && !one.has_disk_fault &&
           call.cluster.liveness(one.node_id) == NodeState::kReady)
         return one;
     }
@@ -230,20 +239,33 @@ Status export_mirror(const loop::Job& job, const CallPtr& call, const VolumeMirr
 
 void export_volume(const CallPtr& call) {
   ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
+  const NodeId owner = transfer.node.empty() ? call->membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(*call, true)) {
+    if (copy->node_id == owner && copy->fault > DiskFault::kReadOnly &&
+        call->query("mirror").empty())
+      return call->fail(
+          unavailable("the disk of " + copy->hostname + " " + disk_fault_text(copy->fault) +
+                      "; use `edgeswarm volume export --mirror` on the node of its mirror"));
+  }
   const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer),
                      mirror = mirror_to_export(*call, transfer),
                      self = call->membership.status().node](const loop::Job& job) -> Status {
     if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty()) {
       const uint64_t age_ms =
           std::min<uint64_t>(parse_count(call->query("age-ms")).value_or(0), 60'000);
+      if (call->query("age-ms").empty()) return export_local_mirror(job, call, *id, std::nullopt);
       return export_local_mirror(job, call, *id,
                                  os::steady_now() - milliseconds(static_cast<int64_t>(age_ms)));
     }
     if (mirror) {
       const Status sent = export_mirror(job, call, *mirror, self);
       if (sent.ok()) return sent;
-      ES_TRY(const bool has_begun,
-             job.call<bool>([&](const Done<bool>& done) { done(call->responder.started()); }));
+      ES_TRY(const bool has_begun, job.call<bool>([&](const Done<bool>& done) {
+        // A comparison repairs the mirror, and `status` then names its card.
+        call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, false, true},
+                             [](const auto&) {});
+        done(call->responder.started());
+      }));
       if (has_begun) return sent;
     }
     if (!transfer.node.empty()) {
@@ -369,7 +391,13 @@ std::unique_ptr<http::BodySink> preview_merge(const CallPtr& call) {
                          api::Call::then<void>(call, [call, response] { call->reply(*response); }));
 }
 
+void list_mirrors(const CallPtr& call) {
+  const mirrors::LocalMirrors* const local = context_of(call).mirrors();
+  call->reply(json::write(local != nullptr ? local->list() : std::vector<MirrorSummary>()));
+}
+
 constexpr std::array kVolumeArchiveRoutes{
+    api::Route{"GET", "/edgeswarm/v1/mirrors", api::Access::kAnyNode, list_mirrors},
     api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
                refuse_empty_archive, preview_merge},
     api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},

@@ -18,14 +18,16 @@ struct MirrorOverview {
   // Why the last pass has read large files whole, and not only what was written.
   std::optional<std::string> full_read_reason = {};
   uint64_t comparison = 0;                     // the last requested comparison that has ended
-  std::optional<std::string> difference = {};  // that the last comparison has found; it is repaired
+  std::optional<std::string> difference = {};  // that the last comparison has found
+  bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
 
   static constexpr auto fields() {
     using M = MirrorOverview;
-    return field_list(
-        field(1, "ID", &M::id), field(2, "NodeID", &M::node_id), field(3, "Node", &M::node),
-        field(4, "Complete", &M::is_complete), field(5, "FullReadReason", &M::full_read_reason),
-        field(6, "Comparison", &M::comparison), field(7, "Difference", &M::difference));
+    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
+                      field(3, "Node", &M::node), field(4, "Complete", &M::is_complete),
+                      field(5, "FullReadReason", &M::full_read_reason),
+                      field(6, "Comparison", &M::comparison),
+                      field(7, "Difference", &M::difference), field(8, "OfOwner", &M::is_of_owner));
   }
 };
 
@@ -58,6 +60,10 @@ struct VolumeOverview {
   std::optional<std::string> failed_over_from;
   // With that: the old copy has at most this much of newer writes.
   std::optional<int64_t> lost_span_s;
+  // Of its disk, if it is absent for that; or of the disk from which it has failed over.
+  std::optional<DiskFault> fault;
+  std::optional<std::string> damage;  // of the volume whose mirror this was, and on which disk
+  bool is_being_restored = false;
 
   static constexpr auto fields() {
     using V = VolumeOverview;
@@ -75,7 +81,8 @@ struct VolumeOverview {
         field(20, "FailoverArmed", &V::is_failover_armed),
         field(21, "FailoverObstacle", &V::failover_obstacle),
         field(22, "FailedOverFrom", &V::failed_over_from),
-        field(23, "LostSpanSeconds", &V::lost_span_s));
+        field(23, "LostSpanSeconds", &V::lost_span_s), field(24, "Fault", &V::fault),
+        field(25, "Damage", &V::damage), field(26, "Restoring", &V::is_being_restored));
   }
 };
 

@@ -74,6 +74,11 @@ void check_hardware(const NodeOverview& node, const Findings& found) {
                "edgeswarm node stats {}");
   else
     found.warn("hot", board::thermal_condition(node.board), kInspect);
+  if (node.board.disk_fault != DiskFault::kNone)
+    found.error("disk-failed",
+                std::string("the disk of its volumes ") + disk_fault_text(node.board.disk_fault) +
+                    "; replace it",
+                "on {}: dmesg");
   found.warn("card-worn", board::card_condition(node.board), kInspect);
 }
 

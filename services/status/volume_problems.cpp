@@ -16,20 +16,26 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
                "its failover is not armed" + with_colon(volume.failover_obstacle.value_or("")),
                "edgeswarm volume inspect {}");
   for (const schema::MirrorOverview& mirror : volume.mirrors) {
-    if (mirror.difference)
+    if (mirror.difference && mirror.is_of_owner)
+      found.error("volume-damaged",
+                  "the disk of " + volume.node + " " + *mirror.difference + "; the mirror on " +
+                      mirror.node + " has it",
+                  "edgeswarm volume move {} " + mirror.node);
+    else if (mirror.difference)
       found.warn("mirror-differed",
                  "its mirror on " + mirror.node + " was repaired: " + *mirror.difference +
                      "; a card may be failing",
                  "edgeswarm volume verify {}");
   }
   if (!volume.failed_over_from) return;
-  const std::string writes = "the writes of up to " +
-                             age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
-                             *volume.failed_over_from + " was lost";
+  const std::string writes =
+      "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
+      *volume.failed_over_from + " was lost" +
+      (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
   if (volume.is_set_aside)
     found.warn("failed-over",
                "it is the copy from before a failover, and only it may have " + writes,
-               "save what you need; then on " + volume.node + ": edgeswarm volume rm {}");
+               "save what you need; then: edgeswarm volume rm {}");
   else
     found.warn("failed-over", "it has failed over to " + volume.node + ", and may lack " + writes,
                "when " + *volume.failed_over_from + " returns, it sets its copy aside");
@@ -41,6 +47,24 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
+  if (volume.damage)
+    return found.error("volume-damaged",
+                       *volume.damage + ", so " + volume.node +
+                           " has kept this copy of the mirror; to go on with the present data, "
+                           "remove it with `edgeswarm volume rm " +
+                           volume.name + "`",
+                       "to go back to it: edgeswarm volume restore --from-volume {} " +
+                           original_volume_name(volume.name));
+  if (volume.is_absent && volume.fault)
+    return found.error("volume-damaged",
+                       "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
+                           ", so its tasks wait" +
+                           (volume.fault == DiskFault::kLostWrites
+                                ? "; to go on with the older data there, run `edgeswarm volume "
+                                  "update --accept-data-loss " +
+                                      volume.name + "`"
+                                : ""),
+                       "to go on with its mirror: edgeswarm volume promote {}");
   if (volume.is_absent)
     return found.error(
         "volume-missing",
@@ -52,12 +76,12 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
     found.warn("copy-set-aside",
                "it is another copy of volume " + volume.name.substr(0, volume.name.rfind(".re")) +
                    ", and may have data that this lacks; mount it, or remove it",
-               "on " + volume.node + ": edgeswarm volume rm {}");
+               "edgeswarm volume rm {}");
   if (volume.is_former_mirror) {
     found.warn(
         "mirror-set-aside",
         "it was a mirror, and may have data that its volume has lost; mount it, or remove it",
-        "on " + volume.node + ": edgeswarm volume rm {}");
+        "edgeswarm volume rm {}");
   }
   if (!volume.max_age_s) return;
   const std::string cause = with_colon(volume.mirror_error.value_or(""));

@@ -26,6 +26,7 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
     if (!past || past->old_copy != (copy.is_set_aside() ? copy.name : set_aside_name(*other)))
       continue;
     out.failed_over_from = past->hostname;
+    if (past->fault != DiskFault::kNone && !copy.is_absent) out.fault = past->fault;
     out.lost_span_s = past->lost_span.ns / seconds(1).ns + 1;
   }
 }
@@ -43,6 +44,9 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   out.is_former_mirror = copy.is_former_mirror();
   out.is_set_aside = copy.is_set_aside();
   out.is_absent = copy.is_absent;
+  if (copy.fault != DiskFault::kNone) out.fault = copy.fault;
+  if (copy.is_old_copy()) out.damage = unless_empty(copy.damage);
+  out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;
     out.max_age_s = copy.mirror->max_age.ns / seconds(1).ns;
@@ -51,7 +55,8 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
       if (one.is_discarded) continue;
       out.mirrors.push_back({one.id, one.node_id, state::hostname_of(draft, one.node_id),
                              one.is_complete, unless_empty(one.findings.full_read_reason),
-                             one.findings.comparison, unless_empty(one.findings.difference)});
+                             one.findings.comparison, unless_empty(one.findings.difference),
+                             one.findings.is_of_owner});
     }
   }
   add_failover(tables, copy, out);

@@ -86,6 +86,8 @@ void promote_volume(const CallPtr& call) {
 void update_volume(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   orchestrator::UpdateVolume command{call->argument(0), {}};
+  command.accepts_loss = call->flag("accept-data-loss");
+  command.replacement = call->query("replacement");
   if (const Status read = json::read(body, command.labels); !read.ok())
     return call->fail(read.error());
   submit_for_warnings(call, std::move(command));

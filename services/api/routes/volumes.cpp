@@ -60,7 +60,8 @@ class VolumeUsers {
   std::map<std::string, TaskId> users_;
 };
 
-// Returns the host names of the nodes to which a volume is bound; none on a worker. `is_here`: this
+// Returns the host names of the nodes to which a volume is bound, or which have set it aside;
+// none on a worker. `is_here`: this
 // node has the volume. The tables may not know yet that it was removed.
 std::vector<std::string> bound_nodes(const Backends& backends, const std::string& name,
                                      bool is_here) {
@@ -68,7 +69,7 @@ std::vector<std::string> bound_nodes(const Backends& backends, const std::string
   const state::Tables* tables = backends.cluster.tables();
   if (tables == nullptr) return nodes;
   for (const auto& copy : tables->copies_named(name)) {
-    if (copy->state != CopyState::kBound) continue;
+    if (copy->state != CopyState::kBound && (!copy->is_old_copy() || copy->is_discarded)) continue;
     if (!is_here && copy->exists && copy->node_id == backends.membership.status().node) continue;
     const auto node = tables->node(copy->node_id);
     nodes.push_back(node ? node->description.hostname : copy->hostname + " (removed)");
@@ -202,6 +203,11 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
   volumes.find(call->argument(0), [call](const Result<Volume>& found) {
     const std::string& name = call->argument(0);
     if (!found.ok() && found.error().code == Errc::kNotFound) {
+      if (!original_volume_name(name).empty() && !bound_nodes(*call, name, false).empty())
+        return call->cluster.submit(
+            orchestrator::UpdateVolume{.name = name, .labels = {}, .discards = true},
+            Call::then<orchestrator::CommandResult>(
+                call, [call](const auto&) { call->reply_empty(204); }));
       return call->flag("force") ? call->reply_empty(204)
                                  : call->fail(with_volume_location(*call, name, found.error()));
     }

@@ -194,7 +194,9 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
   const auto node = tables_.node(copy.node_id);
   Part part{PartKind::kVolume, copy.name, copy.node_id,
             node ? node->description.hostname : copy.hostname, console_.now()};
-  if (copy.is_absent) return out_.add_failed_part(part, "it is missing on its node");
+  if (copy.is_absent && copy.fault != DiskFault::kReadOnly)
+    return out_.add_failed_part(
+        part, copy.fault == DiskFault::kNone ? "it is missing on its node" : "its disk has failed");
   if (copy.is_host_path() || (copy.has_options && !with_binds)) {
     console_.err(skipped_volume_text(console_, part));
     return {};
@@ -222,7 +224,8 @@ Status ClusterCopy::copy_volumes(bool with_binds) {
   for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
     for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
       const bool has_had_data = copy->exists || copy->is_missing || !copy->promoted_from.empty();
-      if (copy->state == state && has_had_data) ES_CHECK(copy_volume(*copy, with_binds));
+      if (copy->state == state && has_had_data && !copy->is_old_copy())
+        ES_CHECK(copy_volume(*copy, with_binds));
     }
   }
   return {};

@@ -57,6 +57,7 @@ Result<int> volume_import(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
 Result<int> volume_release(Call& call);
+Result<int> volume_restore(Call& call);
 Result<int> volume_move(Call& call);
 Result<int> volume_promote(Call& call);
 Result<int> volume_update(Call& call);

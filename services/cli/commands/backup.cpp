@@ -10,7 +10,9 @@
 #include "services/cli/backup/passphrase.h"
 #include "services/cli/backup/restorer.h"
 #include "services/cli/backup/summary.h"
+#include "services/cli/backup/volume_restore.h"
 #include "services/cli/client/archive_upload.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/output_file.h"
@@ -60,6 +62,53 @@ Result<backup::Contents> verify_backup(os::FileHandle file, const crypto::Secret
 os::FileHandle from_start(const os::FileHandle& file) {
   lseek(file.get(), 0, SEEK_SET);
   return os::FileHandle(dup(file.get()));
+}
+
+// Verifies the backup words[0], and calls `use` with a reader at the start of its volume words[1].
+Status with_volume_of_backup(const Call& call, const std::vector<std::string>& words,
+                             const std::string& key_file, const std::string& node,
+                             const std::function<Status(backup::BackupReader&)>& use) {
+  ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
+  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
+  std::vector<backup::ListedPart>& copies = contents.parts;
+  std::erase_if(copies, [&](const backup::ListedPart& one) {
+    return one.part.kind != backup::PartKind::kVolume || one.part.name != words[1] ||
+           !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
+  });
+  if (copies.empty())
+    return not_found("the backup has no such volume; see `edgeswarm backup inspect`");
+  if (copies.size() > 1)
+    return invalid("the backup has several copies of it; choose one with --node");
+  if (!copies[0].error.empty())
+    return Error{Errc::kUnavailable, backup::incomplete_text(copies[0])};
+
+  layers::FilePart source(from_start(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  backup::BackupReader reader(std::move(records));
+  do {
+    ES_TRY(const bool has_part, reader.next_part());
+    if (!has_part) return corrupt("the backup has changed while it was read");
+  } while (reader.parts().back().part != copies[0].part);
+  return use(reader);
+}
+
+// The archive is complete before anything is imported.
+Status restore_from_volume(const Call& call, const std::vector<std::string>& words,
+                           const std::string& node) {
+  ES_TRY(const os::FileHandle file, open_temporary_file());
+  bool is_written = true;
+  http::ClientRequest request;
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(words[0]) + "/export";
+  request.on_body = [&](std::string_view chunk) {
+    return is_written = os::write_all(file.get(), chunk);
+  };
+  const auto response = EngineClient(call.endpoint).request(std::move(request));
+  if (!is_written) return Error{Errc::kIo, "cannot write a temporary file (see TMPDIR)"};
+  ES_CHECK(response);
+  layers::FilePart archive(from_start(file));
+  return backup::restore_volume(call, words[1], node, {}, archive);
 }
 
 }  // namespace
@@ -155,37 +204,38 @@ Result<int> backup_extract(Call& call) {
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
-  ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
-  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
-  ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
-  std::vector<backup::ListedPart>& copies = contents.parts;
-  std::erase_if(copies, [&](const backup::ListedPart& one) {
-    return one.part.kind != backup::PartKind::kVolume || one.part.name != words[1] ||
-           !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
-  });
-  if (copies.empty())
-    return not_found("the backup has no such volume; see `edgeswarm backup inspect`");
-  if (copies.size() > 1)
-    return invalid("the backup has several copies of it; choose one with --node");
-  if (!copies[0].error.empty())
-    return Error{Errc::kUnavailable, backup::incomplete_text(copies[0])};
-
-  layers::FilePart source(from_start(file));
-  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
-  backup::BackupReader reader(std::move(records));
-  do {
-    ES_TRY(const bool has_part, reader.next_part());
-    if (!has_part) return corrupt("the backup has changed while it was read");
-  } while (reader.parts().back().part != copies[0].part);
-  const auto write = [&](int output) -> Status {
-    for (;;) {
-      ES_TRY(const std::string_view chunk, reader.next());
-      if (chunk.empty()) return {};
-      if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
-    }
+  const auto extract = [&](backup::BackupReader& reader) {
+    const auto write = [&](int output) -> Status {
+      for (;;) {
+        ES_TRY(const std::string_view chunk, reader.next());
+        if (chunk.empty()) return {};
+        if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
+      }
+    };
+    return is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write);
   };
-  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write));
+  ES_CHECK(with_volume_of_backup(call, words, key_file, node, extract));
+  return kExitSuccess;
+}
+
+Result<int> volume_restore(Call& call) {
+  std::string key_file;
+  std::string node;
+  bool is_from_volume = false;
+  std::vector<std::string> words;
+  Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db",
+                       "volume restore --from-volume shop_db.mirror-4fjq8c1x shop_db"});
+  backup::declare_key_file(syntax, key_file);
+  syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
+  syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
+  syntax.arguments(words, 2, 2);
+  if (const auto code = syntax.parse()) return *code;
+  const auto restore = [&](backup::BackupReader& reader) {
+    return backup::restore_volume(call, words[1], node, reader.parts().back().part.labels, reader);
+  };
+  ES_CHECK(is_from_volume ? restore_from_volume(call, words, node)
+                          : with_volume_of_backup(call, words, key_file, node, restore));
+  call.console.out(words[1] + "\n");
   return kExitSuccess;
 }
 

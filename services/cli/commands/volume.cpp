@@ -51,6 +51,22 @@ Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& cop
   return Error{Errc::kPrecondition, error};
 }
 
+// Returns the ID of this node's mirror of the volume, and tells its age.
+Result<std::string> choose_mirror(const Call& call, const std::string& volume) {
+  ES_TRY(auto mirrors, read_as<std::vector<MirrorSummary>>(
+                           EngineClient(call.endpoint).get("/edgeswarm/v1/mirrors")));
+  std::erase_if(mirrors, [&](const auto& one) { return one.name != volume || !one.is_complete; });
+  if (mirrors.empty()) return not_found("this node has no complete mirror of volume " + volume);
+  if (mirrors.size() > 1)
+    return invalid("this node has the mirrors of several replicas of volume " + volume +
+                   "; copy them from volumes/.mirrors in its data directory");
+  call.console.err(
+      one_line("Exporting the mirror of " + volume + ", which is " +
+               (mirrors[0].age ? age_text(*mirrors[0].age) + " old" : "of unknown age")) +
+      "\n");
+  return mirrors[0].id.to_string();
+}
+
 // Empty for a standard stream.
 std::string archive_file_in(const std::vector<std::string>& arguments) {
   return arguments.size() < 2 || arguments[1] == "-" ? std::string() : arguments[1];
@@ -114,22 +130,36 @@ Result<int> volume_update(Call& call) {
   std::vector<std::string> added;
   std::vector<std::string> removed;
   std::vector<std::string> names;
-  Syntax syntax(call, {"volume update --label-add edgeswarm.volume.mirror=5m shop_db",
-                       "volume update --label-add edgeswarm.volume.failover=30s shop_db",
+  Syntax syntax(call, {"volume update --mirror 5m --failover 30s shop_db",
                        "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
                        "volume update --label-rm edgeswarm.volume.mirror shop_db"});
+  bool accepts_loss = false;
+  for (const auto& [flag, label, help] :
+       {std::tuple("mirror", kMirrorLabel,
+                   "Keep a copy of at most this age on another node, or off"),
+        std::tuple("failover", kFailoverLabel,
+                   "Promote the mirror when the node is lost for this long, or off")}) {
+    syntax.value(flag, "DURATION", help, [&added, name = label](const std::string& text) {
+      added.push_back(name + ("=" + text));
+      return check_mirror_label(name, text);
+    });
+  }
+  syntax.flag(accepts_loss, "accept-data-loss",
+              "Go on with a volume that is older than its mirror, and set that aside");
   syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
   syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (added.empty() && removed.empty()) return syntax.usage_error("give --label-add or --label-rm");
+  if (added.empty() && removed.empty() && !accepts_loss)
+    return syntax.usage_error("give --mirror, --failover, --label-add or --label-rm");
 
   for (const std::string& name : removed) {
     added.insert(
         added.begin(),
         name + "=" + (name != kFreezeTimeoutLabel ? "off" : age_text(kDefaultFreezeTimeout)));
   }
-  const std::string target = "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/update";
+  const std::string target = "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/update" +
+                             query({{"accept-data-loss", accepts_loss ? "1" : ""}});
   ES_TRY(const Json response, EngineClient(call.endpoint).post(target, key_values(added)));
   print_warnings(call.console, parse_update_result(response, names.front()));
   call.console.out(names.front() + "\n");
@@ -205,16 +235,22 @@ Result<int> volume_export(Call& call) {
   Syntax syntax(call, {"volume export shop_db db.tar", "volume export shop_db | gzip > db.tar.gz"});
   syntax.text(node, "node", "NODE",
               "Export the volume of this node (default: the node that it is bound to)");
+  bool takes_mirror = false;
+  syntax.flag(takes_mirror, "mirror", "Export the mirror on this node as it is; needs no manager");
   syntax.arguments(arguments, 1, 2);
   if (const auto code = syntax.parse()) return *code;
   const std::string path = archive_file_in(arguments);
   if (path.empty() && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file");
 
-  ES_CHECK(download_archive(
-      call.endpoint,
-      "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/export" + query({{"node", node}}),
-      path));
+  if (takes_mirror && !node.empty())
+    return syntax.usage_error("--mirror takes no --node; run it on that node");
+  ES_TRY(const std::string mirror,
+         takes_mirror ? choose_mirror(call, arguments[0]) : std::string());
+  ES_CHECK(download_archive(call.endpoint,
+                            "/edgeswarm/v1/volumes/" + path_escape(arguments[0]) + "/export" +
+                                query({{"node", node}, {"mirror", mirror}}),
+                            path));
   return kExitSuccess;
 }
 
@@ -234,7 +270,16 @@ Result<int> volume_verify(Call& call) {
   call.console.err(
       "Comparing all data, at a pace that spares the tasks. It goes on after Ctrl-C.\n");
   for (;; poll(nullptr, 0, kPollIntervalMs)) {
-    ES_TRY(auto copies, read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies")));
+    ES_TRY(auto copies,
+           read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies?prefix=1")));
+    for (const schema::VolumeOverview& copy : copies) {
+      if (copy.damage && original_volume_name(copy.name) == names.front())
+        return corrupt(*copy.damage + "; the mirror is kept as volume " + copy.name +
+                       "; see `edgeswarm status`");
+      if (copy.is_absent && copy.name == names.front())
+        return unavailable("the volume is lost on " + copy.node + "; see `edgeswarm status`");
+    }
+    std::erase_if(copies, [&](const auto& copy) { return copy.name != names.front(); });
     const auto readings =
         read_as<status::Readings>(engine.get("/edgeswarm/v1/readings")).value_or({});
     std::vector<std::string> equal;
@@ -247,6 +292,8 @@ Result<int> volume_verify(Call& call) {
         return unavailable("the comparison waits for a pass that succeeds: " + *copy.mirror_error);
       for (const schema::MirrorOverview& mirror : copy.mirrors) {
         const bool has_ended = mirror.comparison >= copy.requested_comparisons;
+        if (has_ended && mirror.difference && mirror.is_of_owner)
+          return corrupt("the disk of " + copy.node + " " + *mirror.difference);
         if (has_ended && mirror.difference)
           return corrupt("the mirror on " + mirror.node + " was repaired: " + *mirror.difference);
         is_done = is_done && has_ended;

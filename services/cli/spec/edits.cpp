@@ -13,7 +13,7 @@ namespace {
 auto flag_tables() {
   return std::array{container_flags(),  health_flags(),        resource_flags(),
                     scheduling_flags(), update_config_flags(), task_setting_flags(),
-                    schedule_flags()};
+                    schedule_flags(),   mirror_flags()};
 }
 
 std::vector<SpecListFlag> all_list_flags() {

@@ -39,6 +39,7 @@ struct SpecListFlag {
 
 std::span<const SpecFlag> container_flags();
 std::span<const SpecFlag> health_flags();
+std::span<const SpecFlag> mirror_flags();
 std::span<const SpecFlag> resource_flags();
 std::span<const SpecFlag> schedule_flags();    // of jobs
 std::span<const SpecFlag> scheduling_flags();  // replicas, placement, restarts

@@ -70,6 +70,7 @@ struct RelativeBind {
   std::vector<schema::VolumeOverview> copies = {};  // see copies_with_data()
   std::optional<Delivery> deployed = {};            // as a volume
   Delivery delivery = {};
+  bool is_shared = false;  // several services see it, so they need one node from the start
 
   std::string part_name(size_t part) const { return object_name + "." + std::to_string(part); }
   std::string volume_name() const { return is_file ? object_name + "-file" : object_name; }
@@ -179,6 +180,13 @@ class BindResolver {
     // Its data must not vanish when the last service that writes is removed, or gets `:ro`.
     const bool is_deployed = bind.deployed.has_value();
     bind.is_volume = bind.is_volume || is_deployed || !bind.copies.empty();
+    bind.is_shared = std::ranges::count_if(objects,
+                                           [&](const StackObject& one) {
+                                             return has_mount_of(one.spec, bind.path);
+                                           }) > 1 ||
+                     std::ranges::any_of(binds_, [&](const RelativeBind& outer) {
+                       return !path_below(outer.path, bind.path).empty();
+                     });
     bind.is_opened = is_deployed && opened_.contains(bind.volume_name());
     bind.is_kept = !is_deployed && is_bound_already(bind, objects);
     for (const RelativeBind& outer : binds_) {
@@ -288,7 +296,11 @@ class BindResolver {
     if (bind.is_kept) return container(spec)["Mounts"].push_back(std::move(mount));
     if (bind.is_volume) {
       Json volume = volume_mount(bind.volume_name(), target, flag_at(mount, "/ReadOnly"));
-      if (bind.is_file) volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
+      if (bind.is_file)
+        volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
+      else if (!bind.is_shared && (bind.delivery.part_count > 0 || !bind.delivery.image.empty()) &&
+               !text_at(bind.source.spec, "/Files").empty())
+        volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
       container(spec)["Mounts"].push_back(std::move(volume));
     }
     const ArchiveTarget archive{bind.delivery.use, target};

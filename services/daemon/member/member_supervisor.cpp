@@ -180,7 +180,8 @@ void MemberSupervisor::poll_host() {
   member->pressure().poll_disks();
   node_.containers.runtime()->volumes().poll_disk();
   node_.host.read_board();
-  member->report_board(node_.host.description().board);
+  member->report_board(member->pressure().with_disk_state(node_.host.description().board,
+                                                          member->node().agent().volumes()));
   reconcile_lock();
   os::release_free_memory();  // here, because a timer of its own would wake the board again
   poll_timer_.after(kHostPollInterval);

@@ -11,6 +11,8 @@ PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Po
       data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
       volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
                {ports.loop, data_dir + "/volumes", cgroups, work_}},
+      volumes_dir_(data_dir + "/volumes/"),
+      probe_(post),
       start_timer_(ports.loop, [this] { data_.space.poll(); }) {}
 
 void PressureMonitors::Disk::poll() {
@@ -32,6 +34,25 @@ void PressureMonitors::poll_disks() {
   data_.poll();
   if (has_volumes_disk()) volumes_.poll();
   mounts_.poll();
+}
+
+BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
+                                                   const agent::NodeVolumes& volumes) {
+  const wire::VolumeInventory listed = volumes.listed().value_or(wire::VolumeInventory());
+  std::string path;
+  if (volumes.assignments() && !volumes.assignments()->outgoing.empty())
+    path = volumes_dir_ + volumes.assignments()->outgoing.front().name + "/stamp";
+  else if (!listed.mirrors.empty())
+    path = volumes_dir_ + ".mirrors/" + listed.mirrors.front().id.to_string() + "/mirror";
+  board.disk_fault = probe_.poll(path);
+  const auto is_old = [](const VolumeSummary& one) {
+    return !original_volume_name(one.name).empty();
+  };
+  if (std::ranges::any_of(listed.volumes, is_old)) {
+    const auto disk = (has_volumes_disk() ? volumes_ : data_).readings();
+    board.lacks_room = disk && disk->is_low();
+  }
+  return board;
 }
 
 void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {

@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include "core/agent/node_volumes.h"
+#include "platform/linux/volumes/disk_probe.h"
 #include "services/daemon/pressure/memory_monitor.h"
 #include "services/daemon/pressure/mount_monitor.h"
 #include "services/daemon/pressure/saturation_monitor.h"
@@ -19,6 +21,8 @@ class PressureMonitors {
 
   // Call this every 10 s.
   void poll_disks();
+  // Call this after poll_disks(). Returns `board` with the state of the disk of the volumes.
+  BoardDescription with_disk_state(BoardDescription board, const agent::NodeVolumes& volumes);
   // Call this before the agent gets the event.
   void container_changed(TaskId task, const ports::ContainerEvent& event);
   void add_readings(wire::NodeReadings& readings);
@@ -39,6 +43,8 @@ class PressureMonitors {
   MountMonitor mounts_;
   Disk data_;
   Disk volumes_;
+  const std::string volumes_dir_;
+  volumes::DiskProbe probe_;
   loop::Timer start_timer_;  // polls the space when a task has started
 };
 

@@ -119,7 +119,9 @@ void StreamRelay::on_segment(const Key& key, const wire::StreamSegment& segment)
   if (segment.is_reset) {
     std::string reason = segment.error.empty() ? "it has closed the stream" : segment.error;
     identity::sanitize_text(reason);
-    return end(key, stream, {Errc::kConflict, std::move(reason)});
+    return end(key, stream,
+               {Errc::kConflict, std::move(reason),
+                segment.is_exported ? Reason::kMirrorIsSound : Reason::kNone});
   }
   if (segment.sequence != stream.received_segments++)
     return reset(key, stream, unavailable("a part of the stream was lost"));
@@ -165,7 +167,10 @@ Status StreamRelay::deliver(NodeId peer, const driver::Envelope& envelope) {
 }
 
 void StreamRelay::reset(const Key& key, Stream& stream, const Error& error) {
-  send(key, stream, {.is_reset = true, .error = error.message});
+  send(key, stream,
+       {.is_reset = true,
+        .error = error.message,
+        .is_exported = error.reason == Reason::kMirrorIsSound});
   end(key, stream, error);
 }
 
