@@ -13,7 +13,7 @@ VOLUME = "db"
 INSERT_INTERVAL_S = 0.2
 
 
-def start_database(lab, volume=VOLUME):
+def start_database(lab, volume=VOLUME, *flags):
     """Starts the service `db` at port 5432 of each board, with an empty table. Only its volume ties it to a board."""
     manager = lab.manager()
     lab.load_everywhere(make_image(lab, "library/postgres:15-alpine"))
@@ -21,7 +21,7 @@ def start_database(lab, volume=VOLUME):
     manager.es("service", "create", "-d", "--name", "db", "--no-resolve-image", "--publish", "5432:5432",
                "--secret", "password", "--env", "POSTGRES_PASSWORD_FILE=/run/secrets/password",
                "--mount", f"src={volume},dst=/var/lib/postgresql/data", "--health-cmd", "pg_isready -h 127.0.0.1 -U postgres",
-               "--health-interval", "5s", "--health-start-period", "2m", "--health-start-interval", "1s", "postgres:15-alpine")
+               "--health-interval", "5s", "--health-start-period", "2m", "--health-start-interval", "1s", *flags, "postgres:15-alpine")
     manager.wait_running("db", 1, 120)
     wait_for("the table", lambda: query(manager, "CREATE TABLE IF NOT EXISTS readings (number integer PRIMARY KEY)") == [], 30, 0.5)
 

@@ -7,6 +7,8 @@ import threading
 import time
 
 from .board import Board
+from .card import STOP_FILE_SYSTEM
+from .card_server import set_fault
 from .waiting import wait_for
 
 # What a board with 1 GB lets pile up without the package's settings.
@@ -22,9 +24,11 @@ class SlowCard:
     """A block device with an empty file system. Close it after the machines that have mounted it."""
     def __init__(self, directory, size_mib=2000):
         backing, served = os.path.join(directory, "card"), os.path.join(directory, "served-card")
-        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-b", "4096", "-E", "assume_storage_prezeroed=1", backing,
+        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-b", "4096", "-e", "remount-ro", "-E", "assume_storage_prezeroed=1", backing,
                         f"{size_mib}M"], check=True, stdout=subprocess.DEVNULL)
         open(served, "w").close()
+        self._backing = backing
+        self.fail("none")
         program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "card_server.py")
         self._server = subprocess.Popen(["unshare", "--mount", "nice", "-n-15", sys.executable, program, backing, served])
         wait_for("the card", lambda: os.path.getsize(f"/proc/{self._server.pid}/root{served}") > 0)
@@ -41,6 +45,27 @@ class SlowCard:
 
     def mount(self, machine, directory):
         machine.run("sh", "-c", f"mkdir -p {directory}; mountpoint -q {directory} || mount -o noatime {self.device} {directory}")
+
+    def fail(self, kind, offset=0):
+        """`kind`: read-only, hang, drop-writes or none; or for the block at `offset`: unreadable or zeros."""
+        if kind == "zeros":
+            with open(self._backing, "r+b") as file:
+                os.pwrite(file.fileno(), bytes(4096), offset)
+        else:
+            set_fault(self._backing + ".fault", kind, offset)
+
+    def is_unmounted(self):
+        with contextlib.suppress(OSError):
+            os.close(os.open(self.device, os.O_RDONLY | os.O_EXCL))
+            subprocess.run(["blockdev", "--flushbufs", self.device], check=True)
+            return True
+        return False
+
+    def debugfs(self, request, *flags):
+        return subprocess.run(["debugfs", *flags, "-R", request, self.device], check=True, capture_output=True, text=True).stdout
+
+    def e2fsck(self):
+        assert subprocess.run(["e2fsck", "-fy", self.device], check=False, capture_output=True).returncode <= 1
 
     def written_bytes(self):
         with open(f"{self._sysfs}/stat") as file:
@@ -63,6 +88,23 @@ class CardBoard(Board):
         self.card.mount(self.machine, self.data_dir)
         super().start_daemon(wait, flags)
 
+    def cut_power(self):
+        """Unlike power_off(), this loses what the kernel has not written to the card yet."""
+        handle = os.open(self.data_path(), os.O_RDONLY)
+        self.power_off()
+        subprocess.run([sys.executable, "-c", STOP_FILE_SYSTEM, f"/proc/{os.getpid()}/fd/{handle}"], check=True)
+        os.close(handle)
+        wait_for("the end of its mount", self.card.is_unmounted, 60)
+
+    def replace_card_by_copy(self):
+        """Boots with a sound card that has what the failed one had."""
+        self.card.fail("read-only")
+        self.power_off()
+        wait_for("the end of its mount", self.card.is_unmounted, 60)
+        self.card.fail("none")
+        self.card.e2fsck()
+        self.power_on()
+
     def data_path(self):
         """Its data directory, as this machine reaches it."""
         return f"/proc/{self.machine.pid}/root{self.data_dir}"
@@ -76,6 +118,7 @@ def boards_on_cards(lab, *names, flags=(), size_mib=2000):
             boards.append(CardBoard(lab, name, flags, size_mib))
             stack.callback(boards[-1].card.close)
             stack.callback(boards[-1].power_off)
+            stack.callback(boards[-1].card.fail, "none")
             boards[-1].power_on()
         yield boards
 

@@ -91,6 +91,8 @@ es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.arm
 set(tier release.series)
 # It has 20 outages of up to a minute, each followed by up to two minutes until tasks move back.
 es_e2e_test(series.postgresql outages.postgresql dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e)
+es_e2e_test(series.power_cuts storage.sound_cards dev -k power_cuts -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e
+  ENVIRONMENT ES_POWER_CUTS=50)
 es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
 set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
 es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous

@@ -1,6 +1,6 @@
 """A site that uses all features at once, under overlapping random faults. Only its clients and its disks judge it.
 
-Three managers and a worker run PostgreSQL on a mirrored volume, a web service, a global service and a scheduled job,
+Three managers and a worker on slow cards run PostgreSQL on a mirrored volume, a web service, a stack, a global service and a scheduled job,
 behind a floating address. ES_SITE_SEED sets the seed (random by default, and printed), and ES_SITE_ROUNDS the number of
 rounds. The seed fixes the events and their times, but not how the boards interleave.
 """
@@ -8,8 +8,11 @@ import collections
 import contextlib
 import heapq
 import itertools
+import json
 import os
 import random
+import subprocess
+import threading
 import time
 import types
 
@@ -21,6 +24,7 @@ from lib.outages import RESPONDER, power_off_site, responders_at, start_web, tas
 from lib.outside import Outside
 from lib.postgresql import VOLUME, RowWriter, check_integrity, query, start_database
 from lib.programs import shell
+from lib.slow_card import boards_on_cards, missing_requirement
 from lib.status import problems, status
 from lib.unauthenticated_peer import CONTROL, GOSSIP
 from lib.waiting import Failed, wait_for
@@ -43,6 +47,21 @@ class SecondWriter(Exception):
 
 @pytest.fixture(scope="module")
 def lab(lab):
+    if reason := missing_requirement():
+        pytest.skip(reason)
+    with boards_on_cards(lab, *MANAGERS, *WORKERS):
+        yield start_site(lab)
+
+
+def release_args(lab, version, step="true"):
+    common = {"image": "busybox", "environment": {"V": version}, "stop_grace_period": "0s"}
+    services = {"step": {**common, "command": [step]},
+                "app": {**common, "command": "nc -ll -p 80 -e echo app", "ports": ["8084:80"],
+                        "depends_on": {"step": {"condition": "service_completed_successfully"}}}}
+    return "stack", "deploy", "-c", lab.write("shop.yaml", json.dumps({"services": services})), "shop"
+
+
+def start_site(lab):
     manager = lab.form(MANAGERS, WORKERS)
     lab.outside = Outside(lab)
     lab.floating = types.SimpleNamespace(lab=lab, name="the floating address", ip=FLOATING_ADDRESS)  # clients take it for a board
@@ -53,6 +72,7 @@ def lab(lab):
     manager.es("service", "create", "-d", "--name", "agent", "--mode", "global", "--publish", "mode=host,published=8083,target=80",
                *RESPONDER)
     manager.es("service", "create", "-d", "--name", "tick", "--mode", "replicated-job", "--schedule", "* * * * *", *shell("true"))
+    manager.es(*release_args(lab, 0), timeout=120)
     return lab
 
 
@@ -133,11 +153,37 @@ def update(board, rng):
 def backup(board, rng):
     path = f"{board.lab.directory}/site.backup"
     if command(board.lab, rng, "backup", *key_flags(board.lab), path):
-        assert any(line.startswith("Services: agent, db, tick, web") for line in inspect(board.lab, path))
+        assert any(line.startswith("Services: agent, db, shop_app, shop_step, tick, web") for line in inspect(board.lab, path))
     yield
 
 
-FAULTS = (power_cut, power_cut, crash, hang, pulled_cable, deaf_to_one, lossy_link, drain, move, update, backup)
+def slow_backup(board, _):
+    """Its reader takes nothing while the fault lasts."""
+    program = subprocess.Popen([board.lab.binary, "--run-dir", board.run_dir, "backup", *key_flags(board.lab), "--volumes", "-"],
+                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    yield
+    threading.Thread(target=program.communicate, daemon=True).start()
+
+
+def release(board, rng):
+    command(board.lab, rng, *release_args(board.lab, rng.randrange(1000), rng.choice(("true", "false"))), "-d")
+    yield
+
+
+def hung_card(board, _):
+    board.card.fail("hang")
+    yield
+    board.card.fail("none")
+
+
+def read_only_card(board, _):
+    board.card.fail("read-only")
+    yield
+    board.replace_card_by_copy()
+
+
+FAULTS = (power_cut, power_cut, crash, hang, pulled_cable, deaf_to_one, lossy_link, drain, move, update, backup, slow_backup, release,
+          hung_card, read_only_card)
 
 
 def draw_round(rng):
@@ -190,8 +236,9 @@ def serves(lab):
     for board in lab.boards.values():
         assert responders_at(board, REPLICAS) == web, f"expected the same web tasks through {board.name}"
         assert lab.outside.fetch(board.ip, 8083).startswith(board.name), f"expected the global task of {board.name}"
+    assert lab.outside.fetch(FLOATING_ADDRESS, 8084) == "app"
     assert len(database_boards(lab)) == 1, f"containers of the database: {database_boards(lab)}"
-    assert sum(map(len, tasks_by_board(lab).values())) == REPLICAS + len(lab.boards) + 1, tasks_by_board(lab)
+    assert sum(map(len, tasks_by_board(lab).values())) == REPLICAS + len(lab.boards) + 2, tasks_by_board(lab)
     return True
 
 
