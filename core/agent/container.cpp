@@ -1,7 +1,6 @@
 #include "core/agent/container.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 

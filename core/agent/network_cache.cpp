@@ -1,7 +1,6 @@
 #include "core/agent/network_cache.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "core/base/hash.h"
 #include "core/wire/codec.h"

@@ -80,8 +80,8 @@ Result<std::vector<ports::ContainerFile>> SecretStore::mounts_for(
   for (const FileUse& use : uses) {
     ES_TRY(std::string data, expand_file(files_.at(use.id), values, call));
     if ((bytes += data.size()) > kMaxFileBytesPerTask)
-      return Error{Errc::kLimit, "the expanded templates have more than " +
-                                     std::to_string(kMaxFileBytesPerTask) + " bytes"};
+      return over_limit("the expanded templates have more than " +
+                        std::to_string(kMaxFileBytesPerTask) + " bytes");
     mounts.push_back({use.target.path_of(use.kind), std::move(data),
                       read_owner_id(use.target.uid).value_or(0),
                       read_owner_id(use.target.gid).value_or(0), use.target.mode});

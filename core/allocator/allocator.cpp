@@ -1,7 +1,6 @@
 #include "core/allocator/allocator.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -118,9 +117,8 @@ Status check_static_addresses(const Draft& draft, ServiceId id, const ServiceSpe
     };
     if (std::ranges::any_of(draft.services(), wants_it) ||
         !AddressPool(draft).take(**found, address))
-      return Error{Errc::kConflict,
-                   subject + " is in use in network " + (*found)->spec.name +
-                       "; choose another one, or remove the stack, and deploy it again"};
+      return conflict(subject + " is in use in network " + (*found)->spec.name +
+                      "; choose another one, or remove the stack, and deploy it again");
   }
   return {};
 }

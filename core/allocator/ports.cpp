@@ -133,9 +133,9 @@ Status check_port_limit(const Draft& draft, ServiceId id, const EndpointSpec& sp
     if (other->id != id) total += count_ingress_ports(other);
   }
   if (total <= kMaxPortsPerCluster) return {};
-  return Error{Errc::kLimit, "the cluster would publish " + std::to_string(total) +
-                                 " ports, but its limit is " + std::to_string(kMaxPortsPerCluster) +
-                                 "; use --network host for large ranges"};
+  return over_limit("the cluster would publish " + std::to_string(total) +
+                    " ports, but its limit is " + std::to_string(kMaxPortsPerCluster) +
+                    "; use --network host for large ranges");
 }
 
 }  // namespace

@@ -164,8 +164,8 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
   for (const Subnet& pool : plan.pools()) {
     if (const auto found = first_free_subnet(draft, plan, pool)) return *found;
   }
-  return Error{Errc::kLimit, "no range is left for another network in " +
-                                 plan.pools().back().to_string() + "; choose one with --subnet"};
+  return over_limit("no range is left for another network in " + plan.pools().back().to_string() +
+                    "; choose one with --subnet");
 }
 
 // The ID of the network is random already. RFC 4193 §3.1 defines the first byte of such ranges.

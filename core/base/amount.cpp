@@ -5,7 +5,6 @@
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
-#include <string>
 
 #include "core/base/ascii.h"
 #include "core/base/text.h"

@@ -178,6 +178,10 @@ using Status = Result<void>;
 inline Error invalid(std::string message) { return {Errc::kInvalid, std::move(message)}; }
 inline Error not_found(std::string message) { return {Errc::kNotFound, std::move(message)}; }
 inline Error unavailable(std::string message) { return {Errc::kUnavailable, std::move(message)}; }
+inline Error precondition(std::string message) { return {Errc::kPrecondition, std::move(message)}; }
+inline Error unsupported(std::string message) { return {Errc::kUnsupported, std::move(message)}; }
+inline Error over_limit(std::string message) { return {Errc::kLimit, std::move(message)}; }
+inline Error conflict(std::string message) { return {Errc::kConflict, std::move(message)}; }
 inline Error corrupt(std::string message) { return {Errc::kCorrupt, std::move(message)}; }
 
 }  // namespace es

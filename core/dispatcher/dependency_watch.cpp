@@ -1,7 +1,6 @@
 #include "core/dispatcher/dependency_watch.h"
 
 #include <algorithm>
-#include <utility>
 #include <variant>
 
 #include "core/model/job_schedule.h"

@@ -31,13 +31,12 @@ Result<std::string> resolve_by_agreement(const Offers& offers) {
   for (const wire::ImageOffer& one : offers) {
     if (one.is_manager != has_manager) continue;
     if (one.is_foreign)
-      return Error{Errc::kConflict, "the image with this name on the manager " + one.hostname +
-                                        " is for another platform; load an archive for all "
-                                        "platforms on a manager"};
+      return conflict("the image with this name on the manager " + one.hostname +
+                      " is for another platform; load an archive for all "
+                      "platforms on a manager");
     if (!id.empty() && id != one.image_id)
-      return Error{
-          Errc::kConflict,
-          "other nodes have different images with this name; load the right one on a manager"};
+      return conflict(
+          "other nodes have different images with this name; load the right one on a manager");
     id = one.image_id;
   }
   return id;

@@ -34,11 +34,9 @@ std::optional<identity::MessageKind> kind_of(std::string_view envelope) {
 Result<Envelope> decode_as(identity::MessageKind kind, std::string_view bytes) {
   const identity::Rule* rule = identity::rule_of(kind);
   if (rule == nullptr) return corrupt("message of a kind that this version does not know");
-  if (bytes.size() > rule->max_bytes) {
-    return Error{Errc::kLimit, std::string(rule->name) + " of " + std::to_string(bytes.size()) +
-                                   " bytes; at most " + std::to_string(rule->max_bytes) +
-                                   " are allowed"};
-  }
+  if (bytes.size() > rule->max_bytes)
+    return over_limit(std::string(rule->name) + " of " + std::to_string(bytes.size()) +
+                      " bytes; at most " + std::to_string(rule->max_bytes) + " are allowed");
   wire::Budget budget(identity::memory_budget(kind, bytes.size()));
   ES_TRY(Envelope envelope, wire::decode<Envelope>(bytes, budget));
   const auto* message = std::get_if<node::Message>(&envelope.content);

@@ -58,7 +58,7 @@ Result<NodeRole> JoinGate::decide(Instant now, const wire::JoinRequest& request,
   const auto known = attempts_.find(key);
   if (known != attempts_.end() && known->second.failures >= kMaxFailures &&
       now < known->second.until) {
-    return Error{Errc::kLimit, "too many wrong tokens from this address; try again in a minute"};
+    return over_limit("too many wrong tokens from this address; try again in a minute");
   }
   const std::optional<NodeRole> role = role_of(request.secret, secrets);
   if (!role) {

@@ -1,7 +1,6 @@
 #include "core/identity/node_validation.h"
 
 #include <algorithm>
-#include <string>
 #include <string_view>
 
 #include "core/base/ascii.h"

@@ -68,8 +68,7 @@ void Lifecycle::on(const JoinRequested& join) {
 void Lifecycle::on(const LeaveRequested& leave) {
   if (auto* leaving = std::get_if<Leaving>(&state_)) {
     if (leaving->request != 0) {
-      return complete(leave.request,
-                      Error{Errc::kConflict, "this node is already leaving its cluster"});
+      return complete(leave.request, conflict("this node is already leaving its cluster"));
     }
     error_.clear();  // the node has just been removed
     leaving->request = leave.request;
@@ -92,7 +91,7 @@ void Lifecycle::on(const LeaveRequested& leave) {
 }
 
 void Lifecycle::on(const UnlockRequested& unlock) {
-  if (!is<Locked>()) return complete(unlock.request, Error{Errc::kConflict, "swarm is not locked"});
+  if (!is<Locked>()) return complete(unlock.request, conflict("swarm is not locked"));
   run(Opening{unlock.request, true}, Step::kUnlock, unlock.request);
 }
 
@@ -100,10 +99,9 @@ Status Lifecycle::check_stable() const {
   if (is<Inactive>() || is<Active>()) return {};
   if (is<Locked>()) return swarm_is_locked();
   if (is<Failed>()) {
-    return Error{
-        Errc::kPrecondition,
+    return precondition(
         "this node can neither resume its cluster nor remove the cluster's data from disk (" +
-            error_ + "); restart the daemon before you use init, join or leave"};
+        error_ + "); restart the daemon before you use init, join or leave");
   }
   if (is<Leaving>()) {
     return unavailable(

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <string_view>
 
 #include "core/text_template/evaluator.h"
 #include "core/text_template/execute.h"

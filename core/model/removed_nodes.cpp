@@ -1,7 +1,6 @@
 #include "core/model/removed_nodes.h"
 
 #include <algorithm>
-#include <cstddef>
 
 namespace es {
 

@@ -22,8 +22,7 @@ Status check_bind(const Volume& volume) {
   const auto known = std::ranges::count_if(
       std::array{"bind", "rbind", "ro", "rw", "nosuid", "nodev", "noexec"}, has);
   if (known == std::ranges::count(volume.option("o"), ',') + 1) return {};
-  return Error{Errc::kUnsupported,
-               "a volume with o=bind supports only ro, rw, nosuid, nodev and noexec"};
+  return unsupported("a volume with o=bind supports only ro, rw, nosuid, nodev and noexec");
 }
 
 }  // namespace
@@ -56,10 +55,9 @@ Status check_volume_name(const std::string& name) {
 
 Status check_volume_driver(const std::string& driver) {
   if (driver.empty() || driver == kVolumeDriver) return {};
-  return Error{
-      Errc::kUnsupported,
+  return unsupported(
       "the volume driver " + shortened(driver) +
-          " is not supported; use local, with the option type=nfs for data that all nodes share"};
+      " is not supported; use local, with the option type=nfs for data that all nodes share");
 }
 
 Status check_volume(const Volume& volume) {
@@ -90,9 +88,9 @@ Status check_volume(const Volume& volume) {
       (volume.flag_value("addr").empty() || volume.option("device").find(':') == std::string::npos))
     return invalid("an NFS volume needs the options o=addr=SERVER and device=:/PATH");
   if (volume.options.empty() || volume.is_tmpfs() || volume.is_nfs()) return {};
-  return Error{Errc::kUnsupported, "volumes of type \"" + shortened(volume.option("type")) +
-                                       "\" are not supported yet; mount the file system on the "
-                                       "node, and use type=none, o=bind and device=PATH"};
+  return unsupported("volumes of type \"" + shortened(volume.option("type")) +
+                     "\" are not supported yet; mount the file system on the "
+                     "node, and use type=none, o=bind and device=PATH");
 }
 
 }  // namespace es

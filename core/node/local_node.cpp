@@ -1,6 +1,5 @@
 #include "core/node/local_node.h"
 
-#include <algorithm>
 #include <type_traits>
 #include <utility>
 

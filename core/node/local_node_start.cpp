@@ -33,9 +33,8 @@ bool knows_other_manager(const wire::Membership& membership) {
 Status check_can_heal(const Replica& replica, const wire::Membership& membership) {
   if (!replica.raft().is_healing() || replica.raft().config().voters.size() > 1) return {};
   if (knows_other_manager(membership)) return {};
-  return Error{Errc::kCorrupt,
-               "log entries up to " + std::to_string(replica.raft().hard_state().lost_index) +
-                   " are corrupt on disk, and this node knows no other manager to get them from"};
+  return corrupt("log entries up to " + std::to_string(replica.raft().hard_state().lost_index) +
+                 " are corrupt on disk, and this node knows no other manager to get them from");
 }
 
 Result<Starts> starts_on(const ports::Loaded& loaded) {
@@ -86,10 +85,8 @@ ports::Batch LocalNode::joined(const wire::Membership& membership, uint64_t inca
 
 Result<ports::Batch> LocalNode::rejoined(wire::Membership membership) {
   if (membership.role == NodeRole::kManager) {
-    if (!knows_other_manager(membership)) {
-      return Error{Errc::kPrecondition,
-                   "this node knows no other manager to get the cluster's state from"};
-    }
+    if (!knows_other_manager(membership))
+      return precondition("this node knows no other manager to get the cluster's state from");
     membership.role = NodeRole::kWorker;
     membership.lost_raft_id = std::exchange(membership.raft_id, 0);
   }
@@ -110,9 +107,8 @@ Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
   ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
   if (membership && membership->role == NodeRole::kManager)
     return only_manager_batch(std::move(*membership), loaded, address, wall);
-  return Error{
-      Errc::kPrecondition,
-      "only a manager can force a new cluster; this node does not have the cluster's state"};
+  return precondition(
+      "only a manager can force a new cluster; this node does not have the cluster's state");
 }
 
 LocalNode::LocalNode(LocalNodeOptions options, wire::Membership record, const Starts& starts,

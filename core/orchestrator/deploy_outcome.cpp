@@ -1,7 +1,6 @@
 #include "core/orchestrator/deploy_outcome.h"
 
 #include "core/model/restart_policy.h"
-#include "core/orchestrator/slot.h"
 #include "core/orchestrator/updater.h"
 
 namespace es::orchestrator {

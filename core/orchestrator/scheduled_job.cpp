@@ -107,22 +107,21 @@ Status start_run_now(state::Draft& draft, ServiceId id, WallTime wall) {
   if (!before) return not_found("service " + id.to_string() + " not found");
   const std::string& name = before->spec.name;
   if (!before->job_status) {
-    return Error{Errc::kPrecondition, "service " + name +
-                                          " is not a job; to replace its tasks, use `service "
-                                          "update --force`"};
+    return precondition("service " + name +
+                        " is not a job; to replace its tasks, use `service "
+                        "update --force`");
   }
   if (before->stopped_by != StoppedBy::kNobody)
-    return Error{Errc::kPrecondition,
-                 "job " + name + " is stopped; run `stack start`, or wait for the stack's release"};
+    return precondition("job " + name +
+                        " is stopped; run `stack start`, or wait for the stack's release");
   const state::Ref<Service> stored = draft.base().service(id);
   const bool is_running =
       has_run_in_progress(draft, id) ||
       (stored && stored->job_status->iteration != before->job_status->iteration);
   const auto schedule = schedule_of(before->spec);
-  if (is_running && !(schedule && schedule->concurrency == Concurrency::kReplace)) {
-    return Error{Errc::kPrecondition,
-                 "job " + name + " is still running; see `service ps " + name + "`, and try again"};
-  }
+  if (is_running && !(schedule && schedule->concurrency == Concurrency::kReplace))
+    return precondition("job " + name + " is still running; see `service ps " + name +
+                        "`, and try again");
   Service after = *before;
   after.is_skipped = false;
   begin_iteration(*after.job_status, wall);

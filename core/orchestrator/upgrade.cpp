@@ -88,9 +88,8 @@ Status check_nodes_for_upgrade(const state::Draft& draft, const state::Liveness&
   for (const auto& node : draft.nodes()) {
     if (liveness.of(node->id) != NodeState::kReady) continue;
     if (!may_restart(draft, liveness, *node))
-      return Error{Errc::kPrecondition,
-                   "the cluster would lose its quorum while " + node->description.hostname +
-                       " restarts; start or replace the managers that are not ready"};
+      return precondition("the cluster would lose its quorum while " + node->description.hostname +
+                          " restarts; start or replace the managers that are not ready");
   }
   return {};
 }
@@ -120,8 +119,7 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   Cluster cluster = *draft.cluster();
   Upgrade& upgrade = cluster.upgrade;
   if (command.is_rollback) {
-    if (upgrade.order.id == 0)
-      return Error{Errc::kPrecondition, "there is no upgrade to roll back"};
+    if (upgrade.order.id == 0) return precondition("there is no upgrade to roll back");
     // A fix that has failed on the first node must not stand in the way.
     if (const auto earlier = std::exchange(upgrade.earlier, {});
         earlier && upgrade.state == UpgradeState::kFailed) {
@@ -130,9 +128,9 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
       upgrade.feature_level = earlier->feature_level;
     }
     if (cluster.feature_level > upgrade.feature_level)
-      return Error{Errc::kPrecondition,
-                   "the upgrade has raised the cluster's feature level, so the previous version "
-                   "cannot read its data; upgrade to a corrected version instead"};
+      return precondition(
+          "the upgrade has raised the cluster's feature level, so the previous version "
+          "cannot read its data; upgrade to a corrected version instead");
   } else {
     if (!is_digest(command.bundle) || command.name.size() > kMaxUpgradeNameBytes)
       return invalid("an upgrade needs the digest and the name of a bundle");

@@ -1,7 +1,5 @@
 #include "core/orchestrator/volume_groups.h"
 
-#include <algorithm>
-
 #include "core/model/host_path.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/volume_moves.h"

@@ -86,10 +86,9 @@ std::string why_not_owner(const state::Draft& draft, const state::Liveness& live
 Status check_no_host_path(const VolumeCopies& copies) {
   for (const Ref<VolumeCopy>& copy : copies) {
     if (!copy->is_host_path()) continue;
-    return Error{Errc::kPrecondition,
-                 copy->title() + " ties the same task to " + copy->hostname +
-                     "; copy it yourself, and then run `edgeswarm volume release " + copy->name +
-                     "`"};
+    return precondition(copy->title() + " ties the same task to " + copy->hostname +
+                        "; copy it yourself, and then run `edgeswarm volume release " + copy->name +
+                        "`");
   }
   return {};
 }
@@ -99,7 +98,7 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
   ES_CHECK(check_no_host_path(copies));
   for (const Ref<VolumeCopy>& copy : copies) {
     const auto refuse = [&](const std::string& why) {
-      return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
+      return precondition("volume " + copy->name + " " + why);
     };
     const Ref<Node> owner = draft.node(copy->node_id);
     const std::string where = "is on " + state::hostname_of(draft, *copy) + ", which ";

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/model/task_volumes.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 

@@ -28,7 +28,7 @@ bool strictly_ascending(const Members& members) {
 }
 
 Error invalid_change(PeerId peer, const char* why) {
-  return {Errc::kPrecondition, "raft: peer " + std::to_string(peer) + " " + why};
+  return precondition("raft: peer " + std::to_string(peer) + " " + why);
 }
 
 // Checks whether the change is possible in this configuration.
@@ -93,9 +93,8 @@ Result<Configuration> apply_change(const Configuration& config, const MemberChan
     case ChangeKind::kRemove:
       break;
   }
-  if (next.voters.size() + next.learners.size() > kMaxMembers) {
-    return Error{Errc::kLimit, "raft: no more than " + std::to_string(kMaxMembers) + " members"};
-  }
+  if (next.voters.size() + next.learners.size() > kMaxMembers)
+    return over_limit("raft: no more than " + std::to_string(kMaxMembers) + " members");
   return next;
 }
 

@@ -9,11 +9,9 @@ Status Raft::transfer(PeerId to) {
   if (leading() != nullptr && leading()->transferee == to) return {};
   if (leading() != nullptr) leading()->transferee = kNoPeer;  // replace an earlier transfer
   ES_CHECK(check_leading());
-  if (to == options_.id) return Error{Errc::kPrecondition, "raft: this node is already the leader"};
-  if (!is_voter(config(), to)) {
-    return Error{Errc::kPrecondition,
-                 "raft: peer " + std::to_string(to) + " is not a voter and cannot lead"};
-  }
+  if (to == options_.id) return precondition("raft: this node is already the leader");
+  if (!is_voter(config(), to))
+    return precondition("raft: peer " + std::to_string(to) + " is not a voter and cannot lead");
   unquiesce();
   leading()->transferee = to;
   election_elapsed_ = 0;  // tick_leader() gives up after one election timeout

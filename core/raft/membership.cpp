@@ -9,14 +9,11 @@ Result<Index> Raft::propose_change(const MemberChange& change) {
   ES_CHECK(check_leading());
   // Thesis §4.1: majorities of successive configurations overlap only if the older one is
   // committed.
-  if (change_pending())
-    return Error{Errc::kPrecondition, "raft: another membership change is in progress"};
+  if (change_pending()) return precondition("raft: another membership change is in progress");
   // Without this check, a change that an old leader left behind could conflict with a new one
   // (Ongaro, "bug in single-server membership changes", raft-dev 2015).
-  if (log_.term(commit_) != hard_.term) {
-    return Error{Errc::kPrecondition,
-                 "raft: the leader has not committed an entry of its term yet"};
-  }
+  if (log_.term(commit_) != hard_.term)
+    return precondition("raft: the leader has not committed an entry of its term yet");
   ES_TRY(const Configuration next, apply_change(config(), change));
   append_own(EntryType::kConfig, wire::encode(next));
   broadcast_append();

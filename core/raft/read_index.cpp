@@ -36,8 +36,8 @@ Status Raft::start_leader_read(PeerId from, uint64_t context) {
 }
 
 Error Raft::too_many_reads() const {
-  return {Errc::kLimit,
-          "raft: " + std::to_string(options_.max_pending_reads) + " reads are already pending"};
+  return over_limit("raft: " + std::to_string(options_.max_pending_reads) +
+                    " reads are already pending");
 }
 
 void Raft::on(const Message& message, const ReadIndex& read_index) {

@@ -21,9 +21,9 @@ Status Raft::compact(Index index, std::string data, size_t trailing_entries) {
   if (index <= snapshot_->meta.index) return {};
   if (index > applied_) return invalid("raft: only applied entries can be compacted");
   if (configs_.at(index).voters.empty()) {
-    return Error{Errc::kPrecondition,
-                 "raft: this node joined recently and does not know the configuration at entry " +
-                     std::to_string(index)};
+    return precondition(
+        "raft: this node joined recently and does not know the configuration at entry " +
+        std::to_string(index));
   }
   const Configuration& config = configs_.at(index);
   snapshot_ = std::make_shared<const Snapshot>(

@@ -16,7 +16,7 @@ using Refusal = std::optional<Error>;
 
 Refusal out_of_sequence() { return Error{Errc::kOutOfSequence, "update out of sequence"}; }
 
-Refusal name_conflict() { return Error{Errc::kConflict, "name conflicts with an existing object"}; }
+Refusal name_conflict() { return conflict("name conflicts with an existing object"); }
 
 template <class T>
 Refusal check_name(const Draft&, const T&) {
@@ -25,7 +25,7 @@ Refusal check_name(const Draft&, const T&) {
 
 Refusal check_name(const Draft& staged, const Cluster& cluster) {
   const Ref<Cluster> other = staged.cluster();
-  if (other && other->id != cluster.id) return Error{Errc::kConflict, "the cluster already exists"};
+  if (other && other->id != cluster.id) return conflict("the cluster already exists");
   return std::nullopt;
 }
 
@@ -77,11 +77,9 @@ template <class T>
 Refusal stage(Draft& staged, const T& object) {
   const Ref<T> before = staged.find<T>(object.id);
   if (object.meta.version.index == 0) {
-    if (before) return Error{Errc::kConflict, "an object with this ID already exists"};
-    if (is_full<T>(staged)) {
-      return Error{Errc::kLimit,
-                   "the cluster has reached its maximum number of objects of this kind"};
-    }
+    if (before) return conflict("an object with this ID already exists");
+    if (is_full<T>(staged))
+      return over_limit("the cluster has reached its maximum number of objects of this kind");
   } else if (!before || before->meta.version != object.meta.version) {
     return out_of_sequence();
   }
@@ -139,7 +137,7 @@ Refusal stage_removal(Draft& staged, const Removal& removal) {
 
 // read_change() has refused unknown kinds.
 Refusal stage(Draft& staged, const Removal& removal) {
-  Refusal refused = Error{Errc::kUnsupported, "an object of this kind cannot be removed"};
+  Refusal refused = unsupported("an object of this kind cannot be removed");
   const auto stage_one = [&]<class T>(Kinds<T>) {
     if (removal.kind == kKind<T>) refused = stage_removal<T>(staged, removal);
   };
@@ -207,7 +205,7 @@ Applied Tables::apply(uint64_t index, const Change& change) {
   extend_state_hash(index, change);
   index_ = index;
   if (change.actions.size() > kMaxChangeActions) {
-    return {Error{Errc::kLimit, "a change with too many actions"}, {}};
+    return {over_limit("a change with too many actions"), {}};
   }
   Draft staged(*this);
   for (const Action& action : change.actions) {

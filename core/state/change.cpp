@@ -21,7 +21,7 @@ Result<Change> read_change(std::string_view bytes, uint32_t level) {
   for (const Action& action : change.actions) {
     const auto* removal = std::get_if<Removal>(&action);
     if (removal == nullptr || is_known_object(removal->kind, level)) continue;
-    return Error{Errc::kUnsupported, "removal of a kind of object that this version does not know"};
+    return unsupported("removal of a kind of object that this version does not know");
   }
   return change;
 }

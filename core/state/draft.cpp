@@ -1,8 +1,6 @@
 #include "core/state/draft.h"
 
 #include <algorithm>
-#include <set>
-#include <tuple>
 #include <utility>
 
 #include "core/base/ascii.h"

@@ -111,7 +111,7 @@ class SnapshotReader {
 
  private:
   static Error unknown_table() {
-    return {Errc::kUnsupported, "snapshot with a table that this version does not know"};
+    return unsupported("snapshot with a table that this version does not know");
   }
 
   Status read_row(uint32_t number, std::string_view bytes) {

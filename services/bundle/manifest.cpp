@@ -46,7 +46,7 @@ Result<Header> parse_header(std::string_view start, const std::vector<std::strin
   if (!start.starts_with(kMagic))
     return invalid("is not a bundle; `edgeswarm bundle create` makes one");
   if (!start.starts_with(kFirstLine) && !start.starts_with(kFirstLineOfDelta))
-    return Error{Errc::kUnsupported, "has a newer format; update edgeswarm first"};
+    return unsupported("has a newer format; update edgeswarm first");
   const auto [text, rest] = cut_at(start.substr(kFirstLine.size()), '\n');
   const std::string_view signed_lines = start.substr(0, kFirstLine.size() + text.size() + 1);
   const std::string_view last_line = cut_at(rest, '\n').first;

@@ -18,10 +18,9 @@ Status check_sequence(const Header& header, const std::string& last_record,
   const Manifest& manifest = header.manifest;
   const uint64_t last = parse_count(cut_at(last_record, ' ').first).value_or(0);
   if (manifest.sequence > last) return {};
-  return Error{Errc::kPrecondition,
-               subject + " has sequence " + std::to_string(manifest.sequence) + ", but " + owner +
-                   " already has sequence " + std::to_string(last) + " of bundle \"" +
-                   manifest.name + "\"; to go back to older stacks, put them into a new bundle"};
+  return precondition(subject + " has sequence " + std::to_string(manifest.sequence) + ", but " +
+                      owner + " already has sequence " + std::to_string(last) + " of bundle \"" +
+                      manifest.name + "\"; to go back to older stacks, put them into a new bundle");
 }
 
 Result<std::string> read_series_record(const std::string& data_dir, const std::string& name) {

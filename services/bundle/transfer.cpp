@@ -60,7 +60,7 @@ Result<std::string> Transfer::read_reply() const {
   ES_TRY(std::string line, read_lines(1, 4 << 10));
   line.pop_back();
   if (!line.starts_with(kRefused)) return line;
-  return Error{Errc::kPrecondition, one_line(line.substr(kRefused.size()))};
+  return precondition(one_line(line.substr(kRefused.size())));
 }
 
 Status Transfer::await_outcome() const {

@@ -185,7 +185,7 @@ struct CdiSearch {
       const std::string name = json::text_at(file, "/kind") + "=" + json::text_at(device, "/name");
       if (!missing.contains(name)) continue;
       if (!found.insert(name).second)
-        return Error{Errc::kConflict, "CDI device " + name + " is defined twice; remove one"};
+        return conflict("CDI device " + name + " is defined twice; remove one");
       if (std::exchange(is_first, false)) ES_CHECK(add_edits(file, edits));
       ES_CHECK(add_edits(device, edits));
     }

@@ -29,7 +29,7 @@ void remove_and_end(int number) {
 Result<os::FileHandle> create_partial(const std::string& path) {
   const os::FileHandle old(open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
   if (old && flock(old.get(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-    return Error{Errc::kConflict, "another command is writing " + path};
+    return conflict("another command is writing " + path);
   unlink(path.c_str());
   os::FileHandle file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (!file) return os::os_error("cannot create " + path);

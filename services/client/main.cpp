@@ -19,12 +19,12 @@ namespace es {
 namespace {
 
 Error needs_board(const std::string& what) {
-  return {Errc::kUnsupported, what + " works only on a board, and this program is the client"};
+  return unsupported(what + " works only on a board, and this program is the client");
 }
 
 Error needs_ssh(const std::string& what) {
-  return {Errc::kUnsupported, what + " acts on a board; select one with -H ssh://USER@BOARD, or " +
-                                  "set one up with `edgeswarm node add USER@BOARD`"};
+  return unsupported(what + " acts on a board; select one with -H ssh://USER@BOARD, or " +
+                     "set one up with `edgeswarm node add USER@BOARD`");
 }
 
 Result<int> refuse_daemon(cli::Call&) { return needs_board("the daemon"); }

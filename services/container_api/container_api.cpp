@@ -53,9 +53,9 @@ Context::Context(loop::Loop& on, loop::Post to_loop, const layers::LayerStore& l
 
 Status check_job_limit(const Context& context) {
   if (context.jobs.count() < Context::kMaxJobs) return {};
-  return Error{Errc::kLimit,
-               "this node is already running 64 commands and copies for clients; try again when "
-               "one has ended"};
+  return over_limit(
+      "this node is already running 64 commands and copies for clients; try again when "
+      "one has ended");
 }
 
 void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job&)> work) {

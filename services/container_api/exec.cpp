@@ -51,10 +51,10 @@ Status check_exec_limits(const Context& context, TaskId task) {
     jobs += exec->has_job ? 1 : 0;
   }
   if (running < kMaxRunningExecs && jobs < kMaxExecJobs) return check_job_limit(context);
-  return Error{Errc::kLimit, std::string("this task is already running ") +
-                                 (jobs < kMaxExecJobs ? "512 commands"
-                                                      : "32 commands with a client or a terminal") +
-                                 "; end one, or replace the task. `docker top` lists them"};
+  return over_limit(
+      std::string("this task is already running ") +
+      (jobs < kMaxExecJobs ? "512 commands" : "32 commands with a client or a terminal") +
+      "; end one, or replace the task. `docker top` lists them");
 }
 
 // Returns rows and columns.
@@ -198,7 +198,7 @@ void start_exec(const CallPtr& call) {
   ES_REPLY_TRY(const auto exec, call, find_exec(call));
   ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
   if (exec->is_started || context.runtime() == nullptr)
-    return call->fail({Errc::kConflict, "exec command " + exec->id + " has already run"});
+    return call->fail(conflict("exec command " + exec->id + " has already run"));
   if (const Status allowed = check_exec_limits(context, exec->task.id); !allowed.ok())
     return call->fail(allowed.error());
   ES_REPLY_TRY(runtime::ExecPlan plan, call,

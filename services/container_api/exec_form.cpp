@@ -28,15 +28,14 @@ void set_variable(std::vector<std::string>& env, const std::string& text) {
 
 Result<ExecForm> read_exec_form(std::string_view body) {
   if (body.size() > kMaxExecFormBytes)
-    return Error{Errc::kLimit, "the command and its environment are larger than 256 KiB"};
+    return over_limit("the command and its environment are larger than 256 KiB");
   ES_TRY(const json::Json document, json::parse(body.empty() ? "{}" : body));
   ExecForm form;
   json::UnknownNames unknown;
   ES_CHECK(json::read(document, form, json::Path(unknown)));
   if (form.is_privileged)
-    return Error{
-        Errc::kUnsupported,
-        "privileged commands are not supported; give the service the capabilities with --cap-add"};
+    return unsupported(
+        "privileged commands are not supported; give the service the capabilities with --cap-add");
   if (!form.dir.empty() && form.dir[0] != '/')
     return invalid("the working directory must be an absolute path");
   if (form.size.size() != 2) form.size.clear();

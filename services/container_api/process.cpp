@@ -51,12 +51,12 @@ void kill_container(const CallPtr& call) {
 void remove_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
   if (!container_runs(task.status))
-    return call->fail({Errc::kUnsupported,
-                       "the cluster removes ended containers itself; `docker swarm update "
-                       "--task-history-limit` sets how many it keeps"});
+    return call->fail(
+        unsupported("the cluster removes ended containers itself; `docker swarm update "
+                    "--task-history-limit` sets how many it keeps"));
   if (!call->flag("force"))
-    return call->fail({Errc::kConflict,
-                       "container is running: stop the container before removing or force remove"});
+    return call->fail(
+        conflict("container is running: stop the container before removing or force remove"));
   kill_with(call, task, SIGKILL);
 }
 
@@ -104,10 +104,10 @@ void stop_container(const CallPtr& call) {
 void restart_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
   if (!container_runs(task.status))
-    return call->fail({Errc::kConflict, "container " + task.id.to_string() +
-                                            " is not running; to get new tasks, use `docker "
-                                            "service update --force " +
-                                            task.service_name + "`"});
+    return call->fail(conflict("container " + task.id.to_string() +
+                               " is not running; to get new tasks, use `docker "
+                               "service update --force " +
+                               task.service_name + "`"));
   stop_gracefully(call, task, true);
 }
 

@@ -80,10 +80,9 @@ Result<std::string> default_node(const api::Call& call, NodeId self, bool is_imp
     names += (names.empty() ? "" : ", ") + copy->hostname;
   }
   if (copies.empty()) return self.to_string();
-  if (is_import) {
-    return Error{Errc::kConflict, "volume " + call.argument(0) + " is bound to " + names +
-                                      "; choose another name, or a node with --node"};
-  }
+  if (is_import)
+    return conflict("volume " + call.argument(0) + " is bound to " + names +
+                    "; choose another name, or a node with --node");
   if (copies.size() == 1) return copies.front()->node_id.to_string();
   return invalid("volume " + call.argument(0) + " is on " + names + "; choose one with --node");
 }
@@ -131,15 +130,13 @@ Status send_tree(const loop::Job& job, const api::Call& call, const layers::Root
 Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     std::optional<Duration> freeze_timeout) {
   ES_TRY(const Volume volume, find_volume(job, call));
-  if (!volume.options.empty() && !volume.is_bind()) {
-    return Error{
-        Errc::kUnsupported,
-        "it has driver options, and only plain directories and those with o=bind are exported"};
-  }
+  if (!volume.options.empty() && !volume.is_bind())
+    return unsupported(
+        "it has driver options, and only plain directories and those with o=bind are exported");
   const auto check_same_volume = [&]() -> Status {
     ES_TRY(const Volume now, find_volume(job, call));
     if (now.created_at == volume.created_at) return {};
-    return Error{Errc::kConflict, "it was replaced meanwhile"};
+    return conflict("it was replaced meanwhile");
   };
   ES_TRY(const layers::RootedDir root,
          layers::RootedDir::open(volume.is_bind() ? volume.option("device") + "/."
@@ -192,8 +189,7 @@ Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirr
       ES_TRY(const std::string path,
              since ? mirrors::first_difference(root, *hold->owner_index, job.cancellation())
                    : std::string());
-      if (hold->is_broken)
-        return Error{Errc::kConflict, "its mirror was promoted or removed meanwhile"};
+      if (hold->is_broken) return conflict("its mirror was promoted or removed meanwhile");
       return path.empty() ? Status()
                           : corrupt("its mirror differs from the volume in " + shortened(path));
     };
@@ -291,10 +287,9 @@ void export_volume(const CallPtr& call) {
 Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     const Labels& labels, layers::ByteSource& archive) {
   const Result<Volume> existing = find_volume(job, call);
-  if (existing.ok()) {
-    return Error{Errc::kConflict, "volume " + transfer.volume +
-                                      " already exists; choose another name, or remove it first"};
-  }
+  if (existing.ok())
+    return conflict("volume " + transfer.volume +
+                    " already exists; choose another name, or remove it first");
   if (existing.error().code != Errc::kNotFound) return existing.error();
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir root, scratch.create_data());

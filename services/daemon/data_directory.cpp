@@ -37,8 +37,8 @@ Result<os::FileHandle> lock_directory(const std::string& directory) {
   if (!lock && errno == EROFS) lock = os::FileHandle(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!lock) return os::os_error("cannot open " + path);
   if (flock(lock.get(), LOCK_EX | LOCK_NB) == 0) return lock;
-  return Error{Errc::kConflict, "another edgeswarm daemon is using " + directory +
-                                    "; give this one its own --data-dir and --run-dir"};
+  return conflict("another edgeswarm daemon is using " + directory +
+                  "; give this one its own --data-dir and --run-dir");
 }
 
 }  // namespace

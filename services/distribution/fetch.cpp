@@ -85,8 +85,8 @@ Status Fetch::install(const Installer::Request& request, const std::string& dige
          images::describe_image(request.source, digest, request_.platform));
   ports::Image& image = remote.planned.image;
   if (!runs(request_.platform, image.platform))
-    return Error{Errc::kUnsupported, "the image is for " + platform_text(image.platform) +
-                                         ", not for " + platform_text(request_.platform)};
+    return unsupported("the image is for " + platform_text(image.platform) + ", not for " +
+                       platform_text(request_.platform));
   image.is_copy = true;
   if (digest != image.id) image.digests = {name_.repository + "@" + digest};
   if (!name_.tag.empty()) image.tags = {name_.repository + ":" + name_.tag};

@@ -37,7 +37,7 @@ class Installer::ProgressSource final : public layers::ByteSource {
 
   Result<std::string_view> next() override {
     if (std::max(progress_.done_bytes, progress_.total_bytes) > layers::LayerLimits().max_bytes)
-      return Error{Errc::kLimit, "it is larger than 8 GiB"};
+      return over_limit("it is larger than 8 GiB");
     announcement_.advance();  // the last chunk is unpacked
     ES_TRY(const std::string_view chunk, from_->next());
     progress_.done_bytes += chunk.size();

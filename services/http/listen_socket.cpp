@@ -41,7 +41,7 @@ struct Pending {
 }  // namespace
 
 Result<os::FileHandle> listen_unix(const std::string& path, std::optional<gid_t> group) {
-  if (connect_unix(path).ok()) return Error{Errc::kConflict, "another daemon is using " + path};
+  if (connect_unix(path).ok()) return conflict("another daemon is using " + path);
   // Bind to a temporary name first: bind() sets the file's mode from the umask, and only rename()
   // is atomic.
   const std::string pending_path = path + ".new";

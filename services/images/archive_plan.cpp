@@ -5,7 +5,6 @@
 
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/delta_archive.h"
-#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "services/images/image_config.h"
 #include "services/images/manifest.h"
@@ -65,7 +64,7 @@ class Planner {
 };
 
 Error too_many_images() {
-  return {Errc::kLimit, "more than " + std::to_string(kMaxImages) + " images in one archive"};
+  return over_limit("more than " + std::to_string(kMaxImages) + " images in one archive");
 }
 
 bool is_index(const std::string& media_type) {
@@ -135,10 +134,8 @@ Result<PlannedImage> Planner::docker_image(const json::Json& entry) const {
   const std::string named = "sha256:" + name.substr(0, name.find('.'));
   if (is_digest(named) && named != planned.image.id)
     return invalid("configuration \"" + config + "\" does not match the digest in its file name");
-  if (names.size() > kMaxArchiveTags) {
-    return Error{Errc::kLimit,
-                 "the image has more than " + std::to_string(kMaxArchiveTags) + " names"};
-  }
+  if (names.size() > kMaxArchiveTags)
+    return over_limit("the image has more than " + std::to_string(kMaxArchiveTags) + " names");
   for (const std::string& one : names) ES_CHECK(add_tag(planned, one));
   ES_CHECK(attach_layers(planned, layers, {}));
   return planned;
@@ -176,7 +173,7 @@ Result<std::string> Planner::document(const std::string& digest) {
     return invalid(digest + " is listed in the archive, but not part of it");
   document_bytes_ += found->second.size();
   if (document_bytes_ > kMaxVisitedBytes)
-    return Error{Errc::kLimit, "the archive's indexes refer to the same documents too often"};
+    return over_limit("the archive's indexes refer to the same documents too often");
   if (layers::digest_of(found->second) != digest)
     return invalid("the content of " + digest + " does not match this digest");
   return found->second;
@@ -204,10 +201,9 @@ Result<Platform> Planner::configured_platform(const std::string& manifest_digest
 Status Planner::collect(const json::Json& descriptor, int depth,
                         std::vector<Candidate>& candidates) {
   if (++descriptors_ > kMaxDescriptors)
-    return Error{Errc::kLimit, "the archive's indexes list too many manifests"};
-  if (depth > kMaxIndexDepth) return Error{Errc::kLimit, "the image indexes are nested too deeply"};
-  if (candidates.size() >= kMaxCandidates)
-    return Error{Errc::kLimit, "the image has too many manifests"};
+    return over_limit("the archive's indexes list too many manifests");
+  if (depth > kMaxIndexDepth) return over_limit("the image indexes are nested too deeply");
+  if (candidates.size() >= kMaxCandidates) return over_limit("the image has too many manifests");
   ES_TRY(const std::string digest, json::text_member(descriptor, "digest"));
   ES_TRY(const std::string type, json::text_member(descriptor, "mediaType"));
   if (is_index(type)) {

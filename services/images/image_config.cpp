@@ -44,11 +44,9 @@ Result<ports::ImageConfig> read_run_config(const json::Json& config) {
   for (const size_t count :
        {out.env.size(), out.entrypoint.size(), out.command.size(), out.exposed_ports.size(),
         out.volumes.size(), out.labels.size(), out.health_check.test.size(), out.shell.size()}) {
-    if (count > kMaxConfigMembers) {
-      return Error{Errc::kLimit,
-                   "more than " + std::to_string(kMaxConfigMembers) +
-                       " labels, environment variables, ports, volumes or command arguments"};
-    }
+    if (count > kMaxConfigMembers)
+      return over_limit("more than " + std::to_string(kMaxConfigMembers) +
+                        " labels, environment variables, ports, volumes or command arguments");
   }
   return out;
 }
@@ -68,9 +66,8 @@ Result<ports::Image> read(const json::Json& document) {
   if (auto time = json::parse_rfc3339(created); time.ok()) image.created_at = *time;
 
   ES_TRY(image.layers, json::texts_member(json::member(document, "rootfs"), "diff_ids"));
-  if (image.layers.size() > kMaxLayers) {
-    return Error{Errc::kLimit, "it has more than " + std::to_string(kMaxLayers) + " layers"};
-  }
+  if (image.layers.size() > kMaxLayers)
+    return over_limit("it has more than " + std::to_string(kMaxLayers) + " layers");
   for (const std::string& diff_id : image.layers) {
     if (!is_digest(diff_id))
       return invalid("\"diff_ids\" contains an entry that is not a sha256 digest");
@@ -91,7 +88,7 @@ Result<json::Json> parse_as_docker(std::string_view text) {
 
 Result<ports::Image> read_image_config(std::string_view json_text) {
   if (json_text.size() > kMaxConfigBytes)
-    return Error{Errc::kLimit, "the image's configuration is larger than 1 MiB"};
+    return over_limit("the image's configuration is larger than 1 MiB");
   auto document = parse_as_docker(json_text);
   auto image = document.ok() ? read(*document) : Result<ports::Image>(std::move(document).error());
   if (!image.ok()) return prefixed("the image's configuration: ", image.error());

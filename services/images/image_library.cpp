@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <set>
 
 #include "core/model/image_reference.h"
 #include "services/images/image_config.h"
@@ -26,7 +25,7 @@ IndexEntry entry_of(const PlannedImage& planned) {
 }
 
 Error too_many_names() {
-  return {Errc::kLimit, "the image would have more than " + std::to_string(kMaxTags) + " names"};
+  return over_limit("the image would have more than " + std::to_string(kMaxTags) + " names");
 }
 
 void remove_tags(Index& index, const std::set<std::string>& tags) {

@@ -1,7 +1,6 @@
 #include "services/images/image_source.h"
 
 #include "core/model/image_reference.h"
-#include "platform/linux/layers/layer_store.h"
 #include "services/images/image_config.h"
 #include "services/images/manifest.h"
 #include "services/json/json.h"
@@ -64,15 +63,14 @@ Status apply_manifest(ImageSource& source, const json::Json& manifest, RemoteIma
 Status follow(ImageSource& source, const std::string& digest, const Platform& node,
               RemoteImage& remote) {
   if (remote.planned.manifests.size() == kMaxManifestsInChain)
-    return Error{Errc::kLimit, "the image indexes are nested too deeply"};
+    return over_limit("the image indexes are nested too deeply");
   ES_TRY(std::string text, fetch_verified(source, &ImageSource::manifest, digest));
   const json::Json document = json::parse(text).value_or({});
   const json::Json& version = json::member(document, "schemaVersion");
   if (version.is_null()) return apply_config(std::move(text), remote);
   if (version != 2)
-    return Error{
-        Errc::kUnsupported,
-        "the image's manifest has an obsolete format; push the image again with a newer tool"};
+    return unsupported(
+        "the image's manifest has an obsolete format; push the image again with a newer tool");
   remote.planned.manifests.push_back(std::move(text));
   if (!document.contains("manifests")) return apply_manifest(source, document, remote);
   // Other programs could see another image under the same digest (CVE-2021-41190).

@@ -267,19 +267,17 @@ void LocalImages::remove(const std::string& reference, bool force,
   }
   for (const auto& [task, use] : used_) {
     if (use.image_id != image.id) continue;
-    return done(Error{Errc::kConflict, "conflict: unable to remove \"" + reference +
-                                           "\": image is being used by task " + task.to_string()});
+    return done(conflict("conflict: unable to remove \"" + reference +
+                         "\": image is being used by task " + task.to_string()));
   }
   if (is_kept(image, retention_)) {
-    return done(Error{Errc::kConflict,
-                      "conflict: unable to remove \"" + reference +
-                          "\": a service or its rollback uses this loaded image; update or remove "
-                          "the service first"});
+    return done(conflict("conflict: unable to remove \"" + reference +
+                         "\": a service or its rollback uses this loaded image; update or remove "
+                         "the service first"));
   }
   if (!by_name && image.tags.size() > 1 && !force) {
-    return done(Error{Errc::kConflict,
-                      "conflict: unable to delete " + reference +
-                          " (must be forced) - image is referenced in multiple repositories"});
+    return done(conflict("conflict: unable to delete " + reference +
+                         " (must be forced) - image is referenced in multiple repositories"));
   }
   removing_.insert(image.id);
   change([id = image.id](ImageLibrary& library) { return library.remove(id); },
@@ -335,8 +333,8 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
     options_.post(on_loop([listener, error] { listener->complete(error); }));
   };
   if (loads_.size() >= kMaxLoads) {
-    return fail({Errc::kLimit, "this node is already loading " + std::to_string(kMaxLoads) +
-                                   " archives; try again when one of them has finished"});
+    return fail(over_limit("this node is already loading " + std::to_string(kMaxLoads) +
+                           " archives; try again when one of them has finished"));
   }
   loads_[pipe] = loaders_.start<std::vector<std::string>>(
       [this, pipe, allowed = std::move(allowed_names)](const loop::Job& job) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "platform/linux/layers/layer_store.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
 #include "services/json/lenient.h"
@@ -54,10 +53,8 @@ std::string make_index(const std::vector<Variant>& variants) {
 
 Status add_variants(std::vector<Variant> variants, const std::vector<std::string>& tags,
                     std::string index, const Platform& node, std::vector<PlannedImage>& images) {
-  if (variants.size() > kMaxVariants) {
-    return Error{Errc::kLimit,
-                 "the image has more than " + std::to_string(kMaxVariants) + " platforms"};
-  }
+  if (variants.size() > kMaxVariants)
+    return over_limit("the image has more than " + std::to_string(kMaxVariants) + " platforms");
   const bool has_index = variants.size() > 1 && !tags.empty();
   const bool reuses_index = has_index && lists_exactly(index, variants);
   if (has_index && !reuses_index) index = make_index(variants);

@@ -30,18 +30,16 @@ bool nested_too_deeply(std::string_view text) {
 }
 
 Result<Json> parse_within(std::string_view text, size_t max_bytes, const char* max_text) {
-  if (text.size() > max_bytes) {
-    return Error{Errc::kLimit, std::string("the JSON text is longer than ") + max_text};
-  }
+  if (text.size() > max_bytes)
+    return over_limit(std::string("the JSON text is longer than ") + max_text);
   if (nested_too_deeply(text)) return invalid("the JSON text is nested deeper than 64 levels");
   // The parser treats a NUL byte as the end, and would ignore the text after it.
   if (text.find('\0') != std::string_view::npos)
     return invalid("the JSON text contains a NUL byte");
   DocumentBuilder builder;
   if (Json::sax_parse(text.begin(), text.end(), &builder)) return std::move(builder).take();
-  if (builder.has_too_many_values()) {
-    return Error{Errc::kLimit, "the JSON text has more than 500,000 values"};
-  }
+  if (builder.has_too_many_values())
+    return over_limit("the JSON text has more than 500,000 values");
   return invalid(text.empty() ? "the JSON text is empty" : "the text is not valid JSON");
 }
 

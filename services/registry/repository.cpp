@@ -4,7 +4,6 @@
 
 #include "core/base/backoff.h"
 #include "core/base/text.h"
-#include "platform/linux/layers/layer_store.h"
 #include "services/registry/challenge.h"
 
 namespace es::registry {
@@ -62,8 +61,8 @@ class Repository::ResumingDownload final : public layers::ByteSource {
   Result<std::string_view> count(std::string_view chunk) {
     offset_ += chunk.size();
     if (offset_ <= max_bytes_) return chunk;
-    return Error{Errc::kLimit, "the registry sends more than the expected " +
-                                   std::to_string(max_bytes_) + " bytes"};
+    return over_limit("the registry sends more than the expected " + std::to_string(max_bytes_) +
+                      " bytes");
   }
 
   Repository& repository_;

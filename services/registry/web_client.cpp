@@ -34,7 +34,7 @@ Result<std::unique_ptr<Download>> WebClient::send(WebRequest request) {
     if (next.origin() != origin) request.authorization = request.form = "";
     request.url = std::move(next);
   }
-  return Error{Errc::kLimit, "the server redirects more than 10 times"};
+  return over_limit("the server redirects more than 10 times");
 }
 
 Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request) {

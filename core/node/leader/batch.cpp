@@ -1,7 +1,6 @@
 #include "core/node/leader/batch.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace es::node {
 

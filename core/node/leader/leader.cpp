@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "core/node/leader/ca_rotation.h"
 #include "core/node/leader/versions.h"

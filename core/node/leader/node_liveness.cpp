@@ -1,7 +1,6 @@
 #include "core/node/leader/node_liveness.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace es::node {
 

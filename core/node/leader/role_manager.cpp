@@ -88,9 +88,9 @@ std::optional<Error> RoleManager::quorum_error(Instant now, const state::Draft& 
   }
   if (managers == 0) return std::nullopt;  // the last manager: execute() refuses this
   if (staying > 0 && active >= raft::quorum_of(staying)) return std::nullopt;
-  return Error{Errc::kPrecondition,
-               "can't remove member from the raft: this would result in a loss of quorum; first "
-               "start or demote the managers that are unreachable"};
+  return precondition(
+      "can't remove member from the raft: this would result in a loss of quorum; first "
+      "start or demote the managers that are unreachable");
 }
 
 // Raft refuses a change at a limit, or while leadership is being transferred. The next step tries

@@ -22,8 +22,8 @@ state::Ref<Node> oldest_manager(const state::Draft& draft) {
 
 Error needs_update(const Node& node, const char* what_for) {
   const std::string& hostname = node.description.hostname;
-  return {Errc::kPrecondition, "node " + (hostname.empty() ? node.id.to_string() : hostname) +
-                                   " runs an older version of edgeswarm; update it " + what_for};
+  return precondition("node " + (hostname.empty() ? node.id.to_string() : hostname) +
+                      " runs an older version of edgeswarm; update it " + what_for);
 }
 
 // Returns the feature level that the command needs. Labels count, too, because an older leader can
@@ -60,8 +60,7 @@ std::optional<Error> version_error(const state::Tables& tables, uint32_t own_lev
   const auto oldest = oldest_manager(state::Draft(tables));
   if (!oldest) return std::nullopt;
   if (cluster->upgrade.state != UpgradeState::kCompleted)
-    return Error{Errc::kPrecondition,
-                 "this feature needs the upgrade to be complete; see `edgeswarm status`"};
+    return precondition("this feature needs the upgrade to be complete; see `edgeswarm status`");
   return needs_update(*oldest, "before you use this feature");
 }
 

@@ -42,11 +42,9 @@ state::Change only_manager(const state::Tables& tables, NodeId self, const Socke
 Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports::Loaded& loaded,
                                         const SocketAddress& address, WallTime wall) {
   ES_TRY(state::Tables tables, Replica::tables_on(loaded));
-  if (!tables.cluster() || !tables.node(membership.node)) {
-    return Error{
-        Errc::kPrecondition,
-        "cannot force a new cluster: this manager has not received the cluster's state yet"};
-  }
+  if (!tables.cluster() || !tables.node(membership.node))
+    return precondition(
+        "cannot force a new cluster: this manager has not received the cluster's state yet");
   // Other entries after the last change (no-ops, configurations) have an index, too.
   uint64_t last_index = tables.index();
   if (loaded.snapshot) last_index = std::max(last_index, loaded.snapshot->index);

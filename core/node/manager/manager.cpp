@@ -101,7 +101,7 @@ void Manager::halt_outdated(Step& step) {
 }
 
 std::optional<Error> Manager::service_error() const {
-  if (outdated_) return Error{Errc::kPrecondition, kOutdated};
+  if (outdated_) return precondition(kOutdated);
   const auto disk = disk_.error();
   return disk ? std::optional(Error{Errc::kIo, *disk}) : std::nullopt;
 }

@@ -1,6 +1,5 @@
 #include "core/node/manager/replica.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "core/model/ipv4.h"

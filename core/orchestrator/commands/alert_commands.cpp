@@ -40,12 +40,12 @@ Status check_receiver(const AlertReceiver& receiver) {
 Status add_receiver(AlertReceiver receiver, AlertSettings& settings) {
   ES_CHECK(check_receiver(receiver));
   if (std::ranges::count(settings.receivers, receiver.name, &AlertReceiver::name) > 0)
-    return Error{Errc::kConflict, "alert " + receiver.name +
-                                      " exists already; to change it, remove it first with "
-                                      "`edgeswarm alert rm`"};
+    return conflict("alert " + receiver.name +
+                    " exists already; to change it, remove it first with "
+                    "`edgeswarm alert rm`");
   if (settings.receivers.size() >= kMaxAlertReceivers)
-    return Error{Errc::kLimit, "the cluster has its limit of " +
-                                   std::to_string(kMaxAlertReceivers) + " alerts; remove one"};
+    return over_limit("the cluster has its limit of " + std::to_string(kMaxAlertReceivers) +
+                      " alerts; remove one");
   receiver.id = ++settings.last_id;
   settings.receivers.push_back(std::move(receiver));
   return {};

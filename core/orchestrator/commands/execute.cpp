@@ -3,6 +3,7 @@
 
 #include "core/allocator/subnet.h"
 #include "core/base/ascii.h"
+#include "core/base/overloaded.h"
 #include "core/base/result.h"
 #include "core/model/cluster.h"
 #include "core/model/floating_address.h"
@@ -94,34 +95,6 @@ Status reserve_for_spec(const CommandContext& context, const Spec& before, const
       state::kMaxStateBytes);
 }
 
-Outcome run(const CreateService& command, Draft& draft, const CommandContext& context) {
-  return create_service(command, draft, context);
-}
-
-Outcome run(const UpdateService& command, Draft& draft, const CommandContext& context) {
-  return update_service(command, draft, context);
-}
-
-Outcome run(const RemoveService& command, Draft& draft, const CommandContext&) {
-  return remove_service(command, draft);
-}
-
-Outcome run(const SubmitRelease& command, Draft& draft, const CommandContext& context) {
-  return submit_release(command, draft, context);
-}
-
-Outcome run(const RollBackStack& command, Draft& draft, const CommandContext& context) {
-  return roll_back_stack(command, draft, context);
-}
-
-Outcome run(const StopStack& command, Draft& draft, const CommandContext&) {
-  return stop_stack(command, draft);
-}
-
-Outcome run(const RunOneOff& command, Draft& draft, const CommandContext& context) {
-  return run_one_off(command, draft, context);
-}
-
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(start_run_now(draft, command.id, context.wall));
   return CommandResult{command.id.to_string(), {}};
@@ -192,9 +165,8 @@ Outcome run(const RemoveNode& command, Draft& draft, const CommandContext& conte
                         " is a cluster manager and is a member of the raft cluster. It must be "
                         "demoted to worker before removal");
   }
-  if (!command.force && context.liveness.of(command.id) == NodeState::kReady) {
+  if (!command.force && context.liveness.of(command.id) == NodeState::kReady)
     return precondition(name + " is not down and can't be removed");
-  }
   if (const Ref<Cluster> before = draft.cluster()) {
     Cluster after = *before;
     add_removed(after.removed_nodes, command.id);
@@ -251,13 +223,12 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
 Outcome run(const CreateNetwork& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(validate(command.spec));
   ES_CHECK(check_labels(LabelPlace::kNetwork, command.spec.labels));
-  if (draft.network_by_name(command.spec.name)) {
-    return Error{Errc::kConflict, "network with name " + command.spec.name + " already exists"};
-  }
+  if (draft.network_by_name(command.spec.name))
+    return conflict("network with name " + command.spec.name + " already exists");
   if (draft.count<Network>() >= kMaxNetworksPerCluster) {
-    return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                   std::to_string(kMaxNetworksPerCluster) +
-                                   " networks; remove unused ones with `network prune`"};
+    return over_limit("the cluster has reached its limit of " +
+                      std::to_string(kMaxNetworksPerCluster) +
+                      " networks; remove unused ones with `network prune`");
   }
   Network network;
   network.id = NetworkId::draw(context.prng);
@@ -338,26 +309,6 @@ Outcome run(const ReleaseVolume& command, Draft& draft, const CommandContext& co
   return release_volume(command, draft, context.liveness);
 }
 
-Outcome run(const MoveVolume& command, Draft& draft, const CommandContext& context) {
-  return move_volume(command, draft, context);
-}
-
-Outcome run(const PromoteVolume& command, Draft& draft, const CommandContext& context) {
-  return promote_volume(command, draft, context);
-}
-
-Outcome run(const UpdateVolume& command, Draft& draft, const CommandContext&) {
-  return update_volume(command, draft);
-}
-
-Outcome run(const RestoreVolume& command, Draft& draft, const CommandContext&) {
-  return restore_volume(command, draft);
-}
-
-Outcome run(const UpdateAlerts& command, Draft& draft, const CommandContext& context) {
-  return update_alerts(command, draft, context);
-}
-
 Outcome run(const SetBackupSchedule& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(set_backup_schedule(command, draft, context));
   return CommandResult();
@@ -377,10 +328,6 @@ Outcome run(const FinishRestore&, Draft& draft, const CommandContext&) {
   return finish_restore(draft);
 }
 
-Outcome run(const RebalanceService& command, Draft& draft, const CommandContext&) {
-  return rebalance_service(command, draft);
-}
-
 #ifdef ES_SAMPLE_OBJECTS
 Outcome run(const CreateSample& command, Draft& draft, const CommandContext& context) {
   Sample sample;
@@ -392,11 +339,29 @@ Outcome run(const CreateSample& command, Draft& draft, const CommandContext& con
 }
 #endif
 
+template <class C>
+auto handler(Outcome (*function)(const C&, Draft&, const CommandContext&), Draft& draft,
+             const CommandContext& context) {
+  return
+      [function, &draft, &context](const C& command) { return function(command, draft, context); };
+}
+
+template <class C>
+auto handler(Outcome (*function)(const C&, Draft&), Draft& draft, const CommandContext&) {
+  return [function, &draft](const C& command) { return function(command, draft); };
+}
+
 }  // namespace
 
 Result<CommandResult> execute(const Command& command, state::Draft& draft,
                               const CommandContext& context) {
-  return std::visit([&](const auto& one) { return run(one, draft, context); }, command);
+  const auto local = [&](const auto& one) -> Outcome { return run(one, draft, context); };
+  const auto dispatch = [&](auto... functions) {
+    return std::visit(Overloaded{local, handler(functions, draft, context)...}, command);
+  };
+  return dispatch(create_service, update_service, remove_service, submit_release, roll_back_stack,
+                  stop_stack, run_one_off, move_volume, promote_volume, update_volume,
+                  restore_volume, update_alerts, rebalance_service);
 }
 
 }  // namespace es::orchestrator

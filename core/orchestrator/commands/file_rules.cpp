@@ -41,12 +41,11 @@ Status check_new_file(const state::Draft& draft, const FileSpec& spec) {
   const auto files = draft.all<StoredFile>();
   for (const auto& other : files) {
     if (other->spec.kind == spec.kind && equal_ignoring_case(other->spec.name, spec.name))
-      return Error{Errc::kConflict, file_title(spec.kind, other->spec.name) + " already exists"};
+      return conflict(file_title(spec.kind, other->spec.name) + " already exists");
   }
   if (files.size() < kMaxFilesPerCluster) return {};
-  return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                 std::to_string(kMaxFilesPerCluster) +
-                                 " secrets and configs; remove those that you do not need"};
+  return over_limit("the cluster has reached its limit of " + std::to_string(kMaxFilesPerCluster) +
+                    " secrets and configs; remove those that you do not need");
 }
 
 Status check_files(const state::Draft& draft, const ServiceSpec& spec) {

@@ -45,8 +45,8 @@ Status check_device_count(const state::Draft& draft, const ServiceSpec& spec) {
     if (other->spec.name != spec.name) add(other->spec);
   }
   if (names.size() <= kMaxDeviceNames) return {};
-  return Error{Errc::kLimit, "all services together would name " + std::to_string(names.size()) +
-                                 " devices; the limit is " + std::to_string(kMaxDeviceNames)};
+  return over_limit("all services together would name " + std::to_string(names.size()) +
+                    " devices; the limit is " + std::to_string(kMaxDeviceNames));
 }
 
 Status check_nodes_know(const state::Draft& draft, const TaskSpec& task, uint32_t level) {
@@ -54,10 +54,10 @@ Status check_nodes_know(const state::Draft& draft, const TaskSpec& task, uint32_
     if (node->feature_level >= level || node->spec.availability == NodeAvailability::kDrain ||
         !state::meets_constraints(task.placement.constraints, *node))
       continue;
-    return Error{Errc::kPrecondition,
-                 "node " + node->description.hostname +
-                     " runs an older version of edgeswarm; update it before you use this feature, "
-                     "or exclude it with a constraint"};
+    return precondition(
+        "node " + node->description.hostname +
+        " runs an older version of edgeswarm; update it before you use this feature, "
+        "or exclude it with a constraint");
   }
   return {};
 }

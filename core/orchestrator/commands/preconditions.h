@@ -10,8 +10,6 @@
 namespace es::orchestrator {
 
 inline Error out_of_sequence() { return {Errc::kOutOfSequence, "update out of sequence"}; }
-inline Error precondition(std::string message) { return {Errc::kPrecondition, std::move(message)}; }
-inline Error unsupported(std::string message) { return {Errc::kUnsupported, std::move(message)}; }
 // Swarm's message.
 inline Error name_conflict(const char* kind, const std::string& name) {
   return {Errc::kConflict, std::string("name conflicts with an existing object: ") + kind + " " +

@@ -209,11 +209,10 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     }
     const size_t bytes = wire::encoded_size(release);
     if (bytes > kMaxReleaseBytes)
-      return Error{Errc::kLimit, "the services of stack " + release.stack +
-                                     " have more than 1 MiB together; divide the stack"};
+      return over_limit("the services of stack " + release.stack +
+                        " have more than 1 MiB together; divide the stack");
     if (earlier.size() < kMaxReleasesPerStack && draft.count<StackRelease>() >= kMaxReleases)
-      return Error{Errc::kLimit,
-                   "the cluster has 1024 releases; remove a stack that you do not need"};
+      return over_limit("the cluster has 1024 releases; remove a stack that you do not need");
     ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
     release.id = StackReleaseId::draw(context.prng);
     accepted[requested.stack] = std::move(release);

@@ -16,27 +16,25 @@ constexpr size_t kMaxRestoreWarnings = 32;
 // Returns the record that the backup's data may replace. Errors: kConflict with the reason.
 Result<state::Ref<VolumeCopy>> lost_copy(const state::Draft& draft, const std::string& name,
                                          NodeId node) {
-  if (!draft.cluster()->is_restoring) return Error{Errc::kConflict, "no restore is in progress"};
+  if (!draft.cluster()->is_restoring) return conflict("no restore is in progress");
   const state::Ref<VolumeCopy> copy = state::copy_on(draft, name, node);
-  if (!copy) return Error{Errc::kConflict, "the cluster no longer expects it there"};
-  if (!is_lost(draft, *copy)) return Error{Errc::kConflict, "that board still has it"};
+  if (!copy) return conflict("the cluster no longer expects it there");
+  if (!is_lost(draft, *copy)) return conflict("that board still has it");
   for (const state::Ref<VolumeCopy>& other : draft.copies_named(name)) {
     const bool is_rival =
         copy->claims.empty() || std::ranges::any_of(copy->claims, [&](const VolumeClaim& claim) {
           return other->has_claim(claim);
         });
-    if (other->is_disputed && is_rival) {
-      return Error{Errc::kConflict,
-                   state::hostname_of(draft, *other) + " has a copy that may be newer"};
-    }
+    if (other->is_disputed && is_rival)
+      return conflict(state::hostname_of(draft, *other) + " has a copy that may be newer");
   }
   for (const VolumeMirror& mirror : copy->mirrors) {
     const state::Ref<Node> holder = draft.node(mirror.node_id);
     if (mirror.is_complete && !mirror.is_discarded && holder && !holder->is_unconfirmed) {
-      return Error{Errc::kConflict, holder->description.hostname +
-                                        " has a mirror that may be newer; to use it, run "
-                                        "`edgeswarm volume promote " +
-                                        name + "`"};
+      return conflict(holder->description.hostname +
+                      " has a mirror that may be newer; to use it, run "
+                      "`edgeswarm volume promote " +
+                      name + "`");
     }
   }
   return copy;

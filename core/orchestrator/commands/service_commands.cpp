@@ -84,8 +84,8 @@ Status check_replica_limit(const Draft& draft, ServiceId id, const ServiceSpec& 
     if (other->id != id) replicas += replicas_of(other->spec);
   }
   if (replicas <= kMaxClusterReplicas) return {};
-  return Error{Errc::kLimit, "all services together would have " + std::to_string(replicas) +
-                                 " replicas; the limit is " + std::to_string(kMaxClusterReplicas)};
+  return over_limit("all services together would have " + std::to_string(replicas) +
+                    " replicas; the limit is " + std::to_string(kMaxClusterReplicas));
 }
 
 Status check_networks(const Draft& draft, const ServiceSpec& spec) {
@@ -94,10 +94,9 @@ Status check_networks(const Draft& draft, const ServiceSpec& spec) {
     if (!id) continue;  // a predefined one
     const Ref<Network> network = draft.find<Network>(*id);
     if (!network) return not_found("network " + one.target + " not found");
-    if (network->spec.ingress) {
+    if (network->spec.ingress)
       return precondition("Service cannot be explicitly attached to the ingress network \"" +
                           network->spec.name + "\"");
-    }
   }
   return {};
 }
@@ -166,10 +165,9 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
     const bool is_taken = equal_ignoring_case(other->spec.name, command.spec.name);
     if (is_taken) return name_conflict("service", other->spec.name);
   }
-  if (state::is_full<Service>(draft)) {
-    return Error{Errc::kLimit, "the cluster has reached its limit of " +
-                                   std::to_string(state::kMaxRows) + " services"};
-  }
+  if (state::is_full<Service>(draft))
+    return over_limit("the cluster has reached its limit of " + std::to_string(state::kMaxRows) +
+                      " services");
   ES_CHECK(check_replica_limit(draft, ServiceId(), command.spec));
   Service service;
   service.id = ServiceId::draw(context.prng);

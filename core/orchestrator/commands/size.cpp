@@ -77,9 +77,9 @@ Status reserve_state_bytes(const CommandContext& context, int64_t growth_bytes,
   if (growth_bytes <= 0) return {};
   const size_t grown = context.state_bytes + static_cast<size_t>(growth_bytes);
   if (grown > bound_bytes) {
-    return Error{Errc::kLimit, "the cluster's state would have " + std::to_string(grown) +
-                                   " bytes; the limit is " + std::to_string(bound_bytes) +
-                                   ": remove services that you do not need"};
+    return over_limit("the cluster's state would have " + std::to_string(grown) +
+                      " bytes; the limit is " + std::to_string(bound_bytes) +
+                      ": remove services that you do not need");
   }
   context.state_bytes = grown;
   return {};

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <initializer_list>
 #include <set>
-#include <string>
 #include <string_view>
 #include <utility>
 

@@ -25,8 +25,8 @@ Result<VolumeCopies> current_copies(const state::Draft& draft, const std::string
     if (!copies.empty()) return copies;
   }
   if (std::ranges::any_of(all, [](const auto& one) { return one->state == CopyState::kExempt; }))
-    return Error{Errc::kPrecondition, "volume " + name + " is disposable, a tmpfs or on NFS, so " +
-                                          "its tasks start on any node without a move or a mirror"};
+    return precondition("volume " + name + " is disposable, a tmpfs or on NFS, so " +
+                        "its tasks start on any node without a move or a mirror");
   return not_found("no node has a volume " + shortened(name) + "; see `edgeswarm volume ls`");
 }
 
@@ -44,8 +44,8 @@ Result<Ref<VolumeCopy>> one_copy(const state::Draft& draft, const std::string& n
   if (copies.size() == 1) return copies.front();
   if (copies.empty())
     return not_found("volume " + name + " is not on " + shortened(node) + ", but on " + hostnames);
-  return Error{Errc::kPrecondition,
-               "volume " + name + " has copies on " + hostnames + "; choose one with " + flag};
+  return precondition("volume " + name + " has copies on " + hostnames + "; choose one with " +
+                      flag);
 }
 
 // A board that was flashed again has the name of its former node, which is down.
@@ -144,9 +144,8 @@ Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft
   const OwnerCheck owners(draft, context.liveness, copies);
   if (const std::string fault = why_not_owner(draft, context.liveness, copies, owners, *target);
       !fault.empty()) {
-    return Error{Errc::kPrecondition, "volume " + copy->name + " cannot move to " +
-                                          target->description.hostname + ", which " + fault +
-                                          "; change that first, or choose another node"};
+    return precondition("volume " + copy->name + " cannot move to " + target->description.hostname +
+                        ", which " + fault + "; change that first, or choose another node");
   }
   for (size_t i = 1; i < copies.size(); ++i)
     result.warnings.push_back("volume " + copies[i]->name + " moves, too: a task mounts both");
@@ -158,7 +157,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
                                      const CommandContext& context) {
   ES_TRY(const Ref<VolumeCopy> copy, one_copy(draft, command.name, command.node, "--node"));
   const auto refuse = [&](const std::string& why) {
-    return Error{Errc::kPrecondition, "volume " + copy->name + " " + why};
+    return precondition("volume " + copy->name + " " + why);
   };
   ES_CHECK(check_no_host_path(mounted_together(draft, copy)));
   if (state::newest_mirror(*copy) == nullptr) {
@@ -240,11 +239,10 @@ Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& d
   };
   for (const Ref<VolumeCopy>& copy : copies) {
     if (is_request && (!copy->is_mirrored() || state::newest_mirror(*copy) == nullptr))
-      return Error{Errc::kPrecondition,
-                   "volume " + copy->name + " has no complete mirror; see `edgeswarm volume ls`"};
+      return precondition("volume " + copy->name +
+                          " has no complete mirror; see `edgeswarm volume ls`");
     if (copy->has_options && settings_of(*copy).max_age.ns > 0)
-      return Error{Errc::kPrecondition,
-                   "volume " + copy->name + " has driver options, so it cannot be mirrored"};
+      return precondition("volume " + copy->name + " has driver options, so it cannot be mirrored");
   }
   for (const Ref<VolumeCopy>& copy : copies) set_mirror_settings(draft, *copy, settings_of(*copy));
   CommandResult result;

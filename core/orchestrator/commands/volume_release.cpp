@@ -56,8 +56,8 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
     if (chosen.size() == 1) return chosen;
     if (chosen.empty())
       return not_found(volume + " is not on " + shortened(command.node) + ", but on " + hostnames);
-    return Error{Errc::kPrecondition, "several nodes with " + volume + " are named " +
-                                          shortened(command.node) + "; use the ID of one"};
+    return precondition("several nodes with " + volume + " are named " + shortened(command.node) +
+                        "; use the ID of one");
   }
   if (all.size() == 1) return all;
   if (bound.size() == 1) return bound;
@@ -67,8 +67,7 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
            liveness.of(node->id) == NodeState::kDown;
   });
   if (!chosen.empty()) return chosen;
-  return Error{Errc::kPrecondition,
-               volume + " has copies on " + hostnames + "; choose one with --node"};
+  return precondition(volume + " has copies on " + hostnames + "; choose one with --node");
 }
 
 }  // namespace

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/allocator/ports.h"
-#include "core/model/task_devices.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/releases/history.h"

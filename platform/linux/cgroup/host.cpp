@@ -1,8 +1,5 @@
 #include "platform/linux/cgroup/host.h"
 
-#include <set>
-#include <vector>
-
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_table.h"

@@ -78,10 +78,9 @@ Result<ArpInterface> arp_interface_for(uint32_t ip) {
     const uint32_t own = ipv4_in(one->ifa_addr);
     if (own == 0 || is_floating_label(one->ifa_name)) continue;
     const std::string name(cut_at(one->ifa_name, ':').first);
-    if (own == ip) {
-      return Error{Errc::kConflict, "the floating address " + ipv4_text(ip) + " is in use on " +
-                                        name + " of this node; choose a free address"};
-    }
+    if (own == ip)
+      return conflict("the floating address " + ipv4_text(ip) + " is in use on " + name +
+                      " of this node; choose a free address");
     const auto bits = static_cast<uint32_t>(std::popcount(ipv4_in(one->ifa_netmask)));
     const Subnet subnet = Subnet::around(own, bits);
     const bool is_usable = (one->ifa_flags & IFF_RUNNING) != 0 && !is_for_tasks(name) &&

@@ -206,7 +206,7 @@ Status Download::on_header(std::string_view line) {
 Status Download::on_body(std::string_view bytes) {
   received_bytes_ += bytes.size();
   if (!is_ok() && body_.size() + bytes.size() > kMaxErrorBodyBytes)
-    return Error{Errc::kLimit, "the server's response is too long"};
+    return over_limit("the server's response is too long");
   body_ += bytes;
   return {};
 }

@@ -28,7 +28,7 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
   const size_t files =
       contents_.documents.size() + contents_.layers.size() + contents_.links.size();
-  if (files >= limits_->max_files) return Error{Errc::kLimit, "the archive has too many files"};
+  if (files >= limits_->max_files) return over_limit("the archive has too many files");
   if (is_link(entry)) {
     ES_TRY(contents_.links[path], linked_path(entry));
     return {};
@@ -46,7 +46,7 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
     ES_TRY(std::string text, es::layers::read_all(file, limits_->max_document_bytes));
     documents_bytes_ += text.size();
     if (documents_bytes_ > limits_->max_documents_bytes)
-      return Error{Errc::kLimit, "too many bytes of JSON"};
+      return over_limit("too many bytes of JSON");
     contents_.documents[path] = std::move(text);
   }
   return {};

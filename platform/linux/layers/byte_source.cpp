@@ -37,9 +37,8 @@ Result<std::string> read_all(ByteSource& from, size_t max_bytes) {
   for (;;) {
     ES_TRY(const std::string_view chunk, from.next());
     if (chunk.empty()) return bytes;
-    if (bytes.size() + chunk.size() > max_bytes) {
-      return Error{Errc::kLimit, "more than " + std::to_string(max_bytes) + " bytes"};
-    }
+    if (bytes.size() + chunk.size() > max_bytes)
+      return over_limit("more than " + std::to_string(max_bytes) + " bytes");
     bytes += chunk;
   }
 }

@@ -32,8 +32,8 @@ class Decompressor::Method : public ByteSource {
   Status check_ratio(size_t produced) {
     bytes_out_ += produced;
     if (bytes_out_ <= kRatioExemptBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
-    return Error{Errc::kLimit, "the archive unpacks to more than " + std::to_string(kMaxRatio) +
-                                   " times its size"};
+    return over_limit("the archive unpacks to more than " + std::to_string(kMaxRatio) +
+                      " times its size");
   }
 
  private:
@@ -135,8 +135,8 @@ class Decompressor::Zstd final : public Method {
     if (bytes == bytes_) return {};
     all_bytes_ += bytes - std::exchange(bytes_, bytes);
     if (all_bytes_ <= kMaxZstdBytes) return {};
-    return Error{Errc::kLimit, "the zstd windows of all current loads need more than " +
-                                   std::to_string(kMaxZstdBytes >> 20) + " MiB"};
+    return over_limit("the zstd windows of all current loads need more than " +
+                      std::to_string(kMaxZstdBytes >> 20) + " MiB");
   }
 
   static inline std::atomic<size_t> all_bytes_{0};

@@ -132,7 +132,7 @@ Result<UnpackedLayer> DeltaReader::rebuild_layer(const std::string& diff_id) {
 Status DeltaReader::add(DeltaRecord type, const std::string& path, std::string_view value) {
   if (contents_.documents.size() + contents_.layers.size() + contents_.links.size() >=
       limits_.max_files)
-    return Error{Errc::kLimit, "the archive has too many files"};
+    return over_limit("the archive has too many files");
   if (type == DeltaRecord::kLink) {
     ES_TRY(contents_.links[path], RootedDir::clean(value));
     return {};
@@ -142,7 +142,7 @@ Status DeltaReader::add(DeltaRecord type, const std::string& path, std::string_v
   if (type == DeltaRecord::kDocument) {
     documents_bytes_ += value.size();
     if (value.size() > limits_.max_document_bytes || documents_bytes_ > limits_.max_documents_bytes)
-      return Error{Errc::kLimit, "too many bytes of JSON"};
+      return over_limit("too many bytes of JSON");
     contents_.documents[path] = value;
     return {};
   }

@@ -16,8 +16,7 @@ Result<LayerSummary> summarize_layer(ByteSource& blob) {
   std::string chunks;
   for (bool is_last = false; !is_last;) {
     ES_TRY(const Segment segment, segmenter.next_segment());
-    if (tar.bytes() > LayerLimits().max_bytes)
-      return Error{Errc::kLimit, "a layer is larger than 8 GiB"};
+    if (tar.bytes() > LayerLimits().max_bytes) return over_limit("a layer is larger than 8 GiB");
     chunks += chunk_list(segment);
     is_last = segment.is_last;
   }
@@ -38,10 +37,10 @@ Result<std::vector<LayerSummary>> summarize_layers(ByteSource& archive) {
     ArchiveFile file(tar);
     ES_TRY(const ArchiveFile::Type type, file.type());
     if (type == ArchiveFile::Type::kDocument && entry.size > ArchiveLimits().max_document_bytes)
-      return Error{Errc::kLimit, "a JSON document in the archive is larger than 4 MiB"};
+      return over_limit("a JSON document in the archive is larger than 4 MiB");
     if (type != ArchiveFile::Type::kLayer) continue;
     if (layers.size() == ArchiveLimits().max_files)
-      return Error{Errc::kLimit, "the archive has too many files"};
+      return over_limit("the archive has too many files");
     ES_TRY(layers.emplace_back(), summarize_layer(file));
   }
   ES_CHECK(skip_all(plain));

@@ -10,7 +10,7 @@ namespace es::layers {
 namespace {
 
 Error too_many_files() {
-  return {Errc::kLimit, "it has more than " + std::to_string(kMaxListedFiles) + " files"};
+  return over_limit("it has more than " + std::to_string(kMaxListedFiles) + " files");
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include "core/base/assert.h"
 #include "core/base/big_endian.h"
 #include "core/model/image_reference.h"
-#include "platform/linux/crypto/sha256.h"
 #include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"

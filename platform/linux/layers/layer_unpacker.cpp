@@ -127,10 +127,9 @@ Status Unpacker::open_objects() {
 }
 
 Status Unpacker::entry(const TarEntry& entry, TarReader& tar) {
-  if (++stats_.entries > limits_.max_entries) {
-    return Error{Errc::kLimit,
-                 "the layer has more than " + std::to_string(limits_.max_entries) + " entries"};
-  }
+  if (++stats_.entries > limits_.max_entries)
+    return over_limit("the layer has more than " + std::to_string(limits_.max_entries) +
+                      " entries");
   ES_CHECK(ensure_free_space(kEntryBytes));
   ES_TRY(const std::string cleaned, RootedDir::clean(entry.path));
   const std::string path = root_.with_real_parents(cleaned);
@@ -265,7 +264,7 @@ Status Unpacker::make_file(const RootedDir::Location& location, uint64_t size, T
   }
   if (end >= size) return {};
   if (size > limits_.max_bytes)
-    return Error{Errc::kLimit, "a sparse file is larger than a whole layer may be"};
+    return over_limit("a sparse file is larger than a whole layer may be");
   if (ftruncate(file.get(), static_cast<off_t>(size)) == 0) return {};
   return os::os_error("cannot create the hole at the end of a file");
 }
@@ -330,10 +329,9 @@ Status Unpacker::set_metadata(const TarEntry& entry, const RootedDir::Location& 
 
 Status Unpacker::account_bytes(uint64_t bytes) {
   stats_.content_bytes += bytes;
-  if (stats_.content_bytes > limits_.max_bytes) {
-    return Error{Errc::kLimit, "the layer unpacks to more than " +
-                                   std::to_string(limits_.max_bytes >> 20) + " MiB"};
-  }
+  if (stats_.content_bytes > limits_.max_bytes)
+    return over_limit("the layer unpacks to more than " + std::to_string(limits_.max_bytes >> 20) +
+                      " MiB");
   return {};
 }
 
@@ -351,9 +349,8 @@ Status Unpacker::ensure_free_space(uint64_t bytes) {
         uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckIntervalBytes)
       return {};
   } while (limits_.reclaim_space && limits_.reclaim_space());
-  return Error{Errc::kLimit,
-               "the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
-                   " MiB must stay free; remove images or volumes that the node does not need"};
+  return over_limit("the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
+                    " MiB must stay free; remove images or volumes that the node does not need");
 }
 
 }  // namespace

@@ -144,10 +144,9 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
                               std::to_string(work.get());
   // Without "volatile", the unmount syncs the whole file system of the data directory.
   const std::string volatile_options = options + ",volatile";
-  if (volatile_options.size() > kMaxOptionBytes) {
-    return Error{Errc::kLimit,
-                 "the image has too many layers to mount: " + std::to_string(layer_names.size())};
-  }
+  if (volatile_options.size() > kMaxOptionBytes)
+    return over_limit("the image has too many layers to mount: " +
+                      std::to_string(layer_names.size()));
   // From the first mount on, this thread has its own working directory, separate from the process.
   if (unshare(CLONE_FS) != 0)
     return os::os_error("cannot give this thread its own working directory (needs root)");

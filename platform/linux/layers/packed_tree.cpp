@@ -8,7 +8,6 @@
 #include <memory>
 #include <set>
 
-#include "core/model/config_archive.h"
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/layers/tree_extractor.h"
 #include "platform/linux/os/directory.h"
@@ -19,7 +18,7 @@ namespace es::layers {
 
 namespace {
 
-Error tree_too_large() { return {Errc::kLimit, "the archive is too large"}; }
+Error tree_too_large() { return over_limit("the archive is too large"); }
 
 class EmptyDirectoryArchive final : public TarWriter {
  public:

@@ -30,7 +30,7 @@ Result<std::string_view> TarSplitWriter::next() {
   chunk_offset_ += std::exchange(chunk_, {}).size();
   written_bytes_ += steps_.size();
   if (written_bytes_ > kMaxTarSplitBytes)
-    return Error{Errc::kLimit, "the layer has more than 512 MiB outside its regular files"};
+    return over_limit("the layer has more than 512 MiB outside its regular files");
   if (before_write) ES_CHECK(before_write(steps_.size()));
   if (!os::write_all(file_.get(), std::exchange(steps_, {}))) return os::os_error("cannot write");
   ES_TRY(chunk_, tar_->next());

@@ -73,8 +73,7 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
     member.content = std::make_unique<FilePart>(std::move(opened), entry.size);
     return member;
   }
-  if (levels_.size() == os::kMaxDepth)
-    return Error{Errc::kLimit, "the directories are nested too deeply"};
+  if (levels_.size() == os::kMaxDepth) return over_limit("the directories are nested too deeply");
   entry.kind = TarEntry::Kind::kDirectory;
   entry.path += "/";
   if (!is_kernel_filesystem(opened.get()))

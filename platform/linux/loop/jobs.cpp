@@ -89,8 +89,7 @@ void Jobs::cancel(uint64_t id) {
 // std::thread would throw if tasks have used up the processes of the board.
 Status Jobs::submit(Runnable runnable) {
   const std::lock_guard lock(mutex_);
-  if (threads_ + queue_.size() >= kMaxJobs)
-    return Error{Errc::kLimit, "this node is busy; try again"};
+  if (threads_ + queue_.size() >= kMaxJobs) return over_limit("this node is busy; try again");
   if (threads_ >= max_threads_) {
     queue_.push_back(std::move(runnable));
     return {};

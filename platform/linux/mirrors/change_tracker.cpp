@@ -20,10 +20,10 @@ constexpr size_t kMaxMappings = 1 << 18;  // of one file: 6 MiB
 Status write_back_for_mappings(int file) {
   struct statfs disk{};
   if (fstatfs(file, &disk) != 0 || static_cast<uint32_t>(disk.f_type) != EXT4_SUPER_MAGIC)
-    return Error{Errc::kUnsupported, "its file system is not ext4"};
+    return unsupported("its file system is not ext4");
   int flags = 0;
   if (ioctl(file, FS_IOC_GETFLAGS, &flags) != 0 || (flags & (FS_JOURNAL_DATA_FL | FS_DAX_FL)) != 0)
-    return Error{Errc::kUnsupported, "a file has the attribute j or x"};
+    return unsupported("a file has the attribute j or x");
   if (sync_file_range(
           file, 0, 0,
           SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0)
@@ -53,7 +53,7 @@ Result<std::vector<Mapping>> read_mappings(int file, Extent range) {
       if (begin < at && (one.fe_flags & FIEMAP_EXTENT_UNWRITTEN) == 0)
         all.push_back({{begin, at}, has_place ? one.fe_physical + (begin - one.fe_logical) : 0});
     }
-    if (all.size() > kMaxMappings) return Error{Errc::kLimit, "a file has too many fragments"};
+    if (all.size() > kMaxMappings) return over_limit("a file has too many fragments");
   }
   return all;
 }
@@ -116,7 +116,7 @@ Status ChangeTracker::open_monitor(int file) {
     monitor_ = *std::move(monitor);
     round_epoch_ = monitor_->drain();
   }
-  return info.st_dev == device_ ? opened_ : Error{Errc::kUnsupported, "it is on several disks"};
+  return info.st_dev == device_ ? opened_ : unsupported("it is on several disks");
 }
 
 // The monitor must run before the file is written back, and is drained after that. Its epoch counts

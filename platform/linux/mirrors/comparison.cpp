@@ -7,7 +7,6 @@
 #include <span>
 
 #include "core/base/utf8.h"
-#include "platform/linux/mirrors/change_tracker.h"
 #include "platform/linux/mirrors/tree_differ.h"
 
 namespace es::mirrors {

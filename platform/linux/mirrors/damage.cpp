@@ -130,7 +130,7 @@ Status UnexplainedChanges::examine_range(const Record& change, int file, uint64_
   if (!loses_data) return {};
   ES_TRY(const std::string path,
          reserve(change.path + "@" + std::to_string(offset), old.size(), overwritten_bytes_));
-  if (path.empty()) return Error{Errc::kConflict, about_paths("has other data in ", {change.path})};
+  if (path.empty()) return conflict(about_paths("has other data in ", {change.path}));
   if (!os::exists(path)) ES_CHECK(os::create_file(path, old, 0600));
   return {};
 }
@@ -175,8 +175,7 @@ Status UnexplainedChanges::finish_round() {
   for (const auto& [path, evidence] : std::exchange(files_, {})) {
     if (evidence.has_blanked && !evidence.has_new_data) blanked.push_back(path);
   }
-  if (!blanked.empty())
-    return Error{Errc::kConflict, about_paths("has erased a part of ", std::move(blanked))};
+  if (!blanked.empty()) return conflict(about_paths("has erased a part of ", std::move(blanked)));
   return !std::exchange(is_dirty_, false) || syncfs(root_.descriptor()) == 0
              ? Status()
              : os::os_error("cannot sync " + directory_);

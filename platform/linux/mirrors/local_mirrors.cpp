@@ -157,14 +157,14 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
   if (const auto slot = slots_.find(mirror); slot != slots_.end() && slot->second.is_busy) {
     // Its sender has given up the earlier pass.
     if (!slot->second.sender.empty()) slot->second.cancellation->cancel();
-    return Error{Errc::kConflict, "it is still busy with this mirror"};
+    return conflict("it is still busy with this mirror");
   }
 
   if (const auto slot = slots_.find(mirror); slot != slots_.end() && !slot->second.hold.expired())
     return Error{Errc::kUnavailable, "the mirror is being exported", Reason::kMirrorIsSound};
   const auto is_receiving = [](const auto& one) { return !one.second.sender.empty(); };
   if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= kMaxIncomingPasses)
-    return Error{Errc::kLimit, "it receives too many copies at once"};
+    return over_limit("it receives too many copies at once");
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
   const bool is_recovered = slots_[mirror].is_recovered;

@@ -34,7 +34,7 @@ Status demote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
   if (state && !store.find(name).ok()) return {};
   if (!origin.ok()) return origin.error();
   ES_TRY(const VolumeMoveId move, store.handed_over(name));
-  if (state && move.empty()) return Error{Errc::kConflict, "this node has that mirror already"};
+  if (state && move.empty()) return conflict("this node has that mirror already");
   ES_CHECK(mirror.remove());
   if (move.empty()) {
     ES_CHECK(
@@ -47,10 +47,9 @@ Status demote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
 
 Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string& name) {
   ES_TRY(Volume volume, store.find(name));
-  if (!volume.options.empty()) {
-    return Error{Errc::kUnsupported,
-                 "it has driver options, and only plain directories on the data disk are copied"};
-  }
+  if (!volume.options.empty())
+    return unsupported(
+        "it has driver options, and only plain directories on the data disk are copied");
   struct statx info{};
   if (statx(AT_FDCWD, store.data_path(name).c_str(), 0, STATX_BTIME, &info) != 0)
     return os::os_error("cannot find " + store.data_path(name));

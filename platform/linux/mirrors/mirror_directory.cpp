@@ -47,7 +47,7 @@ Status apply_logged(const layers::RootedDir& root, std::span<LoggedPass> passes)
     }
   }
   const Status& refused = writer.refused_attribute();
-  return refused.ok() ? refused : Error{Errc::kUnsupported, refused.error().message};
+  return refused.ok() ? refused : unsupported(refused.error().message);
 }
 
 }  // namespace
@@ -163,7 +163,7 @@ Status MirrorDirectory::replay(const os::Cancellation& cancellation) const {
     ES_CHECK(os::remove_file(path));
   }
   const Status& refused = writer.refused_attribute();
-  return refused.ok() ? refused : Error{Errc::kUnsupported, refused.error().message};
+  return refused.ok() ? refused : unsupported(refused.error().message);
 }
 
 }  // namespace es::mirrors

@@ -3,7 +3,6 @@
 #include "platform/linux/mirrors/damage.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/mirror_changes.h"
-#include "platform/linux/mirrors/pass_sender.h"
 #include "platform/linux/os/process.h"
 
 namespace es::mirrors {
@@ -125,7 +124,7 @@ Result<Origin> OutgoingPasses::origin_of(const ports::MirrorPass& request) const
     return {};
   }));
   if (found.volume.created_at != request.created_at || found.volume.labels.contains(kReleasedLabel))
-    return Error{Errc::kConflict, "the volume on this node was released, or created again"};
+    return conflict("the volume on this node was released, or created again");
   found.node = ports_.self;
   return found;
 }
@@ -194,9 +193,7 @@ void OutgoingPasses::end(Pass& pass, const Status& status) {
       pass.findings.is_of_owner = pass.sent.is_of_owner;
     }
     if (!pass.sent.difference.value_or("").empty()) {
-      ports_.log.error(pass.sent.is_of_owner
-                           ? "this disk is failing"
-                           : "a mirror differed from its volume, and was repaired",
+      ports_.log.error("a comparison of a volume with its mirror has found a fault",
                        {{"volume", request.volume}, {"difference", *pass.sent.difference}});
     }
     if (listener_ != nullptr) listener_->pass_found(request.mirror, pass.findings);

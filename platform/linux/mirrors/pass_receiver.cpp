@@ -47,7 +47,7 @@ Status check_same_data(const Origin& old, const Origin& now) {
   if (now.is_restored || old.node != now.node || old.volume.created_at != now.volume.created_at ||
       old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
     return {};
-  return Error{Errc::kConflict, "has another directory for the volume, which was replaced"};
+  return conflict("has another directory for the volume, which was replaced");
 }
 
 class PassReceiver {
@@ -77,7 +77,7 @@ class PassReceiver {
       ES_TRY(Record record, stream_.receive());
       if (record.kind == 0) return unavailable("the sender has given up");
       if (record.kind == Record::kDamage)
-        return Error{Errc::kConflict, shortened(record.data, kMaxPassErrorBytes)};
+        return conflict(shortened(record.data, kMaxPassErrorBytes));
       const bool is_final = record.kind == Record::kCommit || record.kind == Record::kPrepare;
       if (is_final || record.kind == Record::kSync) ES_CHECK(unexplained_.finish_round());
       if (is_final) return commit(hello.origin, record);

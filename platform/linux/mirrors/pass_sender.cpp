@@ -37,7 +37,7 @@ class PassSender {
     ES_TRY(origin_, source_.origin());
     ES_TRY(root_, layers::RootedDir::open(source_.data_path));
     const std::string hello = wire::encode(Hello{origin_, index_.key, index_.generation});
-    if (hello.size() > kMaxHelloBytes) return Error{Errc::kLimit, "its labels are too large"};
+    if (hello.size() > kMaxHelloBytes) return over_limit("its labels are too large");
     ES_TRY(greeting_, ask({.kind = Record::kHello, .data = hello}));
     if (is_complete() && greeting_.data == index_.generation) {
       ES_CHECK(compare());
@@ -80,7 +80,7 @@ class PassSender {
     ES_CHECK(send_held());
     ES_TRY(const Origin now, source_.origin());
     if (now.data_born_at != origin_.data_born_at)
-      return Error{Errc::kConflict, "the directory of the volume was replaced during the copy"};
+      return conflict("the directory of the volume was replaced during the copy");
     if (has_stamp()) advance_stamp();
     if (!source_.sends_index || greeting_.offset == 0) return {};
     ES_CHECK(send({.kind = Record::kOwnerIndex}));
@@ -177,7 +177,7 @@ class PassSender {
     for (char& one : reason) {
       if (one < ' ' || one > '~') one = '?';
     }
-    return Error{Errc::kConflict, "on the receiving node, " + reason};
+    return conflict("on the receiving node, " + reason);
   }
 
   // A receiver says why before it closes the connection.

@@ -34,7 +34,7 @@ Result<Instant> run_last_round(const std::vector<TreeDiffer*>& differs, Instant 
   if (!round.ok()) return round.error();
   if (!resumed.ok()) return resumed.error();
   if (!round->is_whole)
-    return Error{Errc::kConflict, "a program outside its tasks has changed the volume; stop it"};
+    return conflict("a program outside its tasks has changed the volume; stop it");
   return begun;
 }
 

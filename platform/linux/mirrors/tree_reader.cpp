@@ -166,7 +166,7 @@ Result<Attributes> Node::attributes() const {
     if (size < 0 && errno == ENODATA) continue;
     if (size < 0) return os::os_error("cannot read its extended attributes");
     if ((bytes += static_cast<size_t>(size)) > kMaxXattrBytes)
-      return Error{Errc::kLimit, "its extended attributes are larger than 256 KiB"};
+      return over_limit("its extended attributes are larger than 256 KiB");
     found.xattrs[std::string(name)].assign(value, 0, static_cast<size_t>(size));
   }
   return found;

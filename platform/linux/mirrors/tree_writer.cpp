@@ -154,7 +154,7 @@ Status DiskSpace::take(Need need) {
          uint64_t{disk.f_bavail} * disk.f_frsize < reserve_bytes + granted_.bytes) ||
         (disk.f_files != 0 && disk.f_favail < disk.f_files / 100 + granted_.files)) {
       granted_ = {};
-      return Error{Errc::kLimit, "the data disk is too full for the copy; free some space on it"};
+      return over_limit("the data disk is too full for the copy; free some space on it");
     }
   }
   granted_.bytes -= need.bytes;

@@ -53,7 +53,7 @@ Result<std::unique_ptr<layers::ByteSource>> open_content(const Node& node, TarEn
   const auto size = static_cast<uint64_t>(node.info.st_size);
   std::vector<Extent> extents;
   for (uint64_t at = 0; at < size; at = extents.back().end) {
-    if (extents.size() == kMaxExtents) return Error{Errc::kLimit, "it has too many holes"};
+    if (extents.size() == kMaxExtents) return over_limit("it has too many holes");
     ES_TRY(const Extent extent, next_extent(file.get(), at, size));
     extents.push_back(extent);
     entry.size += extent.end - extent.begin;

@@ -38,7 +38,7 @@ Result<std::string> read_tracepoint_format() {
   const os::FileHandle root(static_cast<int>(syscall(SYS_fsmount, context.get(), kCloseOnExec, 0)));
   const os::FileHandle file(
       openat(root.get(), "events/block/block_rq_complete/format", O_RDONLY | O_CLOEXEC));
-  if (!file) return Error{Errc::kUnsupported, "the kernel offers no tracepoints of block devices"};
+  if (!file) return unsupported("the kernel offers no tracepoints of block devices");
   return os::read_rest(file.get(), "the tracepoint", os::kSmallFileBytes);
 }
 
@@ -59,11 +59,11 @@ Result<std::unique_ptr<WriteMonitor>> WriteMonitor::open(uint64_t device) {
   const std::string disk = partition + (os::exists(partition + "/partition") ? "/.." : "");
   // Device mapper and RAID pass writes on without requests of their own.
   if (!os::exists(disk + "/mq") || os::exists(disk + "/dm"))
-    return Error{Errc::kUnsupported, "its file system is not directly on a disk or partition"};
+    return unsupported("its file system is not directly on a disk or partition");
   const std::string link = os::link_target(AT_FDCWD, partition);
   if (text("/proc/fs/ext4" + link.substr(link.rfind('/')) + "/options").find("data=journal") !=
       std::string::npos)
-    return Error{Errc::kUnsupported, "its file system is mounted with data=journal"};
+    return unsupported("its file system is mounted with data=journal");
 
   std::unique_ptr<WriteMonitor> monitor(new WriteMonitor());
   monitor->sectors_.begin = number_at(text(partition + "/start"));
@@ -73,7 +73,7 @@ Result<std::unique_ptr<WriteMonitor>> WriteMonitor::open(uint64_t device) {
   monitor->count_offset_ = field_offset(format, "nr_sector", 4);
   if (monitor->sector_offset_ == 0 || monitor->count_offset_ == 0 || monitor->sectors_.end == 0 ||
       std::max(monitor->sector_offset_, monitor->count_offset_) > kMaxEventBytes / 2)
-    return Error{Errc::kUnsupported, "the kernel's tracepoint has an unknown format"};
+    return unsupported("the kernel's tracepoint has an unknown format");
   const std::string numbers = text(disk + "/dev");  // the kernel's own dev_t has 20 bits of minor
   ES_CHECK(monitor->open_rings(
       number_at(format, format.find("ID: ") + 4),

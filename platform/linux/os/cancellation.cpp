@@ -12,7 +12,7 @@ Instant steady_now() {
 }
 
 Status Cancellation::check() const {
-  if (is_cancelled_) return Error{Errc::kPrecondition, "cancelled"};
+  if (is_cancelled_) return precondition("cancelled");
   return {};
 }
 

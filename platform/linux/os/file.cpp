@@ -63,7 +63,7 @@ Result<std::string> read_small_file(const std::string& path, size_t max_bytes) {
 Result<std::string> read_file(const std::string& path, size_t max_bytes) {
   auto bytes = read_small_file(path, max_bytes + 1);
   if (!bytes.ok() || bytes->size() <= max_bytes) return bytes;
-  return Error{Errc::kLimit, path + " is larger than " + std::to_string(max_bytes) + " bytes"};
+  return over_limit(path + " is larger than " + std::to_string(max_bytes) + " bytes");
 }
 
 bool write_all(int file, std::string_view bytes) {

@@ -48,7 +48,7 @@ Result<std::string> MessageSocket::receive() const {
   if ((head[0] != kPlainMessage && head[0] != kErrorMessage) || size_bytes > kMaxSocketMessageBytes)
     return corrupt("the other side has sent a malformed message");
   ES_TRY(std::string content, read(static_cast<size_t>(size_bytes)));
-  if (head[0] == kErrorMessage) return Error{Errc::kConflict, std::move(content)};
+  if (head[0] == kErrorMessage) return conflict(std::move(content));
   return content;
 }
 

@@ -85,8 +85,7 @@ Status check_privileges(const std::string& proc_status) {
     missing += one.name;
   }
   if (missing.empty()) return {};
-  return Error{Errc::kPrecondition,
-               "cannot run containers without " + missing + ": start the daemon as root"};
+  return precondition("cannot run containers without " + missing + ": start the daemon as root");
 }
 
 }  // namespace es::runtime

@@ -28,11 +28,9 @@ namespace {
 
 // The runtime identifies processes by pidfds, because PIDs may be reused.
 Status check_kernel() {
-  if (!os::open_process(getpid()) && errno == ENOSYS) {
-    return Error{
-        Errc::kPrecondition,
-        "cannot run containers on this kernel: Linux 5.3 or later is required (pidfd_open)"};
-  }
+  if (!os::open_process(getpid()) && errno == ENOSYS)
+    return precondition(
+        "cannot run containers on this kernel: Linux 5.3 or later is required (pidfd_open)");
   return {};
 }
 
@@ -135,7 +133,7 @@ Freezer::Ports ContainerRuntime::freezer_ports() {
 
 Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {
   if (containers_.contains(config.task))
-    return Error{Errc::kConflict, "the task has been started before, and still runs"};
+    return conflict("the task has been started before, and still runs");
   Result<bool> launched = launch_in_network(config);
   if (launched.ok()) return launched;
   fence_.release(config.task);
@@ -146,7 +144,7 @@ Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {
 
 Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& config) {
   if (cgroups_.host().layout == cgroup::Layout::kNone)
-    return Error{Errc::kPrecondition, std::string(cgroup::no_cgroups_reason())};
+    return precondition(std::string(cgroup::no_cgroups_reason()));
   const auto signal = signal_number(config.stop_signal);
   if (!signal) return invalid("invalid signal: " + config.stop_signal);
   const StopRecord stop{*signal, config.stop_grace_period};
@@ -357,7 +355,7 @@ Result<RunningContainer*> ContainerRuntime::running(TaskId task) const {
   if (found != containers_.end() && found->second->started() &&
       !read_exit(TaskDirectory(options_, task).path()))
     return found->second.get();
-  return Error{Errc::kConflict, "container " + task.to_string() + " is not running"};
+  return conflict("container " + task.to_string() + " is not running");
 }
 
 Status ContainerRuntime::signal(TaskId task, int number) {
@@ -369,7 +367,7 @@ Status ContainerRuntime::signal(TaskId task, int number) {
 Result<os::FileHandle> ContainerRuntime::open_input(TaskId task) const {
   ES_TRY(const RunningContainer* const container, running(task));
   if (auto input = os::copy_descriptor(container->shim_process(), kShimInput)) return input;
-  return Error{Errc::kUnsupported, "cannot reach the input of this task: this needs Linux 5.6"};
+  return unsupported("cannot reach the input of this task: this needs Linux 5.6");
 }
 
 // Checks before and after the open, because the PID may be reused once the container has exited.

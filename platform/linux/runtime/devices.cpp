@@ -33,7 +33,7 @@ class DeviceSearch {
     os::DirectoryReader directory(host);
     while (const dirent* entry = directory.next()) {
       if (++entries_ > kMaxDeviceDirectoryEntries)
-        return Error{Errc::kLimit, "too many files in " + host + "; name the devices themselves"};
+        return over_limit("too many files in " + host + "; name the devices themselves");
       const std::string name = std::string("/") + entry->d_name;
       const std::string path = host + name;
       struct stat info = {};

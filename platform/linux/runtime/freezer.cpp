@@ -37,8 +37,7 @@ Status Freezer::thaw(uint64_t ticket) {
   freeze->done = nullptr;
   freeze->pipe = {};
   timer_.after({});
-  if (freeze->was_opened)
-    return Error{Errc::kConflict, "a task has opened the volume while it was copied"};
+  if (freeze->was_opened) return conflict("a task has opened the volume while it was copied");
   return has_lasted ? Status() : freeze_expired();
 }
 
@@ -93,14 +92,14 @@ Status Freezer::begin(Freeze& freeze) {
     if (state == ContainerState::kEnded ||
         std::ranges::find_first_of(volumes, freeze.volumes) == volumes.end())
       continue;
-    if (freeze.timeout.ms() <= 0) return Error{Errc::kConflict, "a task uses the volume"};
+    if (freeze.timeout.ms() <= 0) return conflict("a task uses the volume");
     if (state == ContainerState::kStarting || freeze_of(task) != nullptr) {
       if (ports_.loop.now() < freeze.deadline) return {};
       return unavailable("a task of the volume is still starting, or frozen for another volume");
     }
     command.push_back(ports_.cgroups.freezer_file(task.to_string()));
     if (command.back().empty())
-      return Error{Errc::kUnsupported, "this kernel cannot freeze tasks; it needs CGROUP_FREEZER"};
+      return unsupported("this kernel cannot freeze tasks; it needs CGROUP_FREEZER");
     tasks.push_back(task);
   }
   freeze.has_begun = true;

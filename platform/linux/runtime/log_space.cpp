@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/task_directory.h"

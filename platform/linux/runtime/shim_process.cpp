@@ -31,7 +31,7 @@ int wait_for_shim_pid(const TaskDirectory& directory) {
 
 Result<ShimFiles> open_shim_files(const TaskDirectory& directory, bool has_terminal) {
   ES_TRY(os::FileHandle lock, directory.lock());
-  if (!lock) return Error{Errc::kConflict, "the task is already being watched"};
+  if (!lock) return conflict("the task is already being watched");
   ShimFiles opened;
   opened.passed.push_back(std::move(lock));
   opened.passed.emplace_back(

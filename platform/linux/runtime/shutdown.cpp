@@ -74,8 +74,8 @@ Result<size_t> stop_containers(const RuntimeOptions& options) {
       if (!has_shim(directory))
         cgroups.kill(name);
       else
-        status = Error{Errc::kNotFound, "cannot find the processes of task " + name +
-                                            ": run this command on the node, not in a container"};
+        status = not_found("cannot find the processes of task " + name +
+                           ": run this command on the node, not in a container");
       continue;
     }
     running.insert(name);

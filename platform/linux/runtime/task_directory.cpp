@@ -63,7 +63,7 @@ const std::string& TaskDirectory::log_path() const {
 Status TaskDirectory::create(LogStorage log_storage) const {
   if (mkdir(path_.c_str(), 0700) != 0) {
     if (errno == EEXIST)
-      return Error{Errc::kConflict, "an earlier container of the task has not ended: " + path_};
+      return conflict("an earlier container of the task has not ended: " + path_);
     return os::os_error("cannot create the directory " + path_);
   }
   ES_CHECK(

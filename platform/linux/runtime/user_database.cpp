@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <optional>
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"

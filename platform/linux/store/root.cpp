@@ -51,9 +51,8 @@ std::string seal_root(const crypto::Aead& aead, Root root) {
 Result<Root> open_root(const crypto::Aead& aead, std::string_view sealed) {
   ES_TRY(const std::string plain, aead.open(sealed, kRootAssociatedData));
   ES_TRY(Root root, wire::decode<Root>(plain));
-  if (root.format > kFormatVersion) {
-    return Error{Errc::kUnsupported, "the store was written by a newer edgeswarm; update this one"};
-  }
+  if (root.format > kFormatVersion)
+    return unsupported("the store was written by a newer edgeswarm; update this one");
   return root;
 }
 

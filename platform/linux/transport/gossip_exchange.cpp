@@ -97,7 +97,7 @@ class GossipExchange::Stream {
 
   void write(const std::string& sealed) {
     if (sealed.size() > kMaxMessageBytes)
-      return fail(Error{Errc::kLimit, "a gossip message is larger than 256 KiB"});
+      return fail(over_limit("a gossip message is larger than 256 KiB"));
     const int code = loop::write<&Stream::on_written>(tcp_, with_length(sealed));
     if (code != 0) fail(unavailable(uv_strerror(code)));
   }
@@ -147,7 +147,7 @@ void GossipExchange::call(const SocketAddress& to, std::string_view request,
   ++counters_.calls;
   const bool busy = count_streams(true) >= limits_.max_outbound;
   Stream& stream = add_stream(std::move(done));
-  if (busy) return end(stream, Error{Errc::kLimit, "too many gossip exchanges at once"});
+  if (busy) return end(stream, over_limit("too many gossip exchanges at once"));
   const auto native = to_native(to);
   if (!native.ok()) return end(stream, native.error());
   stream.call(*native, keys_.seal(request, kRequestContext));

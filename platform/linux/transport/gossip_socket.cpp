@@ -38,7 +38,7 @@ Result<SocketAddress> GossipSocket::open(const SocketAddress& address) {
 Status GossipSocket::send(const SocketAddress& to, std::string_view payload) {
   if (!udp_.open()) return unavailable("the gossip port is not open");
   if (payload.size() > kMaxPayloadBytes)
-    return Error{Errc::kLimit, "a gossip message does not fit into a datagram"};
+    return over_limit("a gossip message does not fit into a datagram");
   ES_TRY(const sockaddr_storage native, to_native(to));
   std::string sealed = keys_.seal(payload, kDatagramContext);
   const uv_buf_t buffer = uv_buf_init(sealed.data(), static_cast<unsigned>(sealed.size()));

@@ -40,7 +40,7 @@ JoinCall::JoinCall(loop::Loop& loop, const SocketAddress& manager, const crypto:
           Logger()) {
   deadline_.after(timeout);
   if (request.size() > kMaxUnauthenticatedFrameBytes) {
-    end(Error{Errc::kLimit, "the request is larger than 16 KiB"});
+    end(over_limit("the request is larger than 16 KiB"));
     return;
   }
   const ConnectionId id =

@@ -1,7 +1,6 @@
 #include "platform/linux/transport/peer_links.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace es::transport {
 
@@ -48,7 +47,7 @@ Status PeerLinks::send(NodeId node, const SocketAddress& hint, std::string paylo
                        Channel channel) {
   const Key key{node, channel};
   if (!links_.contains(key) && links_.size() >= limits_.max_links)
-    return Error{Errc::kLimit, "too many connections to nodes"};
+    return over_limit("too many connections to nodes");
   Link& link = links_[key];
   if (!hint.empty()) link.address = hint;
   ES_TRY(const ConnectionId id, connection_for(key, link));

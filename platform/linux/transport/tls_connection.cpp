@@ -188,13 +188,12 @@ void TlsConnection::set_extra_timeout(Duration extra) {
 
 Status TlsConnection::send(std::string payload) {
   if (state_ == State::kClosed) return unavailable("the connection is closed");
-  if (payload.size() > kMaxMemberFrameBytes) {
-    return Error{Errc::kLimit, "a message of " + std::to_string(payload.size()) +
-                                   " bytes is larger than a frame"};
-  }
+  if (payload.size() > kMaxMemberFrameBytes)
+    return over_limit("a message of " + std::to_string(payload.size()) +
+                      " bytes is larger than a frame");
   const size_t size = kFrameHeaderSize + payload.size();
   if (queued_bytes_ + size > limits_.send_queue_bytes)
-    return Error{Errc::kLimit, "the queue to " + address_.to_string() + " is full"};
+    return over_limit("the queue to " + address_.to_string() + " is full");
   last_used_ = loop_.now();
   queued_bytes_ += size;
   queue_.push_back(std::move(payload));

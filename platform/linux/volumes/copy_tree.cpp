@@ -66,7 +66,7 @@ class TreeCopy {
 
   // `path`: of `to` below the top, empty or with a slash at its end.
   Status directory(int from, int to, const std::string& path, size_t depth) {
-    if (depth > os::kMaxDepth) return Error{Errc::kLimit, "its directories are nested too deeply"};
+    if (depth > os::kMaxDepth) return over_limit("its directories are nested too deeply");
     os::DirectoryReader names(os::FileHandle(openat(from, ".", kReadFlags)));
     while (const dirent* one = names ? names.next() : nullptr)
       ES_CHECK(entry(from, to, one->d_name, path + one->d_name, depth));

@@ -90,10 +90,9 @@ Status check_keeps_owners(const std::string& directory) {
                      (info.st_mode & 07777) == kMode;
   unlink(path.c_str());
   if (keeps) return {};
-  return Error{
-      Errc::kUnsupported,
+  return unsupported(
       "the file system of " + directory +
-          " cannot keep owners and modes, as FAT, exFAT and NTFS cannot; format it with ext4"};
+      " cannot keep owners and modes, as FAT, exFAT and NTFS cannot; format it with ext4");
 }
 
 }  // namespace es::volumes

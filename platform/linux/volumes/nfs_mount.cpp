@@ -88,8 +88,7 @@ Status mount_nfs(const Volume& volume, const std::string& path) {
   if (mount(device.c_str(), path.c_str(), volume.option("type").c_str(), flags, options.c_str()) ==
       0)
     return {};
-  if (errno == ENODEV)
-    return Error{Errc::kUnsupported, "the kernel of this node does not have NFS"};
+  if (errno == ENODEV) return unsupported("the kernel of this node does not have NFS");
   return os::os_error("cannot mount " + device + " from " + address);
 }
 

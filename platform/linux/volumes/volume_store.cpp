@@ -109,10 +109,9 @@ Status apply_definition(const std::string& directory, const VolumeOptions& wante
   const std::string owner = label_value(volume.labels, kStackLabel);
   if (stack.empty() || (owner != stack && wanted.driver.options.empty())) return {};
   if (wanted.driver.options != volume.options) {
-    return Error{Errc::kConflict,
-                 "it exists with other driver_opts than stack " + stack +
-                     " defines; give it another name, or remove it with `edgeswarm volume rm " +
-                     volume.name + "` on this node"};
+    return conflict("it exists with other driver_opts than stack " + stack +
+                    " defines; give it another name, or remove it with `edgeswarm volume rm " +
+                    volume.name + "` on this node");
   }
   if (owner != stack || volume.labels == wanted.labels || !released_name(volume).empty()) return {};
   volume.labels = wanted.labels;
@@ -226,7 +225,7 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize() const {
 Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
   ES_TRY(const std::vector<std::string> all, names());
   if (all.size() > kMaxVolumesPerNode)
-    return Error{Errc::kLimit, directory_ + " has too many volumes; remove unused ones"};
+    return over_limit(directory_ + " has too many volumes; remove unused ones");
   std::vector<VolumeSummary> summaries;
   for (const std::string& name : all) {
     if (!check_volume_name(name).ok()) continue;
@@ -316,18 +315,16 @@ Status VolumeStore::check_can_add(const Volume& volume) const {
   if (os::device_of(directory_) != os::device_of(directory_ + "/.."))
     ES_CHECK(check_keeps_owners(directory_));
   ES_TRY(const std::vector<std::string> all, names());
-  if (all.size() >= kMaxVolumesPerNode) {
-    return Error{Errc::kLimit, "this node has reached its limit of " +
-                                   std::to_string(kMaxVolumesPerNode) +
-                                   " volumes; remove unused ones with `volume prune`"};
-  }
+  if (all.size() >= kMaxVolumesPerNode)
+    return over_limit("this node has reached its limit of " + std::to_string(kMaxVolumesPerNode) +
+                      " volumes; remove unused ones with `volume prune`");
   return {};
 }
 
 Status VolumeStore::move_in(const std::string& directory, const Volume& volume) const {
   ES_CHECK(check_volume(volume));
   if (holds_volume(directory_of(volume.name)))
-    return Error{Errc::kConflict, "this node already has a volume " + volume.name};
+    return conflict("this node already has a volume " + volume.name);
   ES_CHECK(check_can_add(volume));
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
   ES_CHECK(os::remove_file(directory + kMergeRecordFile));  // of the time before it was a mirror
@@ -391,9 +388,8 @@ Status VolumeStore::check_device_not_released(const Volume& volume) const {
     if (released_name(other) != volume.name || !other.is_bind() ||
         normalized_path(other.option("device")) != device)
       continue;
-    return Error{Errc::kConflict,
-                 device + " holds a released copy; move its files away if they are outdated, " +
-                     "then run `edgeswarm volume rm " + other.name + "` on this node"};
+    return conflict(device + " holds a released copy; move its files away if they are outdated, " +
+                    "then run `edgeswarm volume rm " + other.name + "` on this node");
   }
   return {};
 }
@@ -447,14 +443,12 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
                                   const StackContents& contents) const {
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
   const bool is_single_file = mount.volume.labels.contains(kSingleFileLabel);
-  if (released_name(volume) == volume.name) {
-    return Error{Errc::kConflict, "this copy was released; to use it all the same, remove " +
-                                      directory_of(volume.name) + "/volume"};
-  }
+  if (released_name(volume) == volume.name)
+    return conflict("this copy was released; to use it all the same, remove " +
+                    directory_of(volume.name) + "/volume");
   ES_TRY(const VolumeMoveId move, handed_over(volume.name));
   if (!move.empty())
-    return Error{Errc::kConflict,
-                 "this node has handed it over to another; see `edgeswarm volume ls`"};
+    return conflict("this node has handed it over to another; see `edgeswarm volume ls`");
   ES_CHECK(apply_definition(directory_of(volume.name), mount.volume, volume));
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)

@@ -137,9 +137,8 @@ struct Shape<ClusterSpec> {
     return form;
   }
   static Result<ClusterSpec> from_form(Form form) {
-    if (!api::is_default_or_zero(form.raft)) {
-      return Error{Errc::kUnsupported, "Raft: these settings cannot be changed"};
-    }
+    if (!api::is_default_or_zero(form.raft))
+      return unsupported("Raft: these settings cannot be changed");
     ClusterSpec spec;
     if (form.dispatcher.heartbeat_period != Duration{})
       spec.heartbeat = form.dispatcher.heartbeat_period;

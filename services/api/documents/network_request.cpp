@@ -100,7 +100,7 @@ Status read_ipv6(const RangeForm& form, NetworkSpec& spec) {
                    "\" is not an IPv6 range for a network; it must be a /64 such as fd00:1::/64");
   spec.ipv6_prefix = *prefix;
   if (!form.ip_range.empty())
-    return Error{Errc::kUnsupported, "tasks cannot get addresses from a part of an IPv6 subnet"};
+    return unsupported("tasks cannot get addresses from a part of an IPv6 subnet");
   // No task gets it: their last 32 bits are those of their IPv4 addresses.
   const auto gateway = parse_ipv6(form.gateway);
   if (form.gateway.empty() || (gateway && *gateway == ipv6_bytes(*prefix, 1))) return {};
@@ -127,8 +127,7 @@ Status read_options(const Labels& options, NetworkSpec& spec) {
       continue;
     }
     if (name != kMtuOption)
-      return Error{Errc::kUnsupported,
-                   "option " + shortened(name) + " of networks is not supported"};
+      return unsupported("option " + shortened(name) + " of networks is not supported");
     spec.mtu = whole_number<decltype(spec.mtu)>(value).value_or(0);
     if (spec.mtu == 0)
       return invalid(name + " must be a number of bytes, not \"" + shortened(value) + "\"");
@@ -143,18 +142,18 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   ES_CHECK(json::read(in, form, json::Path(unknown)));
   if (!form.driver.empty() && form.driver != "overlay") {
     const bool is_on_lan = form.driver == "macvlan" || form.driver == "ipvlan";
-    return Error{Errc::kUnsupported,
-                 "network driver " + shortened(form.driver) + " is not supported; " +
-                     (is_on_lan ? "to put a task on the LAN, use the host's network (network_mode: "
-                                  "host, or --network host)"
-                                : "use --driver overlay")};
+    return unsupported("network driver " + shortened(form.driver) + " is not supported; " +
+                       (is_on_lan
+                            ? "to put a task on the LAN, use the host's network (network_mode: "
+                              "host, or --network host)"
+                            : "use --driver overlay"));
   }
   if (!form.scope.empty() && form.scope != "swarm")
-    return Error{Errc::kUnsupported, "networks always have the scope swarm"};
+    return unsupported("networks always have the scope swarm");
   if (!form.ipam.driver.empty() && form.ipam.driver != "default")
-    return Error{Errc::kUnsupported, "the only IPAM driver is \"default\""};
+    return unsupported("the only IPAM driver is \"default\"");
   if (!form.ipv4.value_or(true))
-    return Error{Errc::kUnsupported, "networks without IPv4 addresses are not supported"};
+    return unsupported("networks without IPv4 addresses are not supported");
   NetworkSpec spec;
   spec.name = std::move(form.name);
   spec.labels = std::move(form.labels);

@@ -43,14 +43,11 @@ Status check_fixed_settings(const ServiceSpec& spec) {
     return !given.empty() && given != only;
   };
   const ContainerSpec& container = spec.task->container;
-  if (is_other(spec.task->runtime, kRuntime)) {
-    return Error{Errc::kUnsupported,
-                 "TaskTemplate.Runtime: only the runtime \"container\" is supported"};
-  }
-  if (is_other(container.isolation, kIsolation)) {
-    return Error{Errc::kUnsupported,
-                 "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported"};
-  }
+  if (is_other(spec.task->runtime, kRuntime))
+    return unsupported("TaskTemplate.Runtime: only the runtime \"container\" is supported");
+  if (is_other(container.isolation, kIsolation))
+    return unsupported(
+        "TaskTemplate.ContainerSpec.Isolation: only the default isolation is supported");
   return {};
 }
 

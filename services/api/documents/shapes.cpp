@@ -25,10 +25,9 @@ api::MountForm Shape<Mount>::to_form(const Mount& mount) {
 
 Result<Mount> Shape<Mount>::from_form(api::MountForm form) {
   Mount mount;
-  if (form.type == "npipe" || form.type == "cluster" || form.type == "image") {
-    return Error{Errc::kUnsupported, "mounts of type " + form.type +
-                                         " are not supported yet; use bind, volume or tmpfs"};
-  }
+  if (form.type == "npipe" || form.type == "cluster" || form.type == "image")
+    return unsupported("mounts of type " + form.type +
+                       " are not supported yet; use bind, volume or tmpfs");
   if (form.type.empty() || !from_string(form.type, mount.type)) {
     return invalid("the mount type must be bind, volume or tmpfs");
   }

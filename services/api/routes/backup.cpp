@@ -48,7 +48,7 @@ void send_backup_state(const CallPtr& call) {
     if (tables == nullptr || !tables->cluster())
       return call->fail(unavailable("this node does not have the state; ask another manager"));
     if (tables->cluster()->is_restoring)
-      return call->fail({Errc::kConflict, "a restore has not finished; run it again first"});
+      return call->fail(conflict("a restore has not finished; run it again first"));
     if (!confirmed.ok()) call->responder.add_header({"Age", "0"});
     call->log.info("the cluster's state and keys were read for a backup");
     send_in_chunks(call->responder, tables->snapshot());

@@ -317,7 +317,7 @@ Result<Task> find_container(const Call& call, const std::string& text) {
 Result<Task> find_running_container(const Call& call) {
   ES_TRY(Task task, find_container(call));
   if (container_runs(task.status)) return task;
-  return Error{Errc::kConflict, "container " + task.id.to_string() + " is not running"};
+  return conflict("container " + task.id.to_string() + " is not running");
 }
 
 Json container_summary(const Backends& backends, const Task& task) {

@@ -102,9 +102,9 @@ void verify_volume(const CallPtr& call) {
 void waive_lease(const CallPtr& call) {
   const std::string name = call->argument(0);
   if (!name.empty() && call->tasks.waive_lease(name)) return call->reply_empty(204);
-  call->fail({Errc::kPrecondition,
-              "the failover of volume " + shortened(name) +
-                  " is not armed on this board; run this on the board that has the volume"});
+  call->fail(
+      precondition("the failover of volume " + shortened(name) +
+                   " is not armed on this board; run this on the board that has the volume"));
 }
 
 void run_job(const CallPtr& call) {

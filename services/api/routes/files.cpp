@@ -160,7 +160,7 @@ Result<FileSpec> read_file_spec(const Json& body, FileKind kind) {
   json::UnknownNames unknown;
   ES_CHECK(json::read(body, form, json::Path(unknown)));
   if (!form.driver.name.empty())
-    return Error{Errc::kUnsupported, "secret drivers are plugins, which are not supported"};
+    return unsupported("secret drivers are plugins, which are not supported");
   const bool is_template = !form.templating.name.empty();
   if (is_template && form.templating.name != kTemplateDriver)
     return invalid("the template driver must be \"golang\"");

@@ -45,10 +45,9 @@ Status check_covers_nodes(const ImageCatalog& catalog, const std::string& name,
     const Platform& node = one.node->description.platform;
     if (one.image->state == ImageState::kLoaded && runs(node, one.image->platform) &&
         !runs_any(node, platforms)) {
-      return Error{Errc::kConflict, "node " + one.node->description.hostname +
-                                        " has another image with this name, for " +
-                                        platform_text(one.image->platform) +
-                                        "; to pin it, load one archive with all platforms"};
+      return conflict(
+          "node " + one.node->description.hostname + " has another image with this name, for " +
+          platform_text(one.image->platform) + "; to pin it, load one archive with all platforms");
     }
   }
   return {};

@@ -38,7 +38,7 @@ void stream_logs(const CallPtr& call, const LogFollow::Subject& subject, bool ha
 
 Status check_log(const TaskSpec& task) {
   if (!task.log_driver || task.log_driver->name != kNoLog) return {};
-  return Error{Errc::kUnsupported, "the service keeps no output: its log driver is none"};
+  return unsupported("the service keeps no output: its log driver is none");
 }
 
 void service_logs(const CallPtr& call) {

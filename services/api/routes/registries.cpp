@@ -22,8 +22,7 @@ constexpr size_t kMaxLoginBytes = 16 << 10;
 constexpr Duration kLookUpTimeout = seconds(30);
 
 Result<RegistryLogin> read_login(std::string_view text) {
-  if (text.size() > kMaxLoginBytes)
-    return Error{Errc::kLimit, "the registry login is larger than 16 KiB"};
+  if (text.size() > kMaxLoginBytes) return over_limit("the registry login is larger than 16 KiB");
   const auto document = json::parse(text);
   RegistryLogin login;
   json::UnknownNames unknown;
@@ -46,7 +45,7 @@ Result<ports::PullRequest> pull_request_of(const Call& call, const std::string& 
   return request;
 }
 
-Error no_registries() { return {Errc::kUnsupported, "this daemon does not use registries"}; }
+Error no_registries() { return unsupported("this daemon does not use registries"); }
 
 // The response to a pull: one JSON object in each line. An error before the first line gets a
 // status of its own.

@@ -73,8 +73,7 @@ Result<TaskRefs> running_tasks_named(const Call& call, const std::string& text) 
       found.empty() ? std::string(cut_at(text, '.').first) : found.front()->service_name;
   std::erase_if(found, [](const auto& task) { return !container_runs(task->status); });
   if (!found.empty()) return found;
-  return Error{Errc::kConflict,
-               shortened(text) + " is not running; see `edgeswarm service ps " + service + "`"};
+  return conflict(shortened(text) + " is not running; see `edgeswarm service ps " + service + "`");
 }
 
 // The best task for a client comes first: one that can be reached and is meant to stay.

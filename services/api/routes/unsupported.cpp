@@ -79,7 +79,7 @@ Error no_route_error(std::string_view method, std::string_view path) {
       return not_found(std::string(one.before) + shortened(name->front()) + std::string(one.after));
   }
   for (const Unsupported& one : kUnsupported) {
-    if (match(one.pattern, path)) return {Errc::kUnsupported, std::string(one.message)};
+    if (match(one.pattern, path)) return unsupported(std::string(one.message));
   }
   return not_found("page not found");
 }

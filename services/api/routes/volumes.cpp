@@ -176,13 +176,12 @@ Result<Volume> read_volume(const Call& call) {
   ES_CHECK(check_volume_driver(form.driver));
   ES_CHECK(check_labels(LabelPlace::kVolume, form.labels));
   if (form.labels.contains(kMirrorLabel) && call.cluster.tables() == nullptr)
-    return Error{Errc::kPrecondition,
-                 "only a manager can order a mirror; create the volume without the label " +
-                     std::string(kMirrorLabel) +
-                     ", and add it with `edgeswarm volume update` on a manager"};
+    return precondition("only a manager can order a mirror; create the volume without the label " +
+                        std::string(kMirrorLabel) +
+                        ", and add it with `edgeswarm volume update` on a manager");
   if (const Json* spec = json::find_member(body, "ClusterVolumeSpec");
       spec != nullptr && !json::is_empty(*spec))
-    return Error{Errc::kUnsupported, "cluster volumes are not supported yet"};
+    return unsupported("cluster volumes are not supported yet");
   if (form.name.empty()) {
     for (const char random : call.system.random_bytes(64))
       form.name += "0123456789abcdef"[random & 15];

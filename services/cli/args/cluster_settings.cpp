@@ -9,7 +9,6 @@
 #include "platform/linux/crypto/random.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 
@@ -118,8 +117,8 @@ Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet
   ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
   const std::string key = text_at(response, "/UnlockKey");
   if (key.empty())
-    return Error{Errc::kPrecondition,
-                 "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`"};
+    return precondition(
+        "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`");
   console.out(unlock_key_lines(key, quiet));
   return {};
 }

@@ -58,7 +58,7 @@ Status read_field(const KeyValue& field, Json& mount) {
     const bool is_docker_option = field.key.starts_with("volume-") ||
                                   field.key.starts_with("bind-") || field.key == "image-subpath";
     if (is_docker_option)
-      return Error{Errc::kUnsupported, "the mount option " + field.key + " is not supported yet"};
+      return unsupported("the mount option " + field.key + " is not supported yet");
     return invalid("unexpected key '" + field.key + "' in '" + field.key + "=" + field.value + "'");
   }
   return {};

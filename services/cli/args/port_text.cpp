@@ -7,7 +7,6 @@
 #include "core/model/ipv4.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

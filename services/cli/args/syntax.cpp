@@ -240,10 +240,9 @@ void Syntax::toggle(std::string_view names, std::string_view help, Handler handl
 }
 
 void Syntax::refuse(std::string_view names, std::string_view why) {
-  state_->add(names, State::Kind::kRefused,
-              [message = std::string(why)](const std::string&) -> Status {
-                return Error{Errc::kUnsupported, message};
-              });
+  state_->add(
+      names, State::Kind::kRefused,
+      [message = std::string(why)](const std::string&) -> Status { return unsupported(message); });
 }
 
 void Syntax::arguments(std::vector<std::string>& values, size_t min, size_t max) {

@@ -26,7 +26,7 @@ std::string ListedPart::title() const {
 Status BackupWriter::begin_part(const Part& part) {
   const std::string record = kBeginRecord + wire::encode(part);
   if (record.size() > kMaxRecordBytes || parts_.size() == kMaxParts)
-    return Error{Errc::kLimit, "there are too many volumes, or one has too many labels"};
+    return over_limit("there are too many volumes, or one has too many labels");
   parts_.push_back({part});
   return records_.write(record);
 }
@@ -68,7 +68,7 @@ Result<bool> BackupReader::next_part() {
   auto part = wire::decode<Part>(record.substr(1));
   if (!part.ok() || (part->kind == PartKind::kState) != parts_.empty()) return malformed_backup();
   if (part->kind > PartKind::kVolume)
-    return Error{Errc::kUnsupported, "the backup has an unknown part; use a newer edgeswarm"};
+    return unsupported("the backup has an unknown part; use a newer edgeswarm");
   parts_.push_back({std::move(part).value()});
   is_in_part_ = true;
   return true;

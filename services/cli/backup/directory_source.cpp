@@ -77,10 +77,9 @@ Status DirectoryCopy::copy_state() {
                     loaded.error());
   }
   ES_TRY(tables_, node::Replica::tables_on(*loaded));
-  if (!tables_.cluster()) {
-    return Error{Errc::kPrecondition,
-                 settings_.data_dir + " does not have the cluster's state; use that of a manager"};
-  }
+  if (!tables_.cluster())
+    return precondition(settings_.data_dir +
+                        " does not have the cluster's state; use that of a manager");
   ES_CHECK(out_.begin_part(part_of(PartKind::kState, std::string(version::kVersion))));
   ES_CHECK(out_.write(tables_.snapshot()));
   if (!loaded->lost) return out_.end_part();
@@ -149,7 +148,7 @@ Status DirectoryCopy::copy_volume(const Volume& volume, const std::string& path)
       return a.first == b.first && a.second.changed_at == b.second.changed_at;
     };
     if (std::ranges::equal(later, *entries, is_same)) return {};
-    return Error{Errc::kConflict, "it has changed meanwhile; stop the task that uses it"};
+    return conflict("it has changed meanwhile; stop the task that uses it");
   });
   return copy_source(part, archive);
 }
@@ -174,10 +173,8 @@ Status copy_data_directory(const Console& console, const std::string& directory,
                            Selection selection, BackupWriter& out) {
   // The lock also keeps a daemon from starting meanwhile.
   const auto lock = os::open_file(directory + "/daemon.lock", O_RDONLY);
-  if (lock.ok() && flock(lock->get(), LOCK_EX | LOCK_NB) != 0) {
-    return Error{Errc::kConflict,
-                 "a daemon is using " + directory + "; stop it, or leave out --data-dir"};
-  }
+  if (lock.ok() && flock(lock->get(), LOCK_EX | LOCK_NB) != 0)
+    return conflict("a daemon is using " + directory + "; stop it, or leave out --data-dir");
   DirectoryCopy copy(console, directory, out);
   ES_CHECK(copy.copy_state());
   if (selection.has_images) ES_CHECK(copy.copy_images());

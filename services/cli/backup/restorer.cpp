@@ -31,8 +31,8 @@ constexpr Duration kRestorePollInterval = milliseconds(250);
 constexpr Duration kReportTimeout = seconds(30);
 
 Error board_is_member() {
-  return {Errc::kPrecondition,
-          "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first"};
+  return precondition(
+      "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first");
 }
 
 // Counts the time in intervals, because the clock of a fresh board may be set at any moment.
@@ -315,9 +315,9 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
   } else if (unfinished->backup == identity_of(contents)) {
     console.out("Continuing the restore that has not finished.\n");
   } else {
-    return Error{Errc::kPrecondition,
-                 "this board has begun to restore another backup; run the command with that file, "
-                 "or begin again after `edgeswarm leave --force`"};
+    return precondition(
+        "this board has begun to restore another backup; run the command with that file, "
+        "or begin again after `edgeswarm leave --force`");
   }
   for (const ListedPart& listed : contents.parts) {
     ES_TRY(const bool has_part, reader.next_part());

@@ -83,7 +83,7 @@ Result<SealedReader> SealedReader::open(layers::ByteSource& source, std::string_
   if (!header.starts_with(kBackupMagic)) return invalid("this is not a backup of edgeswarm");
   if (header.size() < kSaltOffset + kBackupSaltBytes) return reader.truncated();
   if (!header.substr(kBackupMagic.size()).starts_with(kBackupVersion))
-    return Error{Errc::kUnsupported, "the backup has a newer format; use a newer edgeswarm"};
+    return unsupported("the backup has a newer format; use a newer edgeswarm");
   const crypto::ScryptCost cost{static_cast<uint8_t>(header[kCostOffset]),
                                 static_cast<uint8_t>(header[kCostOffset + 1])};
   if (cost.log2_n == 0 || cost.log2_n > max_cost.log2_n || cost.passes == 0 ||

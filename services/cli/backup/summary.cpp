@@ -27,11 +27,9 @@ std::string name_lines(const std::string& title, std::vector<std::string> names)
 Result<state::Tables> tables_of(const Contents& contents) {
   state::Tables tables;
   const Status restored = tables.restore(contents.state);
-  if (!restored.ok() && restored.error().code == Errc::kUnsupported) {
-    return Error{Errc::kUnsupported, "the backup was made by edgeswarm " +
-                                         contents.parts.front().part.name +
-                                         "; use that version, or a later one"};
-  }
+  if (!restored.ok() && restored.error().code == Errc::kUnsupported)
+    return unsupported("the backup was made by edgeswarm " + contents.parts.front().part.name +
+                       "; use that version, or a later one");
   if (!restored.ok() || !tables.cluster()) return corrupt("the state in the backup is malformed");
   return tables;
 }

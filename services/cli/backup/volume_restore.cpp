@@ -39,9 +39,8 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const Call& call,
   if (copies.size() != 1)
     return invalid("several nodes have volume " + name + "; choose one with --node");
   if (copies[0].is_absent || copies[0].moving_to || copies[0].is_being_restored)
-    return Error{
-        Errc::kPrecondition,
-        "volume " + name + " is lost, or is being moved or restored; see `edgeswarm status`"};
+    return precondition("volume " + name +
+                        " is lost, or is being moved or restored; see `edgeswarm status`");
   return std::optional(copies[0]);
 }
 

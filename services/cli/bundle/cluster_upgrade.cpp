@@ -70,7 +70,7 @@ Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
   if (!reboots_manager) return reboots;
   ES_TRY(const Json cluster, engine.get("/swarm"));
   if (!flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers")) return true;
-  return Error{Errc::kPrecondition, es::bundle::kAutolockForbidsReboot};
+  return precondition(es::bundle::kAutolockForbidsReboot);
 }
 
 }  // namespace

@@ -87,18 +87,18 @@ Status check_base(EngineClient& engine, const BundleFile& bundle,
   const auto inventory = engine.post(kLayersTarget);
   if (!inventory.ok() && inventory.error().code != Errc::kNotFound) return inventory.error();
   if (!inventory.ok())
-    return Error{Errc::kPrecondition, bundle.path() +
-                                          " is a delta bundle, which the running "
-                                          "daemon cannot load; update edgeswarm first"};
+    return precondition(bundle.path() +
+                        " is a delta bundle, which the running "
+                        "daemon cannot load; update edgeswarm first");
   std::vector<std::string> stored;
   for (const Json& diff_id : value_at(*inventory, "/Layers")) stored.push_back(text_of(diff_id));
   for (const Part& part : bundle.parts()) {
     if (parts != nullptr && std::ranges::count(*parts, &part) == 0) continue;
     for (const std::string& diff_id : part.base_layers) {
       if (std::ranges::count(stored, diff_id) > 0) continue;
-      return Error{Errc::kPrecondition,
-                   bundle.path() + " is a delta bundle, and this node lacks images of its base, " +
-                       manifest.base + "; apply that first, or a bundle made without --base"};
+      return precondition(bundle.path() +
+                          " is a delta bundle, and this node lacks images of its base, " +
+                          manifest.base + "; apply that first, or a bundle made without --base");
     }
   }
   return {};

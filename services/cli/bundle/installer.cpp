@@ -155,9 +155,9 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
            needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
     if (!cluster_needs_apply &&
         value_at(cluster, "/Spec/Labels").contains(label() + "." + kBundleFailureSuffix))
-      return Error{Errc::kPrecondition,
-                   "this bundle has failed in this cluster; see `edgeswarm "
-                   "status`, or try it again with --again"};
+      return precondition(
+          "this bundle has failed in this cluster; see `edgeswarm "
+          "status`, or try it again with --again");
   }
   ES_TRY(schema::ReleaseRequest request, read_stacks(stacks));
   // The stacks need the bundle's images, whatever has their names by now.

@@ -211,9 +211,8 @@ static Status pack_stack(const Console& console, const std::string& name,
   }
   std::string text = json::print(list);
   if (text.size() > kMaxStackBytes)
-    return Error{
-        Errc::kLimit,
-        "stack " + name + " has more than 4 MiB with its configs and the files that it mounts"};
+    return over_limit("stack " + name +
+                      " has more than 4 MiB with its configs and the files that it mounts");
   contents.push_back(in_memory(PartKind::kStack, name, std::move(text)));
   std::ranges::copy_if(objects, std::back_inserter(contents.back().services),
                        [](const compose::StackObject& one) { return one.kind == "service"; });
@@ -253,7 +252,7 @@ Status write_bundle(const std::string& path, Manifest manifest,
   for (const Content& content : contents) manifest.parts.push_back(content.part);
   const std::string header = serialize_header(manifest, key);
   if (contents.size() > kMaxParts || header.size() > kMaxHeaderBytes)
-    return Error{Errc::kLimit, "a bundle can have at most " + std::to_string(kMaxParts) + " parts"};
+    return over_limit("a bundle can have at most " + std::to_string(kMaxParts) + " parts");
   const std::string temp_path = path + ".new";
   Status written = write_and_sync(temp_path, header, contents);
   if (written.ok()) return os::rename_durably(temp_path, path);

@@ -4,7 +4,6 @@
 #include "services/bundle/system_slots.h"
 #include "services/bundle/systems.h"
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli::bundle {
 
@@ -30,7 +29,7 @@ Result<const Part*> choose_system(const Console& console, EngineClient& daemon,
   // The daemon would refuse, too, but only after the previous system is overwritten.
   const Result<Json> cluster = daemon.get("/swarm");
   if (cluster.ok() && flag_at(*cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
-    return Error{Errc::kPrecondition, kAutolockForbidsReboot};
+    return precondition(kAutolockForbidsReboot);
   return *system;
 }
 

@@ -1,7 +1,5 @@
 #include "services/cli/channel/channel_check.h"
 
-#include <algorithm>
-
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"

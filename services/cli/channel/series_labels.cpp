@@ -57,7 +57,7 @@ Status SeriesLabels::write(const Values& changes) {
   const auto edit = [&](Json& cluster) -> Status {
     const Values before = values_in(cluster);
     if (value_in(before, "") != at("") || value_in(before, kClaim) != at(kClaim))
-      return Error{Errc::kConflict, "another command has taken over these bundles"};
+      return conflict("another command has taken over these bundles");
     Json& labels = cluster["Spec"]["Labels"];
     for (const auto& [suffix, value] : changes) {
       const std::string label = suffix.empty() ? label_ : label_ + "." + suffix;

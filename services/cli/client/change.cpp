@@ -3,7 +3,6 @@
 #include "core/base/printable.h"
 #include "services/cli/client/document.h"
 #include "services/cli/progress/wait.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

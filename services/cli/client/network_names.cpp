@@ -1,7 +1,6 @@
 #include "services/cli/client/network_names.h"
 
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

@@ -54,9 +54,8 @@ Result<std::string> OneOffTask::start(const std::string& service,
     waiting_since = waits ? earlier(waiting_since, os::steady_now()) : kNever;
     if (text_at(task, "/DesiredState") == "shutdown" ||
         (waits && os::steady_now() - waiting_since > kOneOffTimeout))
-      return Error{Errc::kPrecondition,
-                   "cannot start a container of " + original + ": " +
-                       (error.empty() ? text_at(task, "/Status/Message") : error)};
+      return precondition("cannot start a container of " + original + ": " +
+                          (error.empty() ? text_at(task, "/Status/Message") : error));
   }
   return task_id_;
 }

@@ -81,8 +81,7 @@ Status with_volume_of_backup(const Call& call, const std::vector<std::string>& w
     return not_found("the backup has no such volume; see `edgeswarm backup inspect`");
   if (copies.size() > 1)
     return invalid("the backup has several copies of it; choose one with --node");
-  if (!copies[0].error.empty())
-    return Error{Errc::kUnavailable, backup::incomplete_text(copies[0])};
+  if (!copies[0].error.empty()) return unavailable(backup::incomplete_text(copies[0]));
 
   layers::FilePart source(from_start(file));
   ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
@@ -163,7 +162,7 @@ Result<int> backup_create(Call& call) {
     return (is_standard_output ? "the backup" : file) + " (" + human_size(size_bytes) + ")";
   };
   if (warn_of_incomplete_parts(call.console, parts) > 0)
-    return Error{Errc::kUnavailable, "wrote " + named(path) + ", but it is incomplete"};
+    return unavailable("wrote " + named(path) + ", but it is incomplete");
   if (replaces)
     ES_CHECK(os::rename_durably(path, path.starts_with('/') ? paths[0] : "./" + paths[0]));
   const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
@@ -187,7 +186,7 @@ Result<int> backup_inspect(Call& call) {
   ES_TRY(const state::Tables tables, backup::tables_of(contents));
   call.console.out(backup::summary_text(call.console, contents, tables));
   if (warn_of_incomplete_parts(call.console, contents.parts) == 0) return kExitSuccess;
-  return Error{Errc::kUnavailable, "the backup is intact and can be restored, but is incomplete"};
+  return unavailable("the backup is intact and can be restored, but is incomplete");
 }
 
 Result<int> backup_extract(Call& call) {

@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <map>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"

@@ -9,7 +9,6 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/progress/wait.h"
 #include "services/json/json.h"

@@ -1,5 +1,4 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"

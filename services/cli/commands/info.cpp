@@ -2,7 +2,6 @@
 #include "core/model/failover.h"
 #include "core/model/manager_policy.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/board_text.h"

@@ -7,7 +7,6 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/change.h"
-#include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"

@@ -105,8 +105,8 @@ Result<NodeAddition::Membership> NodeAddition::check_membership(const Json& info
     }
     if (node.error().code != Errc::kNotFound) return node.error();
   }
-  return Error{Errc::kConflict,
-               url_.host + " is in another cluster; run `edgeswarm -H " + board_ + " leave` first"};
+  return conflict(url_.host + " is in another cluster; run `edgeswarm -H " + board_ +
+                  " leave` first");
 }
 
 // The token travels in the bodies of requests, so it is in no process list and no file.

@@ -69,7 +69,7 @@ Result<int> port_forward(Call& call) {
         os::adopt(accept(clients.file().get(), nullptr, nullptr), os::Blocking::kYes));
     if (!*client) return;
     if (jobs.count() == kMaxForwardedConnections)
-      return report(Error{Errc::kLimit, "a client was refused: 64 connections are open"});
+      return report(over_limit("a client was refused: 64 connections are open"));
     jobs.start(
         [&, client](const loop::Job&) {
           return forward_connection(call.endpoint, words[0], static_cast<uint16_t>(port),

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 
 #include <cstdlib>
-#include <map>
 
 #include "core/base/amount.h"
 #include "core/base/printable.h"

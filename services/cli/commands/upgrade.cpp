@@ -39,7 +39,7 @@ Status check_one_version(EngineClient& engine) {
   std::string text = "the rollback has left the nodes on different versions";
   for (const auto& [version, nodes] : names)
     text += "; " + joined_with(nodes, ", ") + ": " + version;
-  return Error{Errc::kPrecondition, text + "; run `edgeswarm upgrade FILE` to give them one"};
+  return precondition(text + "; run `edgeswarm upgrade FILE` to give them one");
 }
 
 }  // namespace

@@ -48,7 +48,7 @@ Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& cop
       return "waiting for other volumes, for jobs, or for images on " + target;
     if (copy.move_phase) return std::string("stopping its tasks, and copying the rest");
   }
-  return Error{Errc::kPrecondition, error};
+  return precondition(error);
 }
 
 // Returns the ID of this node's mirror of the volume, and tells its age.
@@ -65,6 +65,16 @@ Result<std::string> choose_mirror(const Call& call, const std::string& volume) {
                (mirrors[0].age ? age_text(*mirrors[0].age) + " old" : "of unknown age")) +
       "\n");
   return mirrors[0].id.to_string();
+}
+
+Result<int> change_volume(const Call& call, const std::string& name, const std::string& action,
+                          const Json& body = {}) {
+  ES_TRY(const Json response,
+         EngineClient(call.endpoint)
+             .post("/edgeswarm/v1/volumes/" + path_escape(name) + action, body));
+  print_warnings(call.console, parse_update_result(response, name));
+  call.console.out(name + "\n");
+  return kExitSuccess;
 }
 
 // Empty for a standard stream.
@@ -158,12 +168,9 @@ Result<int> volume_update(Call& call) {
         added.begin(),
         name + "=" + (name != kFreezeTimeoutLabel ? "off" : age_text(kDefaultFreezeTimeout)));
   }
-  const std::string target = "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/update" +
-                             query({{"accept-data-loss", accepts_loss ? "1" : ""}});
-  ES_TRY(const Json response, EngineClient(call.endpoint).post(target, key_values(added)));
-  print_warnings(call.console, parse_update_result(response, names.front()));
-  call.console.out(names.front() + "\n");
-  return kExitSuccess;
+  return change_volume(call, names.front(),
+                       "/update" + query({{"accept-data-loss", accepts_loss ? "1" : ""}}),
+                       key_values(added));
 }
 
 Result<int> volume_move(Call& call) {
@@ -204,12 +211,7 @@ Result<int> volume_promote(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  const std::string target =
-      "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/promote" + query({{"node", node}});
-  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
-  print_warnings(call.console, parse_update_result(response, names.front()));
-  call.console.out(names.front() + "\n");
-  return kExitSuccess;
+  return change_volume(call, names.front(), "/promote" + query({{"node", node}}));
 }
 
 Result<int> volume_release(Call& call) {
@@ -220,12 +222,7 @@ Result<int> volume_release(Call& call) {
   syntax.arguments(names, 1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  const std::string target =
-      "/edgeswarm/v1/volumes/" + path_escape(names.front()) + "/release" + query({{"node", node}});
-  ES_TRY(const Json response, EngineClient(call.endpoint).post(target));
-  print_warnings(call.console, parse_update_result(response, names.front()));
-  call.console.out(names.front() + "\n");
-  return kExitSuccess;
+  return change_volume(call, names.front(), "/release" + query({{"node", node}}));
 }
 
 // `volume export` and `volume import`

@@ -1,7 +1,6 @@
 #include <arpa/inet.h>
 
 #include "core/identity/join_token.h"
-#include "core/model/network.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/cli/client/document.h"

@@ -11,7 +11,6 @@
 #include "services/cli/client/document.h"
 #include "services/cli/doctor/bug_report.h"
 #include "services/cli/doctor/report.h"
-#include "services/cli/format/human.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {

@@ -3,9 +3,7 @@
 #include <cstdlib>
 
 #include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

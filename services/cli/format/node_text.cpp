@@ -1,6 +1,5 @@
 #include "services/cli/format/node_text.h"
 
-#include "services/cli/client/document.h"
 #include "services/cli/format/inspect.h"
 
 namespace es::cli {

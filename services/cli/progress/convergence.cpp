@@ -5,7 +5,6 @@
 #include "core/model/health.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

@@ -1,6 +1,5 @@
 #include "services/cli/progress/release_watch.h"
 
-#include <algorithm>
 #include <set>
 
 #include "core/base/printable.h"
@@ -107,9 +106,9 @@ class ReleaseWatcher {
     using enum ReleasePhase;
     const Instant now = os::steady_now();
     if (progress_.phase == kFailed)
-      return Error{Errc::kPrecondition, progress_.title + " has failed; " + progress_.aftermath};
+      return precondition(progress_.title + " has failed; " + progress_.aftermath);
     if (progress_.phase == kReplaced)
-      return Error{Errc::kPrecondition, progress_.title + " has not succeeded: " + progress_.cause};
+      return precondition(progress_.title + " has not succeeded: " + progress_.cause);
     if (now - last_news_ >= options_.timeout)
       return going_on("no progress for " + go_duration(options_.timeout));
     const bool waits = progress_.phase != kRollingBack && !progress_.cause.empty();
@@ -128,9 +127,9 @@ class ReleaseWatcher {
     if (faults.empty() || !options_.fault_timeout) return Status();
     faulty_since_ = earlier(faulty_since_, now);
     if (now - faulty_since_ < *options_.fault_timeout) return std::nullopt;
-    return Error{Errc::kPrecondition,
-                 (options_.request_id.empty() ? "" : progress_.title + " has succeeded, but ") +
-                     "not all services run: " + joined_with(faults, "; ")};
+    return precondition(
+        (options_.request_id.empty() ? "" : progress_.title + " has succeeded, but ") +
+        "not all services run: " + joined_with(faults, "; "));
   }
 
   const Console& console_;

@@ -53,8 +53,7 @@ Status follow_upgrade(const Console& console, EngineClient& engine, const std::s
                                                                         : kUpgradeSilenceTimeout));
     is_rebooting =
         std::ranges::count(upgrade.nodes, UpgradeStep::kReboot, &schema::UpgradeNode::step) > 0;
-    if (upgrade.id != id)
-      return Error{Errc::kPrecondition, "another `edgeswarm upgrade` has replaced this one"};
+    if (upgrade.id != id) return precondition("another `edgeswarm upgrade` has replaced this one");
     const std::string what = upgrade.is_rollback ? "rollback" : "upgrade";
     size_t done = 0;
     // The nodes that are done come first, because they have had their turn before.
@@ -67,15 +66,15 @@ Status follow_upgrade(const Console& console, EngineClient& engine, const std::s
                                 os::steady_now() > changed_at + kMaxSystemTrialTime;
         if ((node.step == UpgradeStep::kLost || is_overdue) &&
             upgrade.state == UpgradeState::kRunning)
-          return Error{Errc::kPrecondition, "the " + what + " has paused: " + upgrade.activity +
-                                                "; see `edgeswarm status`"};
+          return precondition("the " + what + " has paused: " + upgrade.activity +
+                              "; see `edgeswarm status`");
         if (text.empty() || std::exchange(shown[node.name], text) == text) continue;
         console.out(one_line(node.name + ": " + text) + "\n");
         changed_at = os::steady_now();
       }
     }
     if (upgrade.state == UpgradeState::kFailed)
-      return Error{Errc::kPrecondition, "the " + what + " has stopped: " + upgrade.error};
+      return precondition("the " + what + " has stopped: " + upgrade.error);
     if (upgrade.state != UpgradeState::kCompleted) continue;
     console.out("The " + what + " is complete on " + std::to_string(done) + " of " +
                 std::to_string(upgrade.nodes.size()) + " nodes.\n");

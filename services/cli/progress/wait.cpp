@@ -1,6 +1,5 @@
 #include "services/cli/progress/wait.h"
 
-#include <algorithm>
 #include <csignal>
 #include <ctime>
 #include <set>
@@ -13,7 +12,6 @@
 #include "services/cli/progress/convergence.h"
 #include "services/cli/progress/display.h"
 #include "services/cli/progress/interrupt_scope.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 
@@ -49,7 +47,7 @@ Status keep_tasks_of_run(const Json& service, int64_t iteration, Json& tasks) {
     if (number_at(tasks[i], "/JobIteration/Index") != iteration) tasks.erase(i);
   }
   if (!tasks.empty() || number_at(service, "/JobStatus/JobIteration/Index") == iteration) return {};
-  return Error{Errc::kPrecondition, "a later run has replaced this one"};
+  return precondition("a later run has replaced this one");
 }
 
 // `iteration`: of the run of a job that the user has started.
@@ -87,8 +85,7 @@ Status wait_for_service(const Console& console, EngineClient& engine, const std:
       last_response = os::steady_now();
       if (!quiet) display.show(step->lines);
       if (step->outcome == Convergence::Outcome::kConverged) return {};
-      if (step->outcome == Convergence::Outcome::kFailure)
-        return Error{Errc::kPrecondition, step->error};
+      if (step->outcome == Convergence::Outcome::kFailure) return precondition(step->error);
     } else if (!scope.was_interrupted() &&
                (step.error().code != Errc::kUnavailable ||
                 os::steady_now() - last_response > kUnavailableTimeout)) {

@@ -71,10 +71,9 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
                            const std::string& package) {
   std::string file;
   if (!system.has_edgeswarm || !package.empty()) {
-    if (system.architecture.empty()) {
-      return Error{Errc::kUnsupported, "cannot install the package at " + url.to_string() +
-                                           ", which has no dpkg; see docs/boards.md"};
-    }
+    if (system.architecture.empty())
+      return unsupported("cannot install the package at " + url.to_string() +
+                         ", which has no dpkg; see docs/boards.md");
     ES_TRY(file, find_package(package, system.architecture));
     // It is installed as root, and the current directory may be anybody's.
     const std::string question =

@@ -4,7 +4,6 @@
 
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "core/base/base64.h"
-#include "core/model/config_archive.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"

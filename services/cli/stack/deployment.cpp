@@ -101,8 +101,7 @@ Result<std::string> submit_release(const Console& console, EngineClient& engine,
     if (request.is_dry_run && response.lines.empty()) console.out("Nothing would change.\n");
     if (response.missing.empty()) return std::move(response.request_id);
     if (!missing.empty() && response.missing.size() >= missing.size())
-      return Error{Errc::kConflict,
-                   "another command has changed " + response.missing.front() + "; deploy again"};
+      return conflict("another command has changed " + response.missing.front() + "; deploy again");
     missing = std::move(response.missing);
   }
 }

@@ -94,8 +94,7 @@ Result<std::unique_ptr<layers::ByteSource>> open_file_image(const Json& source) 
       return std::unique_ptr<layers::ByteSource>(std::make_unique<FileImageArchive>(source, bytes));
     bytes += chunk.size();
   }
-  return Error{Errc::kLimit,
-               "it has more than 8 GiB; copy it to a node, and bind its absolute path"};
+  return over_limit("it has more than 8 GiB; copy it to a node, and bind its absolute path");
 }
 
 }  // namespace es::cli

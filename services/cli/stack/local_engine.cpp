@@ -8,7 +8,6 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/client/archive_contents.h"
 #include "services/cli/client/archive_upload.h"
@@ -159,8 +158,7 @@ class LocalEngine {
       return not_found("cannot find docker or podman in $PATH; install one on this machine");
     if (!pid.ok()) return pid.error();
     if (wait_for_program(*pid) == 0) return {};
-    return Error{Errc::kPrecondition,
-                 "`" + program_ + " " + words[1] + "` has failed; nothing was deployed"};
+    return precondition("`" + program_ + " " + words[1] + "` has failed; nothing was deployed");
   }
 
   // Returns true if the cluster has the engine's image. Podman, whose IDs lack "sha256:", does not
@@ -206,8 +204,7 @@ class LocalEngine {
     if (std::ranges::none_of(contents.platforms, [&](const Platform& one) {
           return runs_natively(platform_named(platform), one);
         }))
-      return Error{Errc::kPrecondition,
-                   program_ + " has no image " + image + " for " + platform + "; " + remedy};
+      return precondition(program_ + " has no image " + image + " for " + platform + "; " + remedy);
     const std::string digest(cut_at(image, '@').second);
     if (!digest.empty() && !contents.digests.contains(digest))
       return invalid(

@@ -92,17 +92,16 @@ Result<bool> preview_merge(const Console& console, EngineClient& engine,
       const std::string fault = source.location + "cannot compare " + source.name +
                                 " with its volume (" + preview.error().message + ")";
       if (!is_allowed && could_change_much(list))
-        return Error{Errc::kPrecondition, fault + ", so much may change there" + remedy};
+        return precondition(fault + ", so much may change there" + remedy);
       console.err("WARNING: " + one_line(fault) + "; what a container has changed stays\n");
       removes = is_allowed;
       continue;
     }
     if (preview->is_written) {
-      return Error{Errc::kPrecondition,
-                   source.location + source.name + " would change " +
-                       files_text(preview->changed_files) + " with " +
-                       human_size(static_cast<uint64_t>(preview->changed_bytes)) + " on " +
-                       copy.node + ", in a directory that a container has written to" + remedy};
+      return precondition(source.location + source.name + " would change " +
+                          files_text(preview->changed_files) + " with " +
+                          human_size(static_cast<uint64_t>(preview->changed_bytes)) + " on " +
+                          copy.node + ", in a directory that a container has written to" + remedy);
     }
     print_preview(console, source.name, copy.node, *preview, is_allowed);
     removes = removes || (is_allowed && preview->obsolete_files > 0);

@@ -195,11 +195,10 @@ class BindResolver {
         continue;
       bind.is_kept = outer.is_kept;
       if (!outer.is_opened) continue;
-      return Error{Errc::kPrecondition,
-                   bind.source.location + bind.source.name + " is in " + outer.source.name +
-                       ", whose data is in volume " + outer.object_name +
-                       "; a volume of its own would hide a part of that, so mount " +
-                       outer.source.name + " instead"};
+      return precondition(bind.source.location + bind.source.name + " is in " + outer.source.name +
+                          ", whose data is in volume " + outer.object_name +
+                          "; a volume of its own would hide a part of that, so mount " +
+                          outer.source.name + " instead");
     }
     return {};
   }

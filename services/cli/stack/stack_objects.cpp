@@ -2,7 +2,6 @@
 
 #include "services/cli/client/document.h"
 #include "services/cli/format/object_list.h"
-#include "services/json/json.h"
 
 namespace es::cli {
 

@@ -57,13 +57,12 @@ Status BackupDirectory::check_disk(const std::string& data_dir) const {
     return os::os_error("cannot examine " + path);
   const auto type = static_cast<unsigned>(disk.f_type);
   if (type == TMPFS_MAGIC || type == RAMFS_MAGIC)
-    return Error{Errc::kPrecondition, path + " is in memory, not on a disk; mount its disk"};
+    return precondition(path + " is in memory, not on a disk; mount its disk");
   if (destination_.spec.allows_system_disk) return {};
   for (const char* system_path : {"/", data_dir.c_str()}) {
     struct stat other{};
     if (stat(system_path, &other) != 0 || other.st_dev == own.st_dev)
-      return Error{Errc::kPrecondition,
-                   path + " is on the board's system disk; connect and mount its own disk"};
+      return precondition(path + " is on the board's system disk; connect and mount its own disk");
   }
   return {};
 }
@@ -72,8 +71,7 @@ Status BackupDirectory::create(const std::string& data_dir) {
   const std::string& path = destination_.spec.directory;
   directory_ = os::FileHandle(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!directory_ && errno == ENOENT)
-    return Error{Errc::kPrecondition,
-                 path + " does not exist; connect and mount its disk, or create it there"};
+    return precondition(path + " does not exist; connect and mount its disk, or create it there");
   if (!directory_) return os::os_error("cannot open " + path);
   ES_CHECK(check_disk(data_dir));
   ES_CHECK(remove(partial_name_));  // a power cut may have left it
@@ -92,8 +90,8 @@ Status BackupDirectory::append(std::string_view bytes) {
     readings.total_bytes = static_cast<int64_t>(disk.f_blocks * block_bytes);
     const auto spare_bytes = static_cast<uint64_t>(readings.low_bytes());
     if (disk.f_bavail * block_bytes < spare_bytes + bytes.size())
-      return Error{Errc::kLimit, "the disk is full, apart from " + human_size(spare_bytes) +
-                                     " that stay free; remove files from it, and lower --keep"};
+      return over_limit("the disk is full, apart from " + human_size(spare_bytes) +
+                        " that stay free; remove files from it, and lower --keep");
   }
   return pacer_.write(file_.get(), bytes);
 }

@@ -92,7 +92,7 @@ bool LogReceiver::receive(const wire::StreamSegment& segment) {
   owed_bytes_ = partial_.size();
   std::optional<wire::LogBatch> batch = decode_batch(std::exchange(partial_, {}));
   if (!is_allowed || !batch) {
-    fail({Errc::kCorrupt, "the task's node sent invalid log data"});
+    fail(corrupt("the task's node sent invalid log data"));
     return false;
   }
   if (batch->end) end();

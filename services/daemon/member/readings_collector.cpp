@@ -44,9 +44,7 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   return readings;
 }
 
-Error too_many_collections() {
-  return {Errc::kLimit, "too many clients wait for readings; try again"};
-}
+Error too_many_collections() { return over_limit("too many clients wait for readings; try again"); }
 
 }  // namespace
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "core/wire/codec.h"
-#include "platform/linux/layers/layer_store.h"
 #include "platform/linux/runtime/oci_mounts.h"
 
 namespace es::daemon {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/identity/join_token.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/transport/interfaces.h"
 #include "services/config/config_file.h"

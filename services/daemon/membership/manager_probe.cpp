@@ -60,20 +60,18 @@ void ManagerProbe::dial_more() {
 void ManagerProbe::on_open(const transport::Opened& opened) {
   transport_.close(opened.id);
   if (!opened.peer || opened.peer->role != NodeRole::kManager) return;
-  fail({Errc::kConflict,
-        "a manager of this cluster still answers at " + opened.address.to_string() +
-            "; if it has lost its quorum, run `edgeswarm init --force-new-cluster` there; to "
-            "replace its state with the backup, stop its daemon first"});
+  fail(conflict("a manager of this cluster still answers at " + opened.address.to_string() +
+                "; if it has lost its quorum, run `edgeswarm init --force-new-cluster` there; to "
+                "replace its state with the backup, stop its daemon first"));
 }
 
 void ManagerProbe::on_closed(transport::ConnectionId id, const transport::Closed& closed) {
   const auto dial = dials_.extract(id);
   if (dial && closed.kind == transport::CloseKind::kRefused && known_.contains(dial.mapped())) {
-    fail({Errc::kConflict,
-          "the node at " + dial.mapped().to_string() +
-              " has another CA than the backup: it is in another cluster now, or the CA was "
-              "rotated and it may still be a manager; use a later backup, or stop its daemon "
-              "during the restore"});
+    fail(conflict("the node at " + dial.mapped().to_string() +
+                  " has another CA than the backup: it is in another cluster now, or the CA was "
+                  "rotated and it may still be a manager; use a later backup, or stop its daemon "
+                  "during the restore"));
   }
   dial_more();
 }

@@ -10,7 +10,6 @@
 #include <set>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "core/base/big_endian.h"
 #include "core/model/ipv4.h"

@@ -185,11 +185,9 @@ Result<SocketAddress> check_forced_cluster(const api::InitOptions& options,
                                            const config::Settings& settings,
                                            const state::Tables* tables,
                                            const wire::Membership& self) {
-  if (tables == nullptr || !tables->cluster()) {
-    return Error{
-        Errc::kPrecondition,
-        "only a manager can force a new cluster; this node does not have the cluster's state"};
-  }
+  if (tables == nullptr || !tables->cluster())
+    return precondition(
+        "only a manager can force a new cluster; this node does not have the cluster's state");
   if (changes_settings(options, *tables->cluster(), self)) {
     return invalid(
         "a forced new cluster keeps the settings of the old one, except --advertise-addr; "

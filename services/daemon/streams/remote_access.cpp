@@ -127,7 +127,7 @@ void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
   const std::vector<Task> tasks = tasks_.local_tasks();
   const auto task = std::ranges::find(tasks, target.task, &Task::id);
   if (task == tasks.end() || !container_runs(task->status))
-    return done(Error{Errc::kConflict, "the task does not run there"});
+    return done(conflict("the task does not run there"));
   if (target.purpose != StreamPurpose::kInspect && from != task->node_id) {
     const std::string purpose(to_string(target.purpose));
     const std::string name = api::container_name(*task);

@@ -37,8 +37,8 @@ std::optional<Error> StreamRelay::limit_error(bool is_log) const {
     return one.second.is_log == is_log && !(is_log && one.first.is_own);
   }));
   if (count < (is_log ? kMaxLogStreams : kMaxTaskStreams)) return std::nullopt;
-  return Error{Errc::kLimit, is_log ? "the node is already sending too many logs"
-                                    : "too many streams to tasks are open; end one"};
+  return over_limit(is_log ? "the node is already sending too many logs"
+                           : "too many streams to tasks are open; end one");
 }
 
 void StreamRelay::open(NodeId node, const wire::StreamTarget& target, OnAnswer on_answer) {

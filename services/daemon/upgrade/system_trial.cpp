@@ -128,7 +128,7 @@ bool SystemTrial::is_staged() const {
 }
 
 Status SystemTrial::check_reboot() const {
-  if (!ports_.vault.has_lock("")) return Error{Errc::kPrecondition, bundle::kAutolockForbidsReboot};
+  if (!ports_.vault.has_lock("")) return precondition(bundle::kAutolockForbidsReboot);
   const state::Tables* const tables = ports_.member.tables();
   if (tables == nullptr || !ports_.member.has_leader()) return {};
   state::Liveness liveness;
@@ -139,9 +139,9 @@ Status SystemTrial::check_reboot() const {
                          ? NodeState::kDown
                          : ports_.member.liveness(id));
   if (!self || orchestrator::may_restart(state::Draft(*tables), liveness, *self)) return {};
-  return Error{Errc::kPrecondition,
-               "the cluster would lose its quorum while this manager reboots; start or replace the "
-               "managers that are not ready"};
+  return precondition(
+      "the cluster would lose its quorum while this manager reboots; start or replace the "
+      "managers that are not ready");
 }
 
 void SystemTrial::announce(uint64_t order, bool needs_leader) {

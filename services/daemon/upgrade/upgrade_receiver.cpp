@@ -74,7 +74,7 @@ Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest
   const bundle::SystemAge age = compare_systems(**system, running);
   newer.runs_its_system = age == bundle::SystemAge::kSame;
   if (age != bundle::SystemAge::kNewer) return newer;
-  if (node.has_autolock) return Error{Errc::kPrecondition, bundle::kAutolockForbidsReboot};
+  if (node.has_autolock) return precondition(bundle::kAutolockForbidsReboot);
   newer.system = *system;
   return newer;
 }
@@ -159,8 +159,7 @@ Result<Staged> UpgradeReceiver::roll_back() {
   std::optional<bundle::SystemSlots> slots;
   if (card && card->description().card_layout != 0) slots.emplace(settings.data_dir, *card);
   const bool has_system = slots && slots->runs_system_of(order.bundle);
-  if (has_system && node.has_autolock)
-    return Error{Errc::kPrecondition, bundle::kAutolockForbidsReboot};
+  if (has_system && node.has_autolock) return precondition(bundle::kAutolockForbidsReboot);
   if (has_system) ES_CHECK(slots->check_previous());
   ES_TRY(const bool has_program, files.stage_previous(order.bundle, installed, order.id));
   if (!has_system) return has_program ? Staged::kProgram : Staged::kNothing;

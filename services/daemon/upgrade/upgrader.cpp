@@ -112,7 +112,7 @@ Status Upgrader::begin_trial() {
   const auto change = bundle::ProgramFiles(ports_.settings.data_dir).record().change;
   const bool has_program = change && change->phase == bundle::TrialPhase::kStaged;
   if (is_busy() || !(has_program || (system_ && system_->is_staged())))
-    return Error{Errc::kPrecondition, "no new program or system waits for its trial"};
+    return precondition("no new program or system waits for its trial");
   if (!has_program) ES_CHECK(system_->check_reboot());
   const auto announce = [this, has_program](bool needs_leader) {
     has_program ? announce_trial(0, needs_leader) : system_->announce(0, needs_leader);

@@ -195,6 +195,21 @@ def test_dark_mode_and_phone(page):
     page.emulate(1280, 900)
 
 
+def test_stack_on_a_phone(lab, page):
+    """The page has the release of a stack, and each name is on one line."""
+    path = lab.write("stack.yaml", "services: {time-series-database: {image: busybox, command: sleep 1d, init: true}}")
+    lab["m1"].es("stack", "deploy", "-c", path, "green-house")
+    page.emulate(360, 740, is_phone=True)
+    wait_for("the release", lambda: "1, succeeded" in page.evaluate("document.body.innerText"), 60)
+    keep_picture(page, "stack")
+    assert page.evaluate("""[...document.querySelectorAll('td, td *')].flatMap(one => [...one.childNodes])
+        .filter(node => /^green-house\\S*$/.test(node.data)).map(node => {
+          const range = new Range(); range.selectNode(node); return range.getClientRects().length; })""") == [1, 1]
+    assert page.evaluate("document.documentElement.scrollWidth") <= 360
+    page.emulate(1280, 900)
+    lab["m1"].es("stack", "rm", "green-house")
+
+
 def test_no_errors_and_no_foreign_requests(page, dashboard):
     assert page.events_of("Runtime.exceptionThrown") == []
     assert [one["entry"] for one in page.events_of("Log.entryAdded") if one["entry"]["source"] == "security"] == []

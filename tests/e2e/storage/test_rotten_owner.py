@@ -20,8 +20,8 @@ def test_damage_after_a_reboot(site, fault):
     else:
         site.lose_file(site.owner)
     problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
-    site.third.expect_refusal(f"the disk of {site.owner.name}", "volume", "verify", "db")
     site.wait_until_armed()
+    site.third.expect_refusal(f"the disk of {site.owner.name}", "volume", "verify", "db")
     follow_advice(site, problem)
     site.third.es("volume", "rm", problem["Name"])
 
