@@ -203,9 +203,8 @@ Result<ports::ContainerConfig> make_container_config(
   config.task = task.id;
   config.rootfs = std::move(rootfs);
   config.args = command_line(spec, image);
-  if (config.args.empty()) {
+  if (config.args.empty())
     return invalid("no command: neither the service nor image \"" + spec.image + "\" has one");
-  }
   if (spec.labels.contains(kOneOffLabel)) config.args.insert(config.args.begin(), kPauseArgument);
   if (image.volumes.size() > kMaxImageVolumes)
     return invalid("image " + spec.image + " declares more than " +

@@ -24,10 +24,9 @@ void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
 }
 
 Instant NodeVolumes::apply_faults(Instant now, DiskFault fault) {
-  faulty_since_ =
-      fault == DiskFault::kNone
-          ? kNever
-          : earlier(faulty_since_, fault == DiskFault::kHung ? now - kHungDiskTimeout : now);
+  // The host reports a read-only disk one poll after it has found it.
+  const Duration known_for = fault == DiskFault::kHung ? kHungDiskTimeout : seconds(10);
+  faulty_since_ = fault == DiskFault::kNone ? kNever : earlier(faulty_since_, now - known_for);
   if (!volumes_) return kNever;
   Instant next = kNever;
   std::set<std::string> lost;
@@ -230,7 +229,9 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
           MirrorRequest{Change{Change::Kind::kReplace, {}, name, {}, replacement}};
   }
   for (const std::string& name : assignments_->discarded) {
-    if (find_volume(name) != nullptr && !is_open(name))
+    const VolumeSummary* const volume = find_volume(name);
+    if (volume != nullptr && !is_open(name) &&
+        (!volume->is_bindable || !original_volume_name(name).empty()))
       requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
   }
   for (const VolumeSummary& volume : *volumes_) {

@@ -150,10 +150,9 @@ Subnet choose_ingress(const state::Draft& draft) {
 
 Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subnet>& requested) {
   if (requested) {
-    if (requested->prefix_bits < kMinPrefixBits || requested->prefix_bits > kMaxPrefixBits) {
+    if (requested->prefix_bits < kMinPrefixBits || requested->prefix_bits > kMaxPrefixBits)
       return invalid("subnet " + requested->to_string() + ": the prefix must be between /" +
                      std::to_string(kMinPrefixBits) + " and /" + std::to_string(kMaxPrefixBits));
-    }
     ES_CHECK(check_unreserved(*requested));
     const std::string conflict = find_overlap(draft, *requested);
     if (conflict.empty()) return *requested;

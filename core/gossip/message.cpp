@@ -10,17 +10,15 @@ Status check_record(const MemberRecord& record) {
   if (record.node.empty()) return corrupt("member without an id");
   if (record.state > MemberState::kLeft) return corrupt("member in an unknown state");
   if (record.incarnation > kMaxIncarnation) return corrupt("incarnation out of range");
-  if (!is_numeric_ip(record.address.ip) || record.address.port == 0) {
+  if (!is_numeric_ip(record.address.ip) || record.address.port == 0)
     return corrupt("member without an address");
-  }
   return {};
 }
 
 Status check_body(const Body& body) {
   if (const auto* request = std::get_if<PingRequest>(&body)) {
-    if (!is_numeric_ip(request->address.ip) || request->address.port == 0) {
+    if (!is_numeric_ip(request->address.ip) || request->address.port == 0)
       return corrupt("request to probe a member without an address");
-    }
   }
   const auto* ack = std::get_if<Ack>(&body);
   if (ack != nullptr && ack->incarnation > kMaxIncarnation)

@@ -41,10 +41,9 @@ std::optional<NodeRole> role_of(const std::string& guess, const JoinSecrets& sec
 Status check_request(const wire::JoinRequest& request) {
   if (request.signing_request.empty())
     return invalid("the join request has no certificate request");
-  if (request.signing_request.size() > JoinGate::kMaxSigningRequestBytes) {
+  if (request.signing_request.size() > JoinGate::kMaxSigningRequestBytes)
     return invalid("the certificate request is larger than " +
                    std::to_string(JoinGate::kMaxSigningRequestBytes) + " bytes");
-  }
   ES_CHECK(check_description(request.description));
   if (request.availability > NodeAvailability::kDrain) return invalid("unknown availability");
   return request.address.ip.empty() ? Status() : check_address(request.address);

@@ -66,21 +66,18 @@ Status check_resources(const Resources& resources) {
 }
 
 Status check_labels(const Labels& labels) {
-  if (labels.size() > kMaxEngineLabels) {
+  if (labels.size() > kMaxEngineLabels)
     return invalid("a node can have at most " + std::to_string(kMaxEngineLabels) +
                    " engine labels, not " + std::to_string(labels.size()));
-  }
   size_t bytes = 0;
   for (const auto& [key, value] : labels) {
     bytes += key.size() + value.size();
-    if (key.empty() || has_control(key) || has_control(value)) {
+    if (key.empty() || has_control(key) || has_control(value))
       return invalid("an engine label has no name, or contains control characters");
-    }
   }
-  if (bytes > kMaxEngineLabelBytes) {
+  if (bytes > kMaxEngineLabelBytes)
     return invalid("the node's engine labels have " + std::to_string(bytes) +
                    " bytes in total; the limit is " + std::to_string(kMaxEngineLabelBytes));
-  }
   return {};
 }
 

@@ -34,10 +34,9 @@ Result<SocketAddress> SocketAddress::parse(std::string_view text, uint16_t defau
     port_text = text.substr(colon + 1);
     has_port = true;
   }
-  if (!is_numeric_ip(host)) {
+  if (!is_numeric_ip(host))
     return invalid(quoted + " is not a numeric IP address such as 192.168.1.10 or " +
                    "192.168.1.10:2377; host names are not resolved");
-  }
   const uint16_t port = has_port ? whole_number<uint16_t>(port_text).value_or(0) : default_port;
   if (has_port && port == 0) return invalid(quoted + ": the port must be between 1 and 65535");
   return SocketAddress{std::string(host), port};

@@ -27,10 +27,9 @@ Status check_failover_labels(const Labels& labels) {
                      ": use stateful-delay, keep-original, startup-grace or rebalance-delay after "
                      "\"edgeswarm.failover.\"");
     }
-    if (!failover_duration(text)) {
+    if (!failover_duration(text))
       return invalid("invalid value \"" + shortened(text) + "\" of " + key +
                      ": use a duration from 0s to 24h");
-    }
   }
   return {};
 }

@@ -93,10 +93,9 @@ Status check_schedule_use(const ServiceSpec& spec) {
         "global-job");
   }
   for (const char* name : kScheduleLabels) {
-    if (spec.labels.contains(name)) {
+    if (spec.labels.contains(name))
       return invalid(std::string(name) + " needs a schedule; add --schedule, or the label " +
                      kScheduleLabel);
-    }
   }
   return {};
 }

@@ -183,10 +183,9 @@ Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored
     if (!is_setting)
       return invalid(shortened(name) + " is a label of " + how_to_set_label(known->place));
     if (known->check == nullptr) continue;
-    if (const Status checked = known->check(name, value); !checked.ok()) {
+    if (const Status checked = known->check(name, value); !checked.ok())
       return invalid("invalid value \"" + shortened(value) + "\" of " + shortened(name) + ": " +
                      checked.error().message);
-    }
   }
   return {};
 }

@@ -27,10 +27,9 @@ LogStorage log_storage_of(const LogDriver& driver) {
 
 Result<LogSize> requested_log_size(const LogDriver& driver) {
   if (driver.name == kNoLog) return LogSize{};
-  if (!driver.name.empty() && std::ranges::count(kLogDrivers, driver.name) == 0) {
+  if (!driver.name.empty() && std::ranges::count(kLogDrivers, driver.name) == 0)
     return invalid("there is no log driver " + in_quotes(driver.name) +
                    "; use memory, local, json-file, journald or none");
-  }
   std::optional<int64_t> size_bytes;
   std::optional<int64_t> files;
   for (const auto& [name, value] : driver.options) {

@@ -60,6 +60,10 @@ bool is_restart_requested(const Round& round, const Task& task) {
 // began.
 Instant blocks_until(const Round& round, const Task& old, Instant since) {
   if (!is_stopping(old) || !round.draft.node(old.node_id)) return since;
+  // A process may never end on a disk that hangs, and the data of a fenced one no longer counts.
+  if (old.connectivity == Connectivity::kFenced &&
+      round.draft.node(old.node_id)->description.board.disk_fault != DiskFault::kNone)
+    return since;
   const NodeState state = round.liveness.of(old.node_id);
   // It may still write to its data, and its node may only be rebooting.
   const bool has_data = old.connectivity != Connectivity::kFenced && is_stateful(old);

@@ -57,6 +57,7 @@ bool has_quorum_without_owner(const Round& round, const VolumeCopy& copy) {
                                    [&](const Ref<Node>& one) {
                                      const NodeState state = round.liveness.of(one->id);
                                      return one->id != copy.node_id &&
+                                            one->description.board.disk_fault == DiskFault::kNone &&
                                             (copy.failover.mirror.empty()
                                                  ? state == NodeState::kReady
                                                  : state != NodeState::kDown);

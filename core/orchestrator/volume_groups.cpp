@@ -8,19 +8,22 @@ namespace es::orchestrator {
 
 namespace {
 
-// Returns the shortest times that a service asks for; nothing if the volumes have no service now.
+constexpr std::array kMirrorTimes{std::pair(kMirrorLabel, &MirrorSettings::max_age),
+                                  std::pair(kFailoverLabel, &MirrorSettings::failover_delay)};
+
+// Returns the shortest times that a service asks for, with a negative one for "off"; nothing if the
+// volumes have no service now.
 std::optional<MirrorSettings> settings_of_services(const state::Draft& draft,
                                                    const VolumeCopies& group) {
   std::optional<MirrorSettings> wanted;
   for (const VolumeClaim& claim : live_claims(draft, group)) {
     const Labels& labels = draft.service_by_name(claim.service)->spec.labels;
-    MirrorSettings own = mirror_settings_of(labels).value_or(MirrorSettings());
-    if (own.failover_delay.ns > 0 && !labels.contains(kMirrorLabel))
-      own.max_age = kDefaultMirrorAge;
-    if (!wanted) wanted = own;
-    for (const auto time : {&MirrorSettings::max_age, &MirrorSettings::failover_delay}) {
-      if ((own.*time).ns > 0 && ((*wanted.*time).ns == 0 || own.*time < *wanted.*time))
-        *wanted.*time = own.*time;
+    const MirrorSettings own = mirror_settings_of(labels).value_or(MirrorSettings());
+    if (!wanted) wanted.emplace();
+    for (const auto& [label, time] : kMirrorTimes) {
+      Duration& shortest = *wanted.*time;
+      if (labels.contains(label) && shortest.ns <= 0) shortest = Duration{-1};
+      if ((own.*time).ns > 0 && (shortest.ns <= 0 || own.*time < shortest)) shortest = own.*time;
     }
   }
   return wanted;
@@ -29,6 +32,13 @@ std::optional<MirrorSettings> settings_of_services(const state::Draft& draft,
 }  // namespace
 
 void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
+  // The unwritten files of a project, where its task has run before, would keep a mirror away.
+  for (const state::Ref<VolumeCopy>& known : draft.copies_named(copy->name)) {
+    if (known->state != CopyState::kExempt || known->has_options) continue;
+    VolumeCopy unused = *known;
+    unused.is_discarded = copy->is_mirrored() && state::tasks_using(draft, unused).empty();
+    if (unused != *known) draft.put(std::move(unused));
+  }
   const VolumeCopies group = mounted_together(draft, copy);
   const std::optional<MirrorSettings> wanted = settings_of_services(draft, group);
   std::vector<VolumeCopy> members;
@@ -39,9 +49,11 @@ void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
     const MirrorSettings before = one.service_mirror.value_or(MirrorSettings());
     if (wanted && *wanted != before) {
       MirrorSettings& settings = one.mirror ? *one.mirror : one.mirror.emplace();
-      if (wanted->max_age != before.max_age) settings.max_age = wanted->max_age;
-      if (wanted->failover_delay != before.failover_delay)
-        settings.failover_delay = wanted->failover_delay;
+      for (const auto& [label, time] : kMirrorTimes) {
+        if (*wanted.*time != before.*time) settings.*time = std::max(*wanted.*time, Duration());
+      }
+      if (wanted->failover_delay.ns > 0 && wanted->max_age.ns == 0 && !one.is_mirrored())
+        settings.max_age = kDefaultMirrorAge;
       one.service_mirror = wanted;
     }
     if (one.is_mirrored()) mirrored.insert(one.name);

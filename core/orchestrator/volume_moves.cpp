@@ -49,7 +49,7 @@ Ref<Node> choose_new_owner(const state::Draft& draft, const state::Liveness& liv
 VolumeCopies mounted_together(const state::Draft& draft, const Ref<VolumeCopy>& copy) {
   VolumeCopies group{copy};
   const VolumeCopies others = draft.copies_on(copy->node_id);
-  for (size_t i = 0; i < group.size() && group.size() <= kMaxVolumesPerMove; ++i) {
+  for (size_t i = 0; i < group.size() && group.size() <= 10 * kMaxVolumesPerMove; ++i) {
     const std::vector<VolumeClaim> claims = live_claims(draft, {group[i]});
     for (const Ref<VolumeCopy>& other : others) {
       if (other->state == CopyState::kBound &&
@@ -132,6 +132,7 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
 
 void add_mirror(VolumeCopy& copy, NodeId node, Prng& prng) {
   if (copy.mirror_on(node) != nullptr) return;
+  if (copy.is_mirrored() && state::newest_mirror(copy)) ++copy.mirror->requested_comparisons;
   // Its node sets a mirror aside that the cluster has forgotten.
   if (copy.mirrors.size() >= kMaxMirrorsPerCopy) {
     const auto discarded = std::ranges::find(copy.mirrors, true, &VolumeMirror::is_discarded);
@@ -240,8 +241,9 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   for (const VolumeClaim& claim : live_claims(draft, {std::make_shared<const VolumeCopy>(copy)})) {
     for (const Ref<Task>& known :
          draft.tasks_of_service(draft.service_by_name(claim.service)->id)) {
-      if (known->slot != claim.slot || !state::needs_node(*known)) continue;
+      if (known->slot != claim.slot || known->desired_state > TaskState::kRunning) continue;
       Task task = *known;
+      if (is_terminal(task.status.state)) task.desired_state = TaskState::kShutdown;
       task.start_delay = {};
       task.status.restarts.failure_streak = 0;
       if (task != *known) draft.put(std::move(task));

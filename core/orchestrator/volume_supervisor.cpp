@@ -48,6 +48,13 @@ bool is_useful(Round& round, const VolumeCopy& copy, const VolumeMirror& mirror)
   return true;
 }
 
+// A new copy has whatever the owner's card returns, so the old mirror is compared before it gives way.
+bool awaits_comparison(const Round& round, const VolumeCopy& copy, const VolumeMirror& one) {
+  return copy.is_mirrored() && one.is_complete && !one.is_discarded && !one.is_failing &&
+         !one.has_disk_fault && !is_node_lost(round, one.node_id) &&
+         one.findings.comparison < copy.mirror->requested_comparisons;
+}
+
 // Prefers a node that could run the volume's tasks, and then the one with the fewest mirrors.
 Ref<Node> choose_mirror_node(const Round& round, const Ref<VolumeCopy>& copy) {
   // After a promotion, volumes that are mounted together must be on one node again.
@@ -93,6 +100,7 @@ void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy)
   for (VolumeMirror& mirror : copy.mirrors) {
     const bool is_failing = mirror.is_failing && is_useful(round, copy, mirror);
     const bool is_kept = mirror.id == best.id || is_target(mirror) ||
+                         awaits_comparison(round, copy, mirror) ||
                          (is_wanted && (mirror.is_complete || is_failing) && !best.is_complete);
     mirror.is_discarded = mirror.is_discarded || !is_kept;
     failing += is_failing;
@@ -105,9 +113,6 @@ void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy)
 void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   VolumeCopy copy = *known;
   std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
-  for (VolumeMirror& one : copy.mirrors)
-    one.has_disk_fault =
-        round.draft.node(one.node_id)->description.board.disk_fault != DiskFault::kNone;
   if (!copy.replacement.empty() && !state::copy_on(round.draft, copy.replacement, copy.node_id)) {
     copy.replacement.clear();
     if (copy.mirror) ++copy.mirror->requested_passes;
@@ -119,7 +124,11 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
     }
   } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists &&
              round.liveness.has_inventory(copy.node_id)) {
-    for (VolumeMirror& mirror : copy.mirrors) mirror.age_at_loss.reset();
+    for (VolumeMirror& mirror : copy.mirrors) {
+      mirror.age_at_loss.reset();
+      const BoardDescription& board = round.draft.node(mirror.node_id)->description.board;
+      mirror.has_disk_fault = board.disk_fault != DiskFault::kNone;
+    }
     place_mirrors(round, known, copy);
   }
   if (copy != *known) round.draft.put(std::move(copy));
@@ -185,17 +194,20 @@ bool VolumeSupervisor::may_stop_tasks(Round& round, const VolumeCopies& copies) 
   const Ref<Node> target = round.draft.node(move.to);
   const Instant deadline =
       caught_up_at_.emplace(move.id, round.now).first->second + kMoveImageTimeout;
+  const bool is_early = round.now < deadline;
+  if (is_early) round.wake_at(deadline);
   if (round.liveness.of(copies.front()->node_id) != NodeState::kReady ||
       round.liveness.of(move.to) != NodeState::kReady)
     return false;
   for (const Ref<VolumeCopy>& copy : copies) {
+    for (const VolumeMirror& one : copy->mirrors) {
+      if (one.node_id != move.to && is_early && awaits_comparison(round, *copy, one)) return false;
+    }
     for (const Ref<Task>& task : state::tasks_using(round.draft, *copy)) {
       const Ref<Service> service = round.draft.service(task->service_id);
       if (!service || is_one_off(*task->spec)) continue;
       if (!service->spec.mode.replicated) return false;
-      if (round.now >= deadline || !lacks_image(round, *target, service->id)) continue;
-      round.wake_at(deadline);
-      return false;
+      if (is_early && lacks_image(round, *target, service->id)) return false;
     }
   }
   return true;

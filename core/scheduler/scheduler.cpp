@@ -316,7 +316,10 @@ class Round {
     const auto index = candidates_.index_of(copy.node_id);
     const Candidate* const owner = index ? &candidates_.all()[*index] : nullptr;
     if (owner != nullptr && owner->state == NodeState::kReady) {
-      if (!copy.replacement.empty()) return {"volume " + copy.name + " is being restored"};
+      if (!copy.replacement.empty())
+        return {"volume " + copy.name +
+                " is being restored; to cancel that, run `edgeswarm volume rm " + copy.replacement +
+                "`"};
       if (copy.move) return {"volume " + copy.name + " is moving to " + hostname_of(copy.move->to)};
       if (!copy.promoted_from.empty())
         return {"the mirror of volume " + copy.name + " on " + copy.hostname +

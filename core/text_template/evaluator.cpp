@@ -81,10 +81,9 @@ Result<Value> Evaluator::operand(Scope scope) {
 }
 
 Result<Value> Evaluator::parenthesized(Scope scope) {
-  if (scope.depth++ == dialect_.options.max_depth) {
+  if (scope.depth++ == dialect_.options.max_depth)
     return invalid(scanner_.action() + " has more than " +
                    std::to_string(dialect_.options.max_depth) + " parentheses inside each other");
-  }
   ES_TRY(Value value, pipeline(scope));
   if (!scanner_.take(")")) return error("missing )");
   if (dialect_.options.is_restricted || scanner_.peek() != '.') return value;

@@ -45,9 +45,8 @@ Result<Filters> Filters::parse(std::string_view text,
     if (std::ranges::find(known, key) == known.end())
       return invalid("invalid filter '" + key + "'");
     ES_TRY(auto values, read_values(key, item.value()));
-    if (values.size() > kMaxFilterValues) {
+    if (values.size() > kMaxFilterValues)
       return invalid("filters: \"" + key + "\" has more than 4096 values");
-    }
     if (!values.empty()) filters.set(key, std::move(values));
   }
   return filters;

@@ -12,14 +12,12 @@ Result<std::string_view> without_version(std::string_view path) {
   const int minor = whole_number<int>(first.substr(dot + 1)).value_or(-1);
   if (major < 0 || minor < 0) return not_found("page not found");
   const std::string subject = "client version " + std::string(first.substr(2));
-  if (major < 1 || (major == 1 && minor < kMinApiMinor)) {
+  if (major < 1 || (major == 1 && minor < kMinApiMinor))
     return invalid(subject + " is too old. Minimum supported API version is " +
                    std::string(kMinApiVersion) + ", please upgrade your client to a newer version");
-  }
-  if (major > 1 || minor > kApiMinor) {
+  if (major > 1 || minor > kApiMinor)
     return invalid(subject + " is too new. Maximum supported API version is " +
                    std::string(kApiVersion));
-  }
   path.remove_prefix(first.size());
   return path;
 }

@@ -22,9 +22,8 @@ constexpr mode_t kSocketMode = 0660;
 Result<sockaddr_un> address_of(const std::string& path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof(address.sun_path)) {
+  if (path.empty() || path.size() >= sizeof(address.sun_path))
     return invalid("the socket's path must have 1 to 107 characters: " + path);
-  }
   std::memcpy(address.sun_path, path.data(), path.size());
   return address;
 }

@@ -152,9 +152,8 @@ Result<std::string> percent_decode(std::string_view text, bool in_query) {
     }
     // Parameters may contain line breaks. Control characters in a path, and NUL bytes, are errors.
     const auto byte = static_cast<unsigned char>(c);
-    if (c == '\0' || (!in_query && (byte < 0x20 || byte == 0x7f))) {
+    if (c == '\0' || (!in_query && (byte < 0x20 || byte == 0x7f)))
       return invalid("the request's URL has a control character");
-    }
     out.push_back(c);
   }
   return out;

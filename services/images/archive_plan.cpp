@@ -97,10 +97,9 @@ Result<std::string> Planner::follow_links(const std::string& path) const {
 Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::string>& paths,
                               const std::vector<std::string>& digests) const {
   const auto& diff_ids = planned.image.layers;
-  if (paths.size() != diff_ids.size()) {
+  if (paths.size() != diff_ids.size())
     return invalid("the manifest lists " + std::to_string(paths.size()) +
                    " layers, but the configuration lists " + std::to_string(diff_ids.size()));
-  }
   for (size_t i = 0; i < paths.size(); ++i) {
     ES_TRY(const std::string path, follow_links(paths[i]));
     const auto found = contents_->layers.find(path);
@@ -108,9 +107,8 @@ Status Planner::attach_layers(PlannedImage& planned, const std::vector<std::stri
       return invalid("layer \"" + paths[i] + "\" is in the manifest, but not in the archive");
     const layers::UnpackedLayer& layer = found->second;
     const bool blob_fits = digests.empty() || layer.blob_digest == digests[i];
-    if (!blob_fits || layer.diff_id != diff_ids[i]) {
+    if (!blob_fits || layer.diff_id != diff_ids[i])
       return invalid("layer \"" + paths[i] + "\" does not match its digest");
-    }
     planned.layers.push_back(&layer);
     planned.image.size_bytes += static_cast<int64_t>(layer.stats.content_bytes);
   }

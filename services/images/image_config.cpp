@@ -57,9 +57,8 @@ Result<ports::Image> read(const json::Json& document) {
   ES_TRY(image.platform.architecture, json::text_member(document, "architecture"));
   ES_TRY(image.platform.os, json::text_member(document, "os"));
   ES_TRY(image.platform.variant, json::text_member(document, "variant"));
-  if (image.platform.architecture.empty() || image.platform.os.empty()) {
+  if (image.platform.architecture.empty() || image.platform.os.empty())
     return invalid("\"architecture\" and \"os\" are missing");
-  }
   if (image.platform.architecture == kAnyArchitecture) image.platform.architecture.clear();
   ES_TRY(const std::string created, json::text_member(document, "created"));
   // Only for display, so an invalid time is not an error.

@@ -20,9 +20,8 @@ Result<Index> read_index(const std::string& path) {
   if (!file.ok()) return std::move(file).error();
   const std::string_view bytes = *file;
   const size_t line = bytes.find('\n');
-  if (line == bytes.npos || layers::digest_of(bytes.substr(line + 1)) != bytes.substr(0, line)) {
+  if (line == bytes.npos || layers::digest_of(bytes.substr(line + 1)) != bytes.substr(0, line))
     return corrupt(path + " is damaged");
-  }
   return wire::decode<Index>(bytes.substr(line + 1));
 }
 

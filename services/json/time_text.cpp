@@ -118,9 +118,8 @@ Result<WallTime> parse_rfc3339(std::string_view text) {
   const int64_t second = in.digits(2);
   const int64_t ns = in.take('.') ? in.fraction() : 0;
   const int64_t offset = scan_offset_seconds(in);
-  if (!in.done() || !is_real_date(date) || hour > 23 || minute > 59 || second > 59) {
+  if (!in.done() || !is_real_date(date) || hour > 23 || minute > 59 || second > 59)
     return invalid("expected a time such as 2026-11-20T04:41:04.5Z");
-  }
   const int64_t total = days_from_date(date) * 86'400 + hour * 3600 + minute * 60 + second - offset;
   return WallTime{total * kNsPerSecond + ns};
 }

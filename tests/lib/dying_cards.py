@@ -53,7 +53,8 @@ class Site:
         self.write_rows()
 
     def path_on(self, board):
-        (path,) = glob.glob(f"{board.data_path()}/volumes/{'db' if board is self.owner else '.mirrors/*'}/_data/{self.resting_file}")
+        pattern = f"{board.data_path()}/volumes/{'db' if board is self.owner else '.mirrors/*'}/_data/{self.resting_file}"
+        (path,) = wait_for("the file at rest", lambda: glob.glob(pattern), 60)
         return path.removeprefix(board.data_path())
 
     def place_on(self, board):

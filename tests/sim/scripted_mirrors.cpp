@@ -91,6 +91,8 @@ Status ScriptedMirrors::run(Pass& pass, const ports::MirrorPass& order, Step ste
     return not_found("the volume is gone");
   Volume volume = found->second;
   if (step == Step::kRecord) {
+    if (order.comparison != 0)
+      listener_->pass_found(order.mirror, {.comparison = order.comparison});
     if (order.move.empty()) return {};
     volume.labels[kHandedOverLabel] = order.move.to_string();
     runtime_.put_volume(std::move(volume));

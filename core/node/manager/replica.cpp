@@ -155,10 +155,9 @@ ports::Batch Replica::only_member_batch(uint64_t raft_id, const state::Tables& t
 Result<raft::Index> Replica::propose(const state::Change& change) {
   auto bytes = wire::encode_for(tables_.cluster()->feature_level, change);
   if (!bytes.ok()) return invalid(bytes.error().message);
-  if (bytes->size() > kMaxEntryBytes) {
+  if (bytes->size() > kMaxEntryBytes)
     return invalid("a change of " + std::to_string(bytes->size()) +
                    " bytes is too large for the log");
-  }
   return raft_.propose(std::move(*bytes));
 }
 

@@ -196,9 +196,8 @@ Outcome run(const UpdateCluster& command, Draft& draft, const CommandContext& co
   const Ref<Cluster> before = draft.cluster();
   if (!before) return not_found("this node is not part of a cluster");
   const auto& fresh = command.fresh_secrets;
-  if (!is_secret_or_empty(fresh.worker) || !is_secret_or_empty(fresh.manager)) {
+  if (!is_secret_or_empty(fresh.worker) || !is_secret_or_empty(fresh.manager))
     return invalid("a join secret must have 16 bytes");
-  }
   ES_CHECK(validate(command.spec));
   if (!is_current(draft, before, command.version)) return out_of_sequence();
   if (command.spec.name != before->spec.name)

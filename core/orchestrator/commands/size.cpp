@@ -17,10 +17,9 @@ constexpr size_t kAlwaysDecodableBytes = wire::kMaxElements * 2;
 template <class T>
 Result<size_t> check_encoded_size(const T& value, const std::string& name) {
   const std::string bytes = wire::encode(value);
-  if (bytes.size() > state::kMaxObjectBytes) {
+  if (bytes.size() > state::kMaxObjectBytes)
     return invalid(name + " would have " + std::to_string(bytes.size()) + " bytes; the limit is " +
                    std::to_string(state::kMaxObjectBytes));
-  }
   // Every manager must be able to read it again.
   if (bytes.size() <= kAlwaysDecodableBytes || wire::decode<T>(bytes).ok()) return bytes.size();
   return invalid(name + " has a list with more than " + std::to_string(wire::kMaxElements) +

@@ -87,14 +87,12 @@ Status validate_name(const std::string& name) {
 }
 
 Status validate_quantities(const Resources& resources) {
-  if (resources.cpu_nano != 0 && resources.cpu_nano < kMinCpuNano) {
+  if (resources.cpu_nano != 0 && resources.cpu_nano < kMinCpuNano)
     return invalid("invalid cpu value " + std::to_string(resources.cpu_nano) +
                    " nano: Must be at least 0.001");
-  }
-  if (resources.memory_bytes != 0 && resources.memory_bytes < kMinMemoryBytes) {
+  if (resources.memory_bytes != 0 && resources.memory_bytes < kMinMemoryBytes)
     return invalid("invalid memory value " + std::to_string(resources.memory_bytes) +
                    ": Must be at least 4MiB");
-  }
   if (resources.pids < 0)
     return invalid("invalid pids limit " + std::to_string(resources.pids) +
                    ": Must not be negative");
@@ -112,12 +110,10 @@ Status validate_resources(const ResourceRequirements& resources) {
   ES_CHECK(validate_quantities(limits));
   ES_CHECK(validate_quantities(reservations));
   // A reservation above the limit would keep resources from other tasks without any use.
-  if (limits.memory_bytes != 0 && reservations.memory_bytes > limits.memory_bytes) {
+  if (limits.memory_bytes != 0 && reservations.memory_bytes > limits.memory_bytes)
     return invalid("the memory reservation exceeds the memory limit");
-  }
-  if (limits.cpu_nano != 0 && reservations.cpu_nano > limits.cpu_nano) {
+  if (limits.cpu_nano != 0 && reservations.cpu_nano > limits.cpu_nano)
     return invalid("the CPU reservation exceeds the CPU limit");
-  }
   if (!limits.generic.empty())
     return invalid("generic resources can only be reserved, not limited");
   return {};
@@ -162,10 +158,9 @@ Status validate_update(const std::optional<UpdateConfig>& config, const std::str
   if (!config) return {};
   ES_CHECK(check_duration("TaskSpec: " + which + "-delay", config->delay));
   ES_CHECK(check_duration("TaskSpec: " + which + "-monitor", config->monitor.value_or(Duration{})));
-  if (config->max_failure_ratio_millionths > 1'000'000) {
+  if (config->max_failure_ratio_millionths > 1'000'000)
     return invalid("TaskSpec: " + which +
                    "-maxfailureratio cannot be less than 0 or bigger than 1");
-  }
   return {};
 }
 
@@ -391,10 +386,9 @@ Status validate(const ServiceSpec& spec) {
   ES_CHECK(validate_update(spec.update, "update"));
   ES_CHECK(validate_update(spec.rollback, "rollback"));
   const size_t bytes = wire::encoded_size(spec);
-  if (bytes > kMaxSpecBytes) {
+  if (bytes > kMaxSpecBytes)
     return invalid("service " + spec.name + " would have a specification of " +
                    std::to_string(bytes) + " bytes; the limit is " + std::to_string(kMaxSpecBytes));
-  }
   if (bytes * tasks_of(spec.mode) > kMaxTasksBytes) {
     return invalid(std::to_string(tasks_of(spec.mode)) + " tasks with a specification of " +
                    std::to_string(bytes / 1024) +

@@ -161,10 +161,9 @@ Status validate_process(const ContainerSpec& container) {
                    std::to_string(container.oom_score_adj));
   if (!signal_number(container.stop_signal))
     return invalid("ContainerSpec: invalid signal: " + shortened(container.stop_signal));
-  if (!container.dir.empty() && container.dir.front() != '/') {
+  if (!container.dir.empty() && container.dir.front() != '/')
     return invalid("ContainerSpec: the working directory '" + shortened(container.dir) +
                    "' is invalid, it needs to be an absolute path");
-  }
   return {};
 }
 
@@ -204,16 +203,14 @@ Status validate_health_check(const HealthCheck& check) {
 
 Status validate_container(const ContainerSpec& container, bool on_host_network) {
   if (container.image.empty()) return invalid("ContainerSpec: image reference must be provided");
-  if (!ImageReference::parse(container.image)) {
+  if (!ImageReference::parse(container.image))
     return invalid("ContainerSpec: \"" + shortened(container.image) +
                    "\" is not a valid repository/tag");
-  }
   std::set<std::string> targets;
   for (const Mount& mount : container.mounts) {
     ES_CHECK(validate_mount(mount));
-    if (!targets.insert(normalized_path(mount.target)).second) {
+    if (!targets.insert(normalized_path(mount.target)).second)
       return invalid("ContainerSpec: duplicate mount point: " + shortened(mount.target));
-    }
   }
   for (const FileUse& use : files_of(container)) {
     ES_CHECK(validate_target(use));

@@ -50,10 +50,9 @@ Aead::Aead(Aead&&) noexcept = default;
 Aead& Aead::operator=(Aead&&) noexcept = default;
 
 Result<Aead> Aead::make(Cipher cipher, std::string_view key) {
-  if (key.size() != key_size(cipher)) {
+  if (key.size() != key_size(cipher))
     return invalid("an encryption key has " + std::to_string(key.size()) + " bytes instead of " +
                    std::to_string(key_size(cipher)));
-  }
   return Aead(std::make_unique<State>(cipher, key));
 }
 

@@ -31,9 +31,8 @@ Result<NodeIdentity> NodeIdentity::make(Certificate certificate, PrivateKey key,
   if (!belongs_to(certificate, key))
     return invalid("the node's key does not belong to its certificate");
   const auto signs = [&](const Certificate& ca) { return certificate.is_signed_by(ca); };
-  if (std::none_of(ca_certificates.begin(), ca_certificates.end(), signs)) {
+  if (std::none_of(ca_certificates.begin(), ca_certificates.end(), signs))
     return invalid("the node's certificate is not signed by a trusted CA");
-  }
   ES_TRY(const PeerIdentity self, certificate.identity());
   return NodeIdentity(self, std::move(certificate), std::move(key), std::move(ca_certificates));
 }

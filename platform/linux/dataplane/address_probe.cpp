@@ -19,10 +19,9 @@ Status AddressProbe::open(const FloatingAddress& address) {
   if (!interface.ok()) return invalid(interface.error().message);
   if (interface->index == 0)
     return not_found(subject + " is outside the network of this node; choose a free address in it");
-  if (interface->subnet != address.subnet) {
+  if (interface->subnet != address.subnet)
     return invalid(subject + " needs the prefix length of the network " +
                    interface->subnet.to_string() + " on " + interface->name);
-  }
   ES_TRY(socket_, ArpSocket::open(loop_, *interface, ip_, [this, subject](const ArpPacket& packet) {
            if (packet.sender_ip != ip_) return;
            finish(invalid(subject + " is in use by the host with the MAC address " +

@@ -55,7 +55,7 @@ Result<Entries> receive_entries(const std::function<Result<Record>()>& receive) 
       std::memcpy(static_cast<void*>(&content->blocks[before]), record.data.data(),
                   record.data.size());
     } else {
-      return corrupt("the other node has sent a malformed index");
+      return corrupt("the other node has sent a malformed reply");
     }
   }
 }

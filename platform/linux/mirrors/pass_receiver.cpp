@@ -47,7 +47,7 @@ Status check_same_data(const Origin& old, const Origin& now) {
   if (now.is_restored || old.node != now.node || old.volume.created_at != now.volume.created_at ||
       old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
     return {};
-  return conflict("has another directory for the volume, which was replaced");
+  return conflict("shows that the directory of the volume was replaced");
 }
 
 class PassReceiver {

@@ -39,15 +39,19 @@ class PassSender {
     const std::string hello = wire::encode(Hello{origin_, index_.key, index_.generation});
     if (hello.size() > kMaxHelloBytes) return over_limit("its labels are too large");
     ES_TRY(greeting_, ask({.kind = Record::kHello, .data = hello}));
+    const uint64_t own = has_stamp() ? volumes::read_stamp(source_.directory, &settled_before_) : 0;
+    if (own != greeting_.stamp.number || greeting_.stamp.settled_before.ns == 0)
+      settled_before_ = {};
+    settled_before_ = std::max(settled_before_, greeting_.stamp.settled_before);
     if (is_complete() && greeting_.data == index_.generation) {
       ES_CHECK(compare());
     } else {
       if (is_complete() && greeting_.stamp.number < index_.stamp)
         index_.mirror_fault = "the mirror's disk had lost writes that it had confirmed";
-      ES_CHECK(receive_index(greeting_.stamp.settled_before));
+      ES_CHECK(receive_index(settled_before_));
     }
     index_.receiver = greeting_.offset;
-    if (has_stamp() && volumes::read_stamp(source_.directory) < greeting_.stamp.number)
+    if (has_stamp() && own < greeting_.stamp.number)
       return report_damage(disk_fault_text(DiskFault::kLostWrites));
     if (is_complete()) before_.emplace(index_.generation, index_.entries);
     const auto sink = [this](Record record) -> Status {
@@ -123,7 +127,12 @@ class PassSender {
   void advance_stamp() {
     const Stamp next{volumes::read_stamp(source_.directory) + 1, settled_time_of(index_.entries)};
     stamp_ = greeting_.stamp;
-    if (!index_.generation.empty() && next.settled_before <= stamp_.settled_before) return;
+    if (!index_.generation.empty() && next.settled_before <= settled_before_) return;
+    // That files have come to rest is noted only here, so a pass without changes leaves the mirror alone.
+    if (!index_.generation.empty() && next.number == stamp_.number + 1 &&
+        stamp_.settled_before.ns != 0)
+      return static_cast<void>(
+          volumes::write_stamp(source_.directory, stamp_.number, next.settled_before));
     stamp_.settled_before = std::min(stamp_.settled_before, next.settled_before);
     if (volumes::write_stamp(source_.directory, next.number).ok()) stamp_ = next;
   }
@@ -221,6 +230,7 @@ class PassSender {
   std::vector<Record> held_;
   size_t held_bytes_ = 0;
   Stamp stamp_;
+  WallTime settled_before_;  // for the mirror as it was before this pass
   SentPass sent_;
   bool has_committed_ = false;
 };

@@ -232,10 +232,9 @@ void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const Bu
 }
 
 Result<std::string> valid_text(const JsonWriter& out) {
-  if (out.invalid_text()) {
+  if (out.invalid_text())
     return invalid("text for a container must be UTF-8 without zero bytes: \"" +
                    out.invalid_text()->substr(0, 64) + "\"");
-  }
   return out.bytes();
 }
 
@@ -243,10 +242,9 @@ Result<std::string> valid_text(const JsonWriter& out) {
 
 Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const BundleInfo& info) {
   if (config.args.empty() || config.args[0].empty()) return invalid("no command specified");
-  if (!config.dir.empty() && config.dir[0] != '/') {
+  if (!config.dir.empty() && config.dir[0] != '/')
     return invalid("the working directory '" + config.dir +
                    "' is invalid, it needs to be an absolute path");
-  }
   JsonWriter out;
   out.begin_object();
   out.member("ociVersion", "1.0.2");

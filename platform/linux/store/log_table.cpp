@@ -46,10 +46,9 @@ Result<LogTable> LogTable::open(Database& database, const crypto::Aead& aead) {
 }
 
 Status LogTable::append(Root& root, const ports::StoredEntry& entry) {
-  if (entry.index != root.last_index + 1) {
+  if (entry.index != root.last_index + 1)
     return invalid("entry " + std::to_string(entry.index) +
                    " does not follow the log, which ends with " + std::to_string(root.last_index));
-  }
   const std::string sealed =
       aead_->seal(entry.data, associated(entry.index, entry.term, entry.type, root.last_tag));
   ES_CHECK(
@@ -72,10 +71,9 @@ Status LogTable::truncate_from(Root& root, uint64_t index) {
 
 Status LogTable::compact_to(Root& root, uint64_t index) {
   if (index < root.first_index) return {};
-  if (index > root.last_index || index > root.snapshot.index) {
+  if (index > root.last_index || index > root.snapshot.index)
     return invalid("entry " + std::to_string(index) +
                    " is not covered by the snapshot, it cannot be compacted");
-  }
   ES_TRY(root.base_tag, tag_at(root, index));
   root.first_index = index + 1;
   dead_rows_ = true;

@@ -57,10 +57,9 @@ Result<std::map<std::string, std::string>> RecordTable::load(const Root& root) {
     sum.add(tag_of(sealed));
     records.emplace(std::move(name), std::move(plain).value());
   }
-  if (records.size() != root.record_count || sum != root.record_sum) {
+  if (records.size() != root.record_count || sum != root.record_sum)
     return corrupt("the records of the store are not those that were written: there are " +
                    std::to_string(records.size()) + " of " + std::to_string(root.record_count));
-  }
   return records;
 }
 

@@ -35,10 +35,9 @@ Result<std::optional<FrameReader::Frame>> FrameReader::next() {
   if (rest.empty()) release();
   if (rest.size() < kFrameHeaderSize) return std::optional<Frame>();
   const auto length = static_cast<size_t>(read_big_endian(rest.substr(0, 4)));
-  if (length > max_payload_) {
+  if (length > max_payload_)
     return corrupt("the peer sent a frame of " + std::to_string(length) + " bytes; the limit is " +
                    std::to_string(max_payload_));
-  }
   if (rest.size() - kFrameHeaderSize < length) return std::optional<Frame>();
   consumed_ += kFrameHeaderSize + length;
   return std::optional(Frame{static_cast<uint8_t>(rest[4]), rest.substr(kFrameHeaderSize, length)});

@@ -38,9 +38,11 @@ constexpr const char* kRestoredFile = "/restored";
 // Each needs an inotify watch while its volume is unwritten.
 constexpr int64_t kMaxUnwrittenDirectories = 256;
 
+// The number of an inode is used again, but not with the same time of birth.
 std::string inode_text(const std::string& path) {
-  struct stat info{};
-  return stat(path.c_str(), &info) == 0 ? std::to_string(info.st_ino) + " " : "none ";
+  struct statx info{};
+  statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &info);
+  return std::to_string(info.stx_ino) + "-" + std::to_string(info.stx_btime.tv_nsec) + " ";
 }
 
 // The mark keeps a directory bound when its last temporary file is gone.
@@ -156,15 +158,17 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
 
 }  // namespace
 
-uint64_t read_stamp(const std::string& directory) {
-  return leading_number<uint64_t>(os::read_small_file(directory + kStampFile).value_or(""));
+uint64_t read_stamp(const std::string& directory, WallTime* settled_before) {
+  const std::string text = os::read_small_file(directory + kStampFile).value_or("");
+  if (settled_before) settled_before->ns = leading_number<int64_t>(cut_at(text, ' ').second);
+  return leading_number<uint64_t>(text);
 }
 
 // It is overwritten in place, which costs less than a new file, and works on a full disk.
-Status write_stamp(const std::string& directory, uint64_t stamp) {
+Status write_stamp(const std::string& directory, uint64_t stamp, WallTime settled_before) {
   const std::string path = directory + kStampFile;
-  std::string text = std::to_string(stamp);
-  text.resize(20, ' ');
+  std::string text = std::to_string(stamp) + " " + std::to_string(settled_before.ns);
+  text.resize(41, ' ');
   if (!os::exists(path)) return os::write_file_atomically(path, text, 0600);
   ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
   return os::write_all(file.get(), text) && fsync(file.get()) == 0

@@ -6,7 +6,7 @@
 //   <name>/_data/    what tasks see
 //   <name>/seed/     a complete copy from an image, while it is moved into _data
 //   <name>/handed-over  the ID of a move, see VolumeSummary
-//   <name>/stamp     VolumeSummary::stamp, in decimal
+//   <name>/stamp     VolumeSummary::stamp, and a time (see mirrors::Stamp), in decimal
 //   <name>/restored  the inode of the _data that the last replace() has brought, and its volume
 //   <name>/written   exists once a container has written to the files of a project
 //   <name>/merged, <name>/replaced/  see VolumeMerge
@@ -39,9 +39,9 @@ struct StackContents {
 };
 
 // Any thread may call these two for the directory of a volume. The stamp of a new volume is 0.
-uint64_t read_stamp(const std::string& directory);
+uint64_t read_stamp(const std::string& directory, WallTime* settled_before = nullptr);
 // On ext4, this also commits the journal, and so all earlier changes of metadata. Errors: kIo.
-Status write_stamp(const std::string& directory, uint64_t stamp);
+Status write_stamp(const std::string& directory, uint64_t stamp, WallTime settled_before = {});
 
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {

@@ -27,13 +27,11 @@ Status check_mode(ServiceMode& mode) {
 
 // Limits and reservations are one struct in the model and two in Docker's API.
 Status check_resources(const ResourceRequirements& resources) {
-  if (!resources.limits.generic.empty()) {
+  if (!resources.limits.generic.empty())
     return invalid(
         "TaskTemplate.Resources.Limits.GenericResources: generic resources can only be reserved");
-  }
-  if (resources.reservations.pids != 0) {
+  if (resources.reservations.pids != 0)
     return invalid("TaskTemplate.Resources.Reservations.Pids: processes can only be limited");
-  }
   return {};
 }
 

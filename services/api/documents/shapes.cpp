@@ -28,9 +28,8 @@ Result<Mount> Shape<Mount>::from_form(api::MountForm form) {
   if (form.type == "npipe" || form.type == "cluster" || form.type == "image")
     return unsupported("mounts of type " + form.type +
                        " are not supported yet; use bind, volume or tmpfs");
-  if (form.type.empty() || !from_string(form.type, mount.type)) {
+  if (form.type.empty() || !from_string(form.type, mount.type))
     return invalid("the mount type must be bind, volume or tmpfs");
-  }
   if (form.bind && mount.type != MountType::kBind)
     return invalid("BindOptions require a mount of type bind");
   if (form.tmpfs && mount.type != MountType::kTmpfs)
@@ -62,9 +61,8 @@ Result<Resources> Shape<Resources>::from_form(const api::ResourcesForm& form) {
   for (const api::GenericResourceForm& one : form.generic) {
     if (!one.discrete || one.discrete->kind.empty())
       return invalid("a generic resource must have a kind and a value");
-    if (!resources.generic.emplace(one.discrete->kind, one.discrete->value).second) {
+    if (!resources.generic.emplace(one.discrete->kind, one.discrete->value).second)
       return invalid("generic resource " + one.discrete->kind + " is listed twice");
-    }
   }
   return resources;
 }
@@ -98,9 +96,8 @@ api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
 }
 
 Result<UpdateConfig> Shape<UpdateConfig>::from_form(api::UpdateConfigForm form) {
-  if (!(form.max_failure_ratio >= 0 && form.max_failure_ratio <= 1)) {
+  if (!(form.max_failure_ratio >= 0 && form.max_failure_ratio <= 1))
     return invalid("MaxFailureRatio must be between 0 and 1");
-  }
   UpdateConfig config;
   config.parallelism = form.parallelism;
   config.delay = form.delay;

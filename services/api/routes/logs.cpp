@@ -15,9 +15,8 @@ Result<wire::LogRequest> read_request(const CallPtr& call) {
   wire::LogRequest request;
   request.with_stdout = call->flag("stdout");
   request.with_stderr = call->flag("stderr");
-  if (!request.with_stdout && !request.with_stderr) {
+  if (!request.with_stdout && !request.with_stderr)
     return invalid("Bad parameters: you must choose at least one stream");
-  }
   request.follow = call->flag("follow");
   // As in Docker, "all", "" and any text that is not a number mean all lines.
   request.tail = parse_integer(call->query("tail")).value_or(-1);

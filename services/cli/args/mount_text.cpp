@@ -30,19 +30,17 @@ Status read_field(const KeyValue& field, Json& mount) {
   if (!field.has_value)
     return invalid("invalid field '" + field.key + "' must be a key=value pair");
   if (field.key == "type") {
-    if (!is_one_of(field.value, {"bind", "tmpfs", "volume"})) {
+    if (!is_one_of(field.value, {"bind", "tmpfs", "volume"}))
       return invalid("unknown mount type '" + field.value + "'; must be bind, tmpfs or volume");
-    }
     mount["Type"] = field.value;
   } else if (is_one_of(field.key, {"source", "src"})) {
     mount["Source"] = field.value;
   } else if (is_one_of(field.key, {"target", "dst", "destination"})) {
     mount["Target"] = field.value;
   } else if (field.key == "bind-propagation") {
-    if (!is_one_of(field.value, {"rprivate", "private", "rshared", "shared", "rslave", "slave"})) {
+    if (!is_one_of(field.value, {"rprivate", "private", "rshared", "shared", "rslave", "slave"}))
       return invalid(
           "bind-propagation must be rprivate, private, rshared, shared, rslave or slave");
-    }
     mount["BindOptions"]["Propagation"] = field.value;
   } else if (field.key == "volume-driver") {
     mount["VolumeOptions"]["DriverConfig"]["Name"] = field.value;

@@ -41,10 +41,9 @@ Result<crypto::Secret> read_passphrase(const Console& console, const std::string
     return invalid(key_file.empty() ? "no passphrase was entered; enter one, or use --key-file"
                                     : "the key file " + key_file + " is empty");
   if (!is_new) return secret;
-  if (secret.size() < kMinPassphraseBytes) {
+  if (secret.size() < kMinPassphraseBytes)
     return invalid("the passphrase protects all secrets of the cluster, and needs at least " +
                    std::to_string(kMinPassphraseBytes) + " characters");
-  }
   if (key_file.empty() && isatty(STDIN_FILENO) == 1 &&
       ask_secret(console, "The same again: ").view() != secret.view())
     return invalid("the two passphrases differ");

@@ -41,6 +41,12 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const Call& call,
   if (copies[0].is_absent || copies[0].moving_to || copies[0].is_being_restored)
     return precondition("volume " + name +
                         " is lost, or is being moved or restored; see `edgeswarm status`");
+  const auto owner = EngineClient(call.endpoint).get("/nodes/" + copies[0].node_id.to_string());
+  if (owner.ok() ? text_at(*owner, "/Status/State") == "down"
+                 : owner.error().code == Errc::kNotFound)
+    return precondition("volume " + name + " is on " + copies[0].node +
+                        ", which is lost; stop its services, and run `edgeswarm volume release " +
+                        name + "` first");
   return std::optional(copies[0]);
 }
 

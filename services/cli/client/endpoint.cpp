@@ -37,10 +37,9 @@ Error explain_socket_error(const std::string& path) {
                               "USER@HOST`, or select a context with `edgeswarm context use`"
                             : ", or select another socket with -H or --run-dir"));
   }
-  if (::access(path.c_str(), W_OK) != 0) {
+  if (::access(path.c_str(), W_OK) != 0)
     return unavailable("permission denied for unix://" + path +
                        ": run this command with sudo, or join the group that owns the socket");
-  }
   if (!S_ISSOCK(file_status.st_mode)) return unavailable(where + ": not a socket");
   return unavailable(where + ": the daemon is not running; start `edgeswarm daemon`");
 }

@@ -45,7 +45,7 @@ Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& cop
     if (copy.move_phase == MovePhase::kCopying)
       return "copying to " + target + " while its tasks run";
     if (copy.move_phase == MovePhase::kCaughtUp)
-      return "waiting for other volumes, for jobs, or for images on " + target;
+      return "waiting for other volumes, jobs, a comparison, or images on " + target;
     if (copy.move_phase) return std::string("stopping its tasks, and copying the rest");
   }
   return precondition(error);

@@ -78,18 +78,16 @@ Status add_env_file(Json& spec, const std::string& path) {
 }
 
 Status add_constraint(Json& spec, const std::string& text) {
-  if (text.find("==") == std::string::npos && text.find("!=") == std::string::npos) {
+  if (text.find("==") == std::string::npos && text.find("!=") == std::string::npos)
     return invalid("must be KEY==VALUE or KEY!=VALUE, for example node.role==worker");
-  }
   replace_in(placement(spec)["Constraints"], is_equal(text), text);
   return {};
 }
 
 Result<std::string> spread_descriptor(const std::string& text) {
   const KeyValue preference = split_key_value(text);
-  if (preference.key != "spread" || preference.value.empty()) {
+  if (preference.key != "spread" || preference.value.empty())
     return invalid("must be spread=LABEL, for example spread=node.labels.rack");
-  }
   return preference.value;
 }
 

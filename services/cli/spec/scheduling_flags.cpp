@@ -11,9 +11,8 @@ namespace {
 Status set_replicas(Json& spec, const std::string& text) {
   ES_TRY(const uint64_t count, parse_count(text));
   Json& mode = spec["Mode"];
-  if (mode.contains("Global") || mode.contains("GlobalJob")) {
+  if (mode.contains("Global") || mode.contains("GlobalJob"))
     return invalid("replicas can only be used with replicated or replicated-job mode");
-  }
   if (!mode.contains("ReplicatedJob")) {
     mode["Replicated"]["Replicas"] = count;
     return {};

@@ -72,9 +72,8 @@ template <const char* const& kWhich>
 Status set_max_failure_ratio(Json& spec, const std::string& text) {
   double ratio = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ratio);
-  if (error != std::errc() || end != text.data() + text.size() || !(ratio >= 0 && ratio <= 1)) {
+  if (error != std::errc() || end != text.data() + text.size() || !(ratio >= 0 && ratio <= 1))
     return invalid("must be a number from 0 to 1");
-  }
   config(spec, kWhich)["MaxFailureRatio"] = ratio;
   return {};
 }

@@ -41,9 +41,8 @@ Result<crypto::NodeIdentity> CertificateSigner::check(
   if (!next_key_) return invalid("this node did not request this certificate");
   ES_TRY(auto identity, crypto::NodeIdentity::parse(der, next_key_->copy(), ca_certificates));
   const PeerIdentity& own = identity_.self();
-  if (identity.self() != PeerIdentity{own.cluster, own.node, role}) {
+  if (identity.self() != PeerIdentity{own.cluster, own.node, role})
     return invalid("the certificate is for another node or role");
-  }
   return identity;
 }
 

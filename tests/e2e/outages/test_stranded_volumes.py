@@ -73,7 +73,7 @@ def test_release(lab):
     assert seen == {new}
     wait_for_only(lab, {new})
     assert wait_for_responders(owner, 1) == {new}
-    assert wait_problem(manager, "copy-set-aside", name)["Command"] == f"on w1: edgeswarm volume rm {name}"
+    assert wait_problem(manager, "copy-set-aside", name)["Command"] == f"edgeswarm volume rm {name}"
     owner.es("volume", "prune", "-af")
     assert (copies_of(lab, name), copies_of(lab, "site")) == ({"w1": ["precious"]}, {new.board: []})
 

@@ -26,6 +26,17 @@ def test_damage_after_a_reboot(site, fault):
     site.third.es("volume", "rm", problem["Name"])
 
 
+def test_move_to_a_third_board(site):
+    """The new owner gets the damaged file, so the old mirror must be kept before it follows that one."""
+    site.wait_until_armed()
+    site.let_file_rest()
+    site.owner.card.fail("zeros", site.place_on(site.owner))
+    site.third.es("volume", "move", "db", site.third.name, timeout=600)
+    problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
+    follow_advice(site, problem)
+    site.third.es("volume", "rm", problem["Name"])
+
+
 def test_unreadable_block(site):
     site.wait_until_armed()
     site.let_file_rest()
@@ -33,5 +44,5 @@ def test_unreadable_block(site):
     site.third.expect_refusal("cannot read", "volume", "verify", "db", timeout=240)
     problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
     site.write_rows()
-    assert site.third.es("volume", "ls").count("failover armed") == 2
+    assert site.third.get("/edgeswarm/v1/volumes/db/copies")[0]["FailoverArmed"]
     follow_advice(site, problem)

@@ -177,7 +177,7 @@ TEST_CASE("a pass that fails leaves the previous copy, and says why") {
   SUBCASE("the tasks were not still") { tree.writers.resumed = unavailable(expected = "thawed"); }
   SUBCASE("the directory is new") {
     tree.origin.data_born_at = WallTime{2};
-    expected = "the mirror keeps the earlier data";
+    expected = "the mirror is set aside";
   }
   SUBCASE("the directory is replaced during the pass") {
     tree.writers.before_pause = [&] { tree.origin.data_born_at = WallTime{2}; };
