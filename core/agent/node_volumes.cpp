@@ -208,9 +208,11 @@ bool NodeVolumes::is_released(const std::string& name) const {
 
 bool NodeVolumes::is_in_transit(const std::string& name) const {
   const VolumeSummary* const volume = find_volume(name);
-  if (volume != nullptr) return !volume->handed_over.empty() || passes_.is_handing_over(name);
+  if (volume != nullptr && (!volume->handed_over.empty() || passes_.is_handing_over(name)))
+    return true;
   return assignments_ && std::ranges::any_of(assignments_->incoming, [&](const auto& one) {
-           return one.promoted_at && one.name == name;
+           return one.promoted_at && one.name == name &&
+                  (volume == nullptr || volume->created_at != *one.promoted_at);
          });
 }
 
@@ -222,6 +224,15 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
       requests[new_name] = SetVolumeAside{name, new_name};
     else
       requests[new_name] = MirrorRequest{Change{Change::Kind::kDemote, demoted_to, name}};
+  }
+  // A global task or a user may have created a volume with the name of a mirror just before its promotion.
+  for (const wire::IncomingMirror& one : assignments_->incoming) {
+    const VolumeSummary* const other = one.promoted_at ? find_volume(one.name) : nullptr;
+    if (other == nullptr || other->created_at == *one.promoted_at || !other->handed_over.empty() ||
+        !has_mirror(one.id) || is_open(one.name))
+      continue;
+    const std::string new_name = set_aside_name(one.name, ".released-", one.id.to_string());
+    requests[new_name] = SetVolumeAside{one.name, new_name};
   }
   for (const auto& [name, replacement] : assignments_->replacements) {
     if (find_volume(replacement) != nullptr && !is_open(name))

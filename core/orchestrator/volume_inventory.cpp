@@ -55,7 +55,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   }
   if (!known) known = copy_of_removed_node(draft, volume);
   if (!known && draft.count<VolumeCopy>() >= kMaxReportedCopies) return;
-  // The promotion waits until this one, which a user has created in the meantime, is removed.
+  // The promotion waits until this one, which was created in the meantime, is set aside.
   if (known && !known->promoted_from.empty() && known->created_at != volume.created_at) return;
   VolumeCopy copy = known ? *known : VolumeCopy();
   if (!known) copy.id = VolumeCopyId::draw(prng);

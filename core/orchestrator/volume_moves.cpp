@@ -236,6 +236,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   }
   if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
   release_copy(draft, copy);
+  fence_users(draft, promoted);  // these have another volume with its name
   draft.put(std::move(promoted));
   // The tasks may have crashed again and again on a dying card, which says nothing about this one.
   for (const VolumeClaim& claim : live_claims(draft, {std::make_shared<const VolumeCopy>(copy)})) {

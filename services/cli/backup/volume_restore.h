@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "core/model/meta.h"
 #include "platform/linux/layers/byte_source.h"
 #include "services/cli/command.h"
 

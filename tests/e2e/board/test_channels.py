@@ -337,7 +337,8 @@ def test_data_stays(lab, channel):
 
     def stack(version, works):
         return {"web": service(version), "log": service(version, image="keeps:1"),
-                "db": service(version, works, volumes=["data:/data"]), "migrate": service(version, command=["true"], restart="no")}
+                "db": service(version, works, volumes=["data:/data"], depends_on=["log"]),
+                "migrate": service(version, command=["true"], restart="no")}
     channel.publish(**stack("1", True))
     expect(channel.tick(), 0, "Applied bundle")
     channel.publish(**stack("2", False), cache=service("2"))
