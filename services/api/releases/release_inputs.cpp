@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "services/api/documents/documents.h"
 #include "services/api/routes/loaded_images.h"
 #include "services/api/routes/registries.h"
