@@ -202,7 +202,7 @@ def test_stack_on_a_phone(lab, page):
     page.emulate(360, 740, is_phone=True)
     wait_for("the release", lambda: "1, succeeded" in page.evaluate("document.body.innerText"), 60)
     keep_picture(page, "stack")
-    assert page.evaluate("""[...document.querySelectorAll('td, td *')].flatMap(one => [...one.childNodes])
+    assert page.evaluate("""[...document.querySelectorAll('th')].flatMap(one => [...one.childNodes])
         .filter(node => /^green-house\\S*$/.test(node.data)).map(node => {
           const range = new Range(); range.selectNode(node); return range.getClientRects().length; })""") == [1, 1]
     assert page.evaluate("document.documentElement.scrollWidth") <= 360
