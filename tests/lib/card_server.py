@@ -51,7 +51,8 @@ class Card:
         sectors = range(offset, offset + size, SECTOR_BYTES)
         if direction == "read":
             stored = os.pread(self.file, size, offset)
-            return b"".join(self.dropped.get(at) or stored[at - offset:at - offset + SECTOR_BYTES] for at in sectors) if self.dropped else stored
+            return b"".join(self.dropped.get(at) or stored[at - offset:at - offset + SECTOR_BYTES]
+                            for at in sectors) if self.dropped else stored
         if kind == "drop-writes":
             self.dropped.update((at, bytes(data[at - offset:at - offset + SECTOR_BYTES])) for at in sectors)
         else:

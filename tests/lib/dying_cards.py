@@ -31,7 +31,8 @@ class Site:
 
     def wait_until_armed(self):
         def names():
-            copies = [one for name in ("db", "dumps") for one in self.third.get(f"/edgeswarm/v1/volumes/{name}/copies") if one["State"] == "bound"]
+            copies = [one for name in ("db", "dumps") for one in self.third.get(f"/edgeswarm/v1/volumes/{name}/copies")
+                      if one["State"] == "bound"]
             assert all(one["FailoverArmed"] for one in copies), copies
             return [copies[0]["Node"], copies[0]["Mirrors"][0]["Node"]]
         found = wait_for("an armed failover", names, 240, 1)
@@ -84,13 +85,15 @@ class Site:
     def wait_for_problem(self, kind, *words):
         def find():
             found = problems(self.third)
-            matching = [one for one in found.values() if one["Kind"] == kind and all(word in f"{one['Name']}: {one['Cause']}" for word in words)]
+            matching = [one for one in found.values()
+                        if one["Kind"] == kind and all(word in f"{one['Name']}: {one['Cause']}" for word in words)]
             assert matching, found
             return matching[0]
         return wait_for(f"the problem {kind} with {words}", find, 180, 1)
 
     def wait_for_commit(self, timeout):
-        wait_for("a commit", lambda: query(self.third, "INSERT INTO readings VALUES (0) ON CONFLICT (number) DO UPDATE SET number = 0", 3) == [],
+        wait_for("a commit",
+                 lambda: query(self.third, "INSERT INTO readings VALUES (0) ON CONFLICT (number) DO UPDATE SET number = 0", 3) == [],
                  timeout, 1)
 
     def check_data(self):
@@ -106,8 +109,8 @@ class Site:
         wait_for("an equal mirror", lambda: self.third.es("volume", "verify", "db", timeout=240), 300, 1)
 
 
-@pytest.fixture(scope="module")
-def site(lab):
+@pytest.fixture(scope="module", name="site")
+def site_fixture(lab):
     if reason := missing_requirement():
         pytest.skip(reason)
     with boards_on_cards(lab, *BOARDS):

@@ -1,7 +1,7 @@
 """The card of a database's mirror fails. The database goes on, `status` names that card, and the mirror is repaired or replaced."""
 import pytest
 
-from lib.dying_cards import site  # noqa: F401
+from lib.dying_cards import site_fixture  # noqa: F401
 
 
 @pytest.mark.parametrize("fault", ["zeros", "unreadable", "e2fsck", "drop-writes"])

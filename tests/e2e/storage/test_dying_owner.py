@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from lib.dying_cards import site  # noqa: F401
+from lib.dying_cards import site_fixture  # noqa: F401
 from lib.waiting import TIMEOUT_SCALE
 
 MAX_OUTAGE_S = 90

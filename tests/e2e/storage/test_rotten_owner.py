@@ -1,7 +1,7 @@
 """The card of a database loses a part of a file at rest. The command that `status` names brings it back."""
 import pytest
 
-from lib.dying_cards import site  # noqa: F401
+from lib.dying_cards import site_fixture  # noqa: F401
 
 
 def follow_advice(site, problem):

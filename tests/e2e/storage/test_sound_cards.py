@@ -7,7 +7,7 @@ import tarfile
 import time
 
 from lib.backups import back_up, inspect, key_flags
-from lib.dying_cards import site  # noqa: F401
+from lib.dying_cards import site_fixture  # noqa: F401
 from lib.postgresql import RowWriter, query
 from lib.status import problems
 from lib.waiting import wait_for
@@ -21,7 +21,8 @@ def mirrors(site):
 
 def expect_no_alarm(site, before):
     site.write_rows()
-    assert not [one for one in problems(site.third) if one[0].startswith(("volume-", "mirror-differed", "mirror-set", "copy-", "disk-failed"))]
+    assert not [one for one in problems(site.third)
+                if one[0].startswith(("volume-", "mirror-differed", "mirror-set", "copy-", "disk-failed"))]
     assert mirrors(site) == before
 
 
