@@ -107,6 +107,7 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   check_link();
   poll_timer_.after(kHostPollInterval);
   reconcile_lock();
+  os::release_free_memory();  // much of the code that has run so far never runs again
   return {};
 }
 
