@@ -31,13 +31,13 @@ bool is_empty(const Json& value) {
 
 namespace detail {
 
-Status read_bool(const Json& in, bool& value, const Path& at) {
+Status read_value(const Json& in, bool& value, const Path& at) {
   if (!in.is_boolean()) return at.error(Errc::kInvalid, "expected true or false");
   value = in.get<bool>();
   return {};
 }
 
-Status read_int64(const Json& in, int64_t& value, const Path& at) {
+Status read_value(const Json& in, int64_t& value, const Path& at) {
   if (!in.is_number_integer()) return at.error(Errc::kInvalid, "expected a whole number");
   if (in.is_number_unsigned() &&
       in.get<uint64_t>() > uint64_t{std::numeric_limits<int64_t>::max()}) {
@@ -47,28 +47,28 @@ Status read_int64(const Json& in, int64_t& value, const Path& at) {
   return {};
 }
 
-Status read_uint64(const Json& in, uint64_t& value, const Path& at) {
+Status read_value(const Json& in, uint64_t& value, const Path& at) {
   if (!in.is_number_integer()) return at.error(Errc::kInvalid, "expected a whole number");
   if (!in.is_number_unsigned()) return at.error(Errc::kInvalid, "the number must not be negative");
   value = in.get<uint64_t>();
   return {};
 }
 
-Status read_double(const Json& in, double& value, const Path& at) {
+Status read_value(const Json& in, double& value, const Path& at) {
   if (!in.is_number()) return at.error(Errc::kInvalid, "expected a number");
   value = in.get<double>();
   return {};
 }
 
-Status read_string(const Json& in, std::string& value, const Path& at) {
+Status read_value(const Json& in, std::string& value, const Path& at) {
   if (!in.is_string()) return at.error(Errc::kInvalid, "expected a string");
   value = in.get<std::string>();
   return {};
 }
 
-Status read_time(const Json& in, WallTime& value, const Path& at) {
+Status read_value(const Json& in, WallTime& value, const Path& at) {
   std::string text;
-  ES_CHECK(read_string(in, text, at));
+  ES_CHECK(read_value(in, text, at));
   auto time = parse_rfc3339(text);
   if (!time.ok()) return at.error(Errc::kInvalid, time.error().message);
   value = *time;

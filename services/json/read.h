@@ -4,6 +4,7 @@
 // members are either errors or reported (path.h). As in Go, null means "not set", and names match
 // regardless of case.
 
+#include <concepts>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -33,148 +34,93 @@ Status read(const Json& in, T& value, const Path& at = {});
 
 namespace detail {
 
-Status read_bool(const Json& in, bool& value, const Path& at);
-Status read_int64(const Json& in, int64_t& value, const Path& at);
-Status read_uint64(const Json& in, uint64_t& value, const Path& at);
-Status read_double(const Json& in, double& value, const Path& at);
-Status read_string(const Json& in, std::string& value, const Path& at);
-Status read_time(const Json& in, WallTime& value, const Path& at);
+Status read_value(const Json& in, bool& value, const Path& at);
+Status read_value(const Json& in, int64_t& value, const Path& at);
+Status read_value(const Json& in, uint64_t& value, const Path& at);
+Status read_value(const Json& in, double& value, const Path& at);
+Status read_value(const Json& in, std::string& value, const Path& at);
+Status read_value(const Json& in, WallTime& value, const Path& at);
 Error unknown_name(std::string_view given, const std::vector<std::string_view>& names,
                    const Path& at);
 
-template <class T>
-struct Reader {
-  static Status read(const Json& in, T& value, const Path& at)
-    requires std::is_integral_v<T>
-  {
-    using Wide = std::conditional_t<std::is_signed_v<T>, int64_t, uint64_t>;
-    Wide wide = 0;
-    if constexpr (std::is_signed_v<T>)
-      ES_CHECK(read_int64(in, wide, at));
-    else
-      ES_CHECK(read_uint64(in, wide, at));
-    if (wide > std::numeric_limits<T>::max() || wide < std::numeric_limits<T>::min()) {
-      return at.error(Errc::kInvalid, "the number is out of range");
-    }
-    value = static_cast<T>(wide);
-    return {};
+template <std::integral T>
+Status read_value(const Json& in, T& value, const Path& at) {
+  using Wide = std::conditional_t<std::is_signed_v<T>, int64_t, uint64_t>;
+  Wide wide = 0;
+  ES_CHECK(read_value(in, wide, at));
+  if (wide > std::numeric_limits<T>::max() || wide < std::numeric_limits<T>::min()) {
+    return at.error(Errc::kInvalid, "the number is out of range");
   }
+  value = static_cast<T>(wide);
+  return {};
+}
 
-  // As in Docker, an empty name means the default.
-  static Status read(const Json& in, T& value, const Path& at)
-    requires NamedEnum<T>
-  {
-    std::string name;
-    ES_CHECK(read_string(in, name, at));
-    if (name.empty() || from_string(name, value) || at.is_lenient()) return {};
-    std::vector<std::string_view> names;
-    for (const auto& one : enum_names(T{})) names.push_back(one.name);
-    return unknown_name(name, names, at);
-  }
+// As in Docker, an empty name means the default.
+template <NamedEnum T>
+Status read_value(const Json& in, T& value, const Path& at) {
+  std::string name;
+  ES_CHECK(read_value(in, name, at));
+  if (name.empty() || from_string(name, value) || at.is_lenient()) return {};
+  std::vector<std::string_view> names;
+  for (const auto& one : enum_names(T{})) names.push_back(one.name);
+  return unknown_name(name, names, at);
+}
 
-  static Status read(const Json& in, T& object, const Path& at)
-    requires HasFields<T>;
-};
+inline Status read_value(const Json& in, Json& value, const Path&) {
+  value = in;
+  return {};
+}
 
-template <>
-struct Reader<bool> {
-  static Status read(const Json& in, bool& value, const Path& at) {
-    return read_bool(in, value, at);
-  }
-};
-
-template <>
-struct Reader<Json> {
-  static Status read(const Json& in, Json& value, const Path&) {
-    value = in;
-    return {};
-  }
-};
-
-template <>
-struct Reader<double> {
-  static Status read(const Json& in, double& value, const Path& at) {
-    return read_double(in, value, at);
-  }
-};
-
-template <>
-struct Reader<std::string> {
-  static Status read(const Json& in, std::string& value, const Path& at) {
-    return read_string(in, value, at);
-  }
-};
-
-template <>
-struct Reader<Duration> {
-  static Status read(const Json& in, Duration& value, const Path& at) {
-    return read_int64(in, value.ns, at);
-  }
-};
-
-template <>
-struct Reader<WallTime> {
-  static Status read(const Json& in, WallTime& value, const Path& at) {
-    return read_time(in, value, at);
-  }
-};
+inline Status read_value(const Json& in, Duration& value, const Path& at) {
+  return read_value(in, value.ns, at);
+}
 
 template <class Tag>
-struct Reader<Id<Tag>> {
-  static Status read(const Json& in, Id<Tag>& value, const Path& at) {
-    std::string text;
-    ES_CHECK(read_string(in, text, at));
-    const auto id = text.empty() ? Id<Tag>{} : Id<Tag>::parse(text);
-    if (!id) return at.error(Errc::kInvalid, "expected an ID of 25 characters");
-    value = *id;
-    return {};
-  }
-};
+Status read_value(const Json& in, Id<Tag>& value, const Path& at) {
+  std::string text;
+  ES_CHECK(read_value(in, text, at));
+  const auto id = text.empty() ? Id<Tag>{} : Id<Tag>::parse(text);
+  if (!id) return at.error(Errc::kInvalid, "expected an ID of 25 characters");
+  value = *id;
+  return {};
+}
 
 template <class T>
-struct Reader<std::vector<T>> {
-  static Status read(const Json& in, std::vector<T>& list, const Path& at) {
-    if (!in.is_array()) return at.error(Errc::kInvalid, "expected an array");
-    list.clear();
-    for (const Json& element : in) {
-      T value{};
-      ES_CHECK(json::read(element, value, at.element(list.size())));
-      list.push_back(std::move(value));
-    }
-    return {};
+Status read_value(const Json& in, std::vector<T>& list, const Path& at) {
+  if (!in.is_array()) return at.error(Errc::kInvalid, "expected an array");
+  list.clear();
+  for (const Json& element : in) {
+    T value{};
+    ES_CHECK(json::read(element, value, at.element(list.size())));
+    list.push_back(std::move(value));
   }
-};
+  return {};
+}
 
 template <class T>
-struct Reader<std::map<std::string, T>> {
-  static Status read(const Json& in, std::map<std::string, T>& map, const Path& at) {
-    if (!in.is_object()) return at.error(Errc::kInvalid, "expected an object");
-    map.clear();
-    for (const auto& [key, element] : in.items()) {
-      T value{};
-      ES_CHECK(json::read(element, value, at.member(key)));
-      map.insert_or_assign(key, std::move(value));
-    }
-    return {};
+Status read_value(const Json& in, std::map<std::string, T>& map, const Path& at) {
+  if (!in.is_object()) return at.error(Errc::kInvalid, "expected an object");
+  map.clear();
+  for (const auto& [key, element] : in.items()) {
+    T value{};
+    ES_CHECK(json::read(element, value, at.member(key)));
+    map.insert_or_assign(key, std::move(value));
   }
-};
+  return {};
+}
 
 template <class T>
-struct Reader<std::optional<T>> {
-  static Status read(const Json& in, std::optional<T>& value, const Path& at) {
-    T inner{};
-    ES_CHECK(json::read(in, inner, at));
-    value = std::move(inner);
-    return {};
-  }
-};
+Status read_value(const Json& in, std::optional<T>& value, const Path& at) {
+  T inner{};
+  ES_CHECK(json::read(in, inner, at));
+  value = std::move(inner);
+  return {};
+}
 
 template <class T>
-struct Reader<Shared<T>> {
-  static Status read(const Json& in, Shared<T>& value, const Path& at) {
-    return json::read(in, value.own(), at);
-  }
-};
+Status read_value(const Json& in, Shared<T>& value, const Path& at) {
+  return json::read(in, value.own(), at);
+}
 
 // Returns the number of the field with this name, or 0. An exact match has priority over a match in
 // another case.
@@ -202,10 +148,8 @@ Status read_unlisted(std::string_view name, const Json& in, const Path& at) {
   return refused->is_harmless(in) ? Status() : at.error(Errc::kUnsupported, refused->reason);
 }
 
-template <class T>
-Status Reader<T>::read(const Json& in, T& object, const Path& at)
-  requires HasFields<T>
-{
+template <HasFields T>
+Status read_value(const Json& in, T& object, const Path& at) {
   if (!in.is_object()) return at.error(Errc::kInvalid, "expected an object");
   for (const auto& item : in.items()) {
     const std::string& name = item.key();
@@ -230,13 +174,13 @@ Status read(const Json& in, T& value, const Path& at) {
   if constexpr (HasForm<T>) {
     using Form = typename Shape<T>::Form;
     Form form{};
-    ES_CHECK(detail::Reader<Form>::read(in, form, at));
+    ES_CHECK(detail::read_value(in, form, at));
     auto converted = Shape<T>::from_form(std::move(form));
     if (!converted.ok()) return at.error(converted.error().code, converted.error().message);
     value = std::move(converted).value();
     return {};
   } else {
-    return detail::Reader<T>::read(in, value, at);
+    return detail::read_value(in, value, at);
   }
 }
 

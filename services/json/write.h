@@ -5,6 +5,7 @@
 // A struct whose namespace declares writes_defaults() is not Docker's, and omits only its empty
 // optional members.
 
+#include <concepts>
 #include <map>
 #include <optional>
 #include <string>
@@ -27,85 +28,67 @@ Json write(const T& value);
 
 namespace detail {
 
+// No type is written by way of an implicit conversion.
 template <class T>
-struct Writer {
-  static Json write(const T& value)
-    requires std::is_integral_v<T> || std::is_same_v<T, std::string>
-  {
-    return value;
-  }
-  static Json write(const T& value)
-    requires NamedEnum<T>
-  {
-    return std::string(to_string(value));
-  }
-  static Json write(const T& value)
-    requires HasFields<T>;
-};
+Json write_value(const T& value) = delete;
+
+template <std::integral T>
+Json write_value(const T& value) {
+  return value;
+}
+
+template <NamedEnum T>
+Json write_value(const T& value) {
+  return std::string(to_string(value));
+}
+
+inline Json write_value(const std::string& value) { return value; }
 
 // A whole number is written as one: "0", not "0.0".
-template <>
-struct Writer<double> {
-  static Json write(double value) {
-    const auto whole = static_cast<int64_t>(value);
-    return static_cast<double>(whole) == value ? Json(whole) : Json(value);
-  }
-};
+inline Json write_value(double value) {
+  const auto whole = static_cast<int64_t>(value);
+  return static_cast<double>(whole) == value ? Json(whole) : Json(value);
+}
 
-template <>
-struct Writer<Json> {
-  static Json write(const Json& value) { return value; }
-};
+inline Json write_value(const Json& value) { return value; }
 
-template <>
-struct Writer<Duration> {
-  static Json write(Duration value) { return value.ns; }
-};
+inline Json write_value(Duration value) { return value.ns; }
 
-template <>
-struct Writer<WallTime> {
-  static Json write(WallTime value) { return rfc3339(value); }
-};
+inline Json write_value(WallTime value) { return rfc3339(value); }
 
 template <class Tag>
-struct Writer<Id<Tag>> {
-  static Json write(Id<Tag> value) { return value.to_string(); }
-};
+Json write_value(const Id<Tag>& value) {
+  return value.to_string();
+}
 
 template <class T>
-struct Writer<std::vector<T>> {
-  static Json write(const std::vector<T>& list) {
-    Json out = Json::array();
-    for (const T& element : list) out.push_back(json::write(element));
-    return out;
-  }
-};
+Json write_value(const std::vector<T>& list) {
+  Json out = Json::array();
+  for (const T& element : list) out.push_back(json::write(element));
+  return out;
+}
 
 template <class T>
-struct Writer<std::map<std::string, T>> {
-  static Json write(const std::map<std::string, T>& map) {
-    Json out = Json::object();
-    // The keys are sorted and unique, so append without ordered_json's search for duplicates.
-    for (const auto& [key, value] : map)
-      out.get_ref<Json::object_t&>().emplace_back(key, json::write(value));
-    return out;
-  }
-};
+Json write_value(const std::map<std::string, T>& map) {
+  Json out = Json::object();
+  // The keys are sorted and unique, so append without ordered_json's search for duplicates.
+  for (const auto& [key, value] : map)
+    out.get_ref<Json::object_t&>().emplace_back(key, json::write(value));
+  return out;
+}
 
 template <class T>
-struct Writer<std::optional<T>> {
-  static Json write(const std::optional<T>& value) { return value ? json::write(*value) : Json(); }
-};
+Json write_value(const std::optional<T>& value) {
+  return value ? json::write(*value) : Json();
+}
 
 template <class T>
-struct Writer<Shared<T>> {
-  static Json write(const Shared<T>& value) { return json::write(*value); }
-};
+Json write_value(const Shared<T>& value) {
+  return json::write(*value);
+}
 
-template <class T>
-Json Writer<T>::write(const T& object)
-  requires HasFields<T>
-{
+template <HasFields T>
+Json write_value(const T& object) {
   [[maybe_unused]] static const T defaults{};
   Json out = Json::object();
   for_each_field(object, [&](const auto& one, const auto& value) {
@@ -134,9 +117,9 @@ Json Writer<T>::write(const T& object)
 template <class T>
 Json write(const T& value) {
   if constexpr (HasForm<T>)
-    return detail::Writer<typename Shape<T>::Form>::write(Shape<T>::to_form(value));
+    return detail::write_value(Shape<T>::to_form(value));
   else
-    return detail::Writer<T>::write(value);
+    return detail::write_value(value);
 }
 
 }  // namespace es::json
