@@ -142,10 +142,14 @@ int field_number(std::string_view name) {
 // Handles a member that is not in the field list of T.
 template <class T>
 Status read_unlisted(std::string_view name, const Json& in, const Path& at) {
-  if (is_ignored<T>(name)) return {};
-  const Refused* refused = find_refused<T>(name);
-  if (refused == nullptr) return at.unknown();
-  return refused->is_harmless(in) ? Status() : at.error(Errc::kUnsupported, refused->reason);
+  for (const char* ignored : kIgnored<T>) {
+    if (equal_ignoring_case(ignored, name)) return {};
+  }
+  for (const Refused& refused : kRefused<T>) {
+    if (equal_ignoring_case(refused.name, name))
+      return refused.is_harmless(in) ? Status() : at.error(Errc::kUnsupported, refused.reason);
+  }
+  return at.unknown();
 }
 
 template <HasFields T>

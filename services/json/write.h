@@ -94,7 +94,7 @@ Json write_value(const T& object) {
   for_each_field(object, [&](const auto& one, const auto& value) {
     using Member = std::remove_cvref_t<decltype(value)>;
     if (is_hidden<T>(one.name)) return;
-    if constexpr (is_flat<Member>()) {
+    if constexpr (kFlat<Member>) {
       out.update(json::write(value));
     } else if constexpr (requires(const T& one_of_them) { writes_defaults(one_of_them); }) {
       Json written = json::write(value);

@@ -345,6 +345,4 @@ struct Overview {
 }  // namespace es::schema
 
 template <>
-struct es::json::Shape<es::schema::NodeOverview> {
-  static constexpr std::array<std::string_view, 1> kAlways{"Readings"};
-};
+inline constexpr auto es::json::kAlways<es::schema::NodeOverview> = std::array{"Readings"};

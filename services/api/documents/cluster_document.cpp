@@ -94,33 +94,23 @@ bool is_default_or_zero(const RaftForm& raft) {
 namespace es::json {
 
 template <>
-struct Shape<api::RaftForm> {
-  static constexpr std::array<std::string_view, 5> kAlways{"SnapshotInterval", "KeepOldSnapshots",
-                                                           "LogEntriesForSlowFollowers",
-                                                           "ElectionTick", "HeartbeatTick"};
-};
+inline constexpr auto kAlways<api::RaftForm> =
+    std::array{"SnapshotInterval", "KeepOldSnapshots", "LogEntriesForSlowFollowers", "ElectionTick",
+               "HeartbeatTick"};
 template <>
-struct Shape<api::CaConfigForm> {
-  static constexpr std::array kRefused{
-      Refused{"ExternalCAs", "external certificate authorities are not supported yet"},
-      Refused{"SigningCACert", "a custom CA is not supported; omit it to generate a new one"},
-      Refused{"SigningCAKey", "a custom CA is not supported; omit it to generate a new one"}};
-};
+inline constexpr auto kRefused<api::CaConfigForm> = std::array{
+    Refused{"ExternalCAs", "external certificate authorities are not supported yet"},
+    Refused{"SigningCACert", "a custom CA is not supported; omit it to generate a new one"},
+    Refused{"SigningCAKey", "a custom CA is not supported; omit it to generate a new one"}};
 template <>
-struct Shape<api::EncryptionForm> {
-  static constexpr std::array<std::string_view, 1> kAlways{"AutoLockManagers"};
-};
+inline constexpr auto kAlways<api::EncryptionForm> = std::array{"AutoLockManagers"};
 template <>
-struct Shape<api::TaskDefaultsForm> {
-  static constexpr std::array kRefused{
-      Refused{"LogDriver", "a default log driver is not supported yet; set it for each service"}};
-};
+inline constexpr auto kRefused<api::TaskDefaultsForm> = std::array{
+    Refused{"LogDriver", "a default log driver is not supported yet; set it for each service"}};
 template <>
-struct Shape<api::ClusterSpecForm> {
-  static constexpr std::array<std::string_view, 8> kAlways{
-      "Name",       "Labels",   "Orchestration", "Raft",
-      "Dispatcher", "CAConfig", "TaskDefaults",  "EncryptionConfig"};
-};
+inline constexpr auto kAlways<api::ClusterSpecForm> =
+    std::array{"Name",       "Labels",   "Orchestration", "Raft",
+               "Dispatcher", "CAConfig", "TaskDefaults",  "EncryptionConfig"};
 
 template <>
 struct Shape<ClusterSpec> {

@@ -61,24 +61,20 @@ struct NetworkForm {
 namespace es::json {
 
 template <>
-struct Shape<api::RangeForm> {
-  static constexpr std::array kRefused{
-      Refused{"AuxiliaryAddresses", "reserved addresses are not supported yet"}};
-};
+inline constexpr auto kRefused<api::RangeForm> =
+    std::array{Refused{"AuxiliaryAddresses", "reserved addresses are not supported yet"}};
 
 template <>
-struct Shape<api::IpamForm> {
-  static constexpr std::array kRefused{Refused{"Options", "IPAM options are not supported"}};
-};
+inline constexpr auto kRefused<api::IpamForm> =
+    std::array{Refused{"Options", "IPAM options are not supported"}};
 
 template <>
-struct Shape<api::NetworkForm> {
-  static constexpr std::array<std::string_view, 1> kIgnored{"CheckDuplicate"};
-  static constexpr std::array kRefused{
-      Refused{"Ingress", "the ingress network exists already"},
-      Refused{"ConfigOnly", "config-only networks are not supported"},
-      Refused{"ConfigFrom", "config-only networks are not supported"}};
-};
+inline constexpr auto kIgnored<api::NetworkForm> = std::array{"CheckDuplicate"};
+template <>
+inline constexpr auto kRefused<api::NetworkForm> =
+    std::array{Refused{"Ingress", "the ingress network exists already"},
+               Refused{"ConfigOnly", "config-only networks are not supported"},
+               Refused{"ConfigFrom", "config-only networks are not supported"}};
 
 }  // namespace es::json
 

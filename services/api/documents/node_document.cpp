@@ -5,9 +5,7 @@
 namespace es::json {
 
 template <>
-struct Shape<NodeSpec> {
-  static constexpr std::array<std::string_view, 3> kAlways{"Labels", "Role", "Availability"};
-};
+inline constexpr auto kAlways<NodeSpec> = std::array{"Labels", "Role", "Availability"};
 
 }  // namespace es::json
 

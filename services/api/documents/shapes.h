@@ -113,45 +113,36 @@ struct UpdateConfigForm {
 namespace es::json {
 
 template <>
-struct Shape<Meta> {
-  static constexpr bool kFlat = true;
-  static constexpr std::array<std::string_view, 3> kAlways{"Version", "CreatedAt", "UpdatedAt"};
-  static constexpr std::array<std::string_view, 1> kHidden{"CreatedIndex"};
-};
+inline constexpr bool kFlat<Meta> = true;
+template <>
+inline constexpr auto kAlways<Meta> = std::array{"Version", "CreatedAt", "UpdatedAt"};
+template <>
+inline constexpr auto kHidden<Meta> = std::array{"CreatedIndex"};
 
 template <>
-struct Shape<Version> {
-  static constexpr std::array<std::string_view, 1> kAlways{"Index"};
-};
+inline constexpr auto kAlways<Version> = std::array{"Index"};
 
 template <>
-struct Shape<api::BindOptionsForm> {
-  static constexpr std::array kRefused{
-      Refused{"NonRecursive", "bind mounts are always recursive"},
-      Refused{"CreateMountpoint", "the source of a bind mount must exist"},
-      Refused{"ReadOnlyNonRecursive", "not supported yet"},
-      Refused{"ReadOnlyForceRecursive", "not supported yet"}};
-};
+inline constexpr auto kRefused<api::BindOptionsForm> =
+    std::array{Refused{"NonRecursive", "bind mounts are always recursive"},
+               Refused{"CreateMountpoint", "the source of a bind mount must exist"},
+               Refused{"ReadOnlyNonRecursive", "not supported yet"},
+               Refused{"ReadOnlyForceRecursive", "not supported yet"}};
 
 template <>
-struct Shape<api::TmpfsOptionsForm> {
-  static constexpr std::array kRefused{
-      Refused{"Options", "other tmpfs options are not supported yet"}};
-};
+inline constexpr auto kRefused<api::TmpfsOptionsForm> =
+    std::array{Refused{"Options", "other tmpfs options are not supported yet"}};
 
 template <>
-struct Shape<VolumeOptions> {
-  static constexpr std::array kRefused{Refused{"Subpath", "not supported yet"}};
-};
+inline constexpr auto kRefused<VolumeOptions> = std::array{Refused{"Subpath", "not supported yet"}};
 
+// Only for Docker Desktop
 template <>
-struct Shape<api::MountForm> {
-  // Only for Docker Desktop
-  static constexpr std::array<std::string_view, 1> kIgnored{"Consistency"};
-  static constexpr std::array kRefused{
-      Refused{"ImageOptions", "image mounts are not supported yet"},
-      Refused{"ClusterOptions", "cluster volumes are not supported yet"}};
-};
+inline constexpr auto kIgnored<api::MountForm> = std::array{"Consistency"};
+template <>
+inline constexpr auto kRefused<api::MountForm> =
+    std::array{Refused{"ImageOptions", "image mounts are not supported yet"},
+               Refused{"ClusterOptions", "cluster volumes are not supported yet"}};
 
 template <>
 struct Shape<Mount> {
@@ -161,10 +152,8 @@ struct Shape<Mount> {
 };
 
 template <>
-struct Shape<api::GenericResourceForm> {
-  static constexpr std::array kRefused{
-      Refused{"NamedResourceSpec", "named generic resources are not supported yet; use a number"}};
-};
+inline constexpr auto kRefused<api::GenericResourceForm> = std::array{
+    Refused{"NamedResourceSpec", "named generic resources are not supported yet; use a number"}};
 
 template <>
 struct Shape<Resources> {
@@ -174,11 +163,9 @@ struct Shape<Resources> {
 };
 
 template <>
-struct Shape<api::ResourceRequirementsForm> {
-  static constexpr std::array kRefused{
-      Refused{"SwapBytes", "swap limits are not supported yet"},
-      Refused{"MemorySwappiness", "swappiness is not supported yet"}};
-};
+inline constexpr auto kRefused<api::ResourceRequirementsForm> =
+    std::array{Refused{"SwapBytes", "swap limits are not supported yet"},
+               Refused{"MemorySwappiness", "swappiness is not supported yet"}};
 
 template <>
 struct Shape<ResourceRequirements> {
@@ -188,10 +175,8 @@ struct Shape<ResourceRequirements> {
 };
 
 template <>
-struct Shape<api::UpdateConfigForm> {
-  static constexpr std::array<std::string_view, 4> kAlways{"Parallelism", "FailureAction",
-                                                           "MaxFailureRatio", "Order"};
-};
+inline constexpr auto kAlways<api::UpdateConfigForm> =
+    std::array{"Parallelism", "FailureAction", "MaxFailureRatio", "Order"};
 
 template <>
 struct Shape<UpdateConfig> {
@@ -201,102 +186,75 @@ struct Shape<UpdateConfig> {
 };
 
 template <>
-struct Shape<Health> {
-  static constexpr std::array<std::string_view, 3> kAlways{"Status", "FailingStreak", "Log"};
-};
+inline constexpr auto kAlways<Health> = std::array{"Status", "FailingStreak", "Log"};
 
 template <>
-struct Shape<Probe> {
-  static constexpr std::array<std::string_view, 2> kAlways{"ExitCode", "Output"};
-};
+inline constexpr auto kAlways<Probe> = std::array{"ExitCode", "Output"};
 
 template <>
-struct Shape<FileTarget> {
-  static constexpr std::array<std::string_view, 3> kAlways{"Name", "UID", "GID"};
-};
+inline constexpr auto kAlways<FileTarget> = std::array{"Name", "UID", "GID"};
 
 template <>
-struct Shape<ContainerSpec> {
-  static constexpr std::array<std::string_view, 1> kAlways{"Image"};
-  static constexpr std::array<std::string_view, 1> kHidden{"Login"};
-  static constexpr std::array kRefused{
-      Refused{"Privileges",
-              "credential specs are only for Windows; for security options, use the container "
-              "label edgeswarm.security-opt"}};
-};
+inline constexpr auto kAlways<ContainerSpec> = std::array{"Image"};
+template <>
+inline constexpr auto kHidden<ContainerSpec> = std::array{"Login"};
+template <>
+inline constexpr auto kRefused<ContainerSpec> = std::array{
+    Refused{"Privileges",
+            "credential specs are only for Windows; for security options, use the container "
+            "label edgeswarm.security-opt"}};
 
 template <>
-struct Shape<RestartPolicy> {
-  static constexpr std::array<std::string_view, 2> kAlways{"Condition", "MaxAttempts"};
-};
+inline constexpr auto kAlways<RestartPolicy> = std::array{"Condition", "MaxAttempts"};
 
 template <>
-struct Shape<Placement> {
-  static constexpr std::array<std::string_view, 1> kHidden{"ImagePlatforms"};
-};
+inline constexpr auto kHidden<Placement> = std::array{"ImagePlatforms"};
 
 template <>
-struct Shape<NetworkAttachmentConfig> {
-  static constexpr std::array kRefused{
-      Refused{"DriverOpts", "network driver options are not supported yet"}};
-};
+inline constexpr auto kRefused<NetworkAttachmentConfig> =
+    std::array{Refused{"DriverOpts", "network driver options are not supported yet"}};
 
 template <>
-struct Shape<TaskSpec> {
-  static constexpr std::array<std::string_view, 2> kAlways{"ContainerSpec", "ForceUpdate"};
-  static constexpr std::array kRefused{
-      Refused{"PluginSpec", "plugins are not supported"},
-      Refused{"NetworkAttachmentSpec", "network attachments are not supported"}};
-};
+inline constexpr auto kAlways<TaskSpec> = std::array{"ContainerSpec", "ForceUpdate"};
+template <>
+inline constexpr auto kRefused<TaskSpec> =
+    std::array{Refused{"PluginSpec", "plugins are not supported"},
+               Refused{"NetworkAttachmentSpec", "network attachments are not supported"}};
 
 template <>
-struct Shape<JobStatus> {
-  static constexpr std::array<std::string_view, 1> kAlways{"JobIteration"};
-  static constexpr std::array<std::string_view, 2> kHidden{"Idle", "Handled"};
-};
+inline constexpr auto kAlways<JobStatus> = std::array{"JobIteration"};
+template <>
+inline constexpr auto kHidden<JobStatus> = std::array{"Idle", "Handled"};
 
 template <>
-struct Shape<UpdateStatus> {
-  static constexpr std::array<std::string_view, 1> kAlways{"State"};
-};
+inline constexpr auto kAlways<UpdateStatus> = std::array{"State"};
 
 template <>
-struct Shape<PublishedPort> {
-  static constexpr std::array<std::string_view, 4> kAlways{"Protocol", "TargetPort",
-                                                           "PublishedPort", "PublishMode"};
-};
+inline constexpr auto kAlways<PublishedPort> =
+    std::array{"Protocol", "TargetPort", "PublishedPort", "PublishMode"};
 
 template <>
-struct Shape<ServiceSpec> {
-  static constexpr std::array<std::string_view, 4> kAlways{"Name", "Labels", "TaskTemplate",
-                                                           "Mode"};
-};
+inline constexpr auto kAlways<ServiceSpec> = std::array{"Name", "Labels", "TaskTemplate", "Mode"};
 
 template <>
-struct Shape<Service> {
-  static constexpr std::array<std::string_view, 5> kHidden{"SpecVersion", "PreviousSpecVersion",
-                                                           "SpecRepeated", "Rollout", "Unused"};
-};
+inline constexpr auto kHidden<Service> =
+    std::array{"SpecVersion", "PreviousSpecVersion", "SpecRepeated", "Rollout", "Unused"};
 
 template <>
-struct Shape<ContainerStatus> {
-  static constexpr std::array<std::string_view, 3> kAlways{"ContainerID", "PID", "ExitCode"};
-  static constexpr std::array<std::string_view, 4> kHidden{"Health", "Storage", "KeptVolumes",
-                                                           "HealthCheck"};
-};
+inline constexpr auto kAlways<ContainerStatus> = std::array{"ContainerID", "PID", "ExitCode"};
+template <>
+inline constexpr auto kHidden<ContainerStatus> =
+    std::array{"Health", "Storage", "KeptVolumes", "HealthCheck"};
 
 template <>
-struct Shape<TaskStatus> {
-  static constexpr std::array<std::string_view, 2> kAlways{"Timestamp", "State"};
-};
+inline constexpr auto kAlways<TaskStatus> = std::array{"Timestamp", "State"};
 
 template <>
-struct Shape<Task> {
-  static constexpr std::array<std::string_view, 3> kAlways{"Spec", "Status", "DesiredState"};
-  static constexpr std::array<std::string_view, 14> kHidden{
-      "Suspended",    "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration",
-      "Attempt",      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",
-      "Connectivity", "HomeNodeID", "Replaces",      "WaitsFor"};
-};
+inline constexpr auto kAlways<Task> = std::array{"Spec", "Status", "DesiredState"};
+template <>
+inline constexpr auto kHidden<Task> =
+    std::array{"Suspended",    "SpecHasRun", "SpecVersion",   "ServiceName", "JobIteration",
+               "Attempt",      "StartDelay", "ServiceLabels", "Addresses",   "HostPorts",
+               "Connectivity", "HomeNodeID", "Replaces",      "WaitsFor"};
 
 }  // namespace es::json

@@ -33,12 +33,13 @@ struct Outer {
 }  // namespace
 
 template <>
-struct Shape<Inner> {
-  static constexpr std::array<std::string_view, 1> kAlways{"Kept"};
-  static constexpr std::array<std::string_view, 1> kHidden{"Hidden"};
-  static constexpr std::array<std::string_view, 1> kIgnored{"Noise"};
-  static constexpr std::array kRefused{Refused{"Ports", "ports are not supported yet"}};
-};
+inline constexpr auto kAlways<Inner> = std::array{"Kept"};
+template <>
+inline constexpr auto kHidden<Inner> = std::array{"Hidden"};
+template <>
+inline constexpr auto kIgnored<Inner> = std::array{"Noise"};
+template <>
+inline constexpr auto kRefused<Inner> = std::array{Refused{"Ports", "ports are not supported yet"}};
 
 namespace {
 
