@@ -68,6 +68,21 @@ void Call::fail(const Error& error) const {
                                       is_stale ? Reason::kOutOfSequence : error.reason));
 }
 
+void submit_then(const CallPtr& call, orchestrator::Command command,
+                 std::function<void(const orchestrator::CommandResult&)> next) {
+  call->cluster.submit(std::move(command),
+                       Call::then<orchestrator::CommandResult>(call, std::move(next)));
+}
+
+void submit_for_status(const CallPtr& call, orchestrator::Command command, int status) {
+  submit_then(call, std::move(command), [call, status](const auto&) { call->reply_empty(status); });
+}
+
+void submit_for_warnings(const CallPtr& call, orchestrator::Command command) {
+  submit_then(call, std::move(command),
+              [call](const auto& result) { call->reply_warnings(result.warnings); });
+}
+
 void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> commands,
                     std::function<void()> done) {
   if (commands.empty()) return done();

@@ -14,6 +14,7 @@
 #include "services/api/streams/event_log.h"
 #include "services/http/responder.h"
 #include "services/json/json.h"
+#include "services/json/read.h"
 
 namespace es::api {
 
@@ -40,6 +41,14 @@ class Call : public Backends {
 
   // Parses the body as JSON. Errors: kInvalid, also for an empty body; kLimit.
   Result<Json> body() const { return json::parse(request.body); }
+  // Reads the body into a T. Errors: those of body() and json::read().
+  template <class T>
+  Result<T> body_as() const {
+    ES_TRY(const Json document, body());
+    T value{};
+    ES_CHECK(json::read(document, value));
+    return value;
+  }
   // Returns the number in ?version=. The error names `what`. Errors: kInvalid.
   Result<Version> version(std::string_view what) const;
   // Returns the time in the parameter `name`, which has a format of json::parse_timestamp(), or
@@ -76,12 +85,24 @@ class Call : public Backends {
 
 using CallPtr = std::shared_ptr<Call>;
 
+// Each submits the command, and responds with its error if it fails. After a success, they call
+// `next`, respond without a body, or respond with the command's warnings.
+void submit_then(const CallPtr& call, orchestrator::Command command,
+                 std::function<void(const orchestrator::CommandResult&)> next);
+void submit_for_status(const CallPtr& call, orchestrator::Command command, int status = 200);
+void submit_for_warnings(const CallPtr& call, orchestrator::Command command);
+
 // Submits each command when the one before it has succeeded, and then calls `done`. The first error
 // becomes the response.
 void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> commands,
                     std::function<void()> done);
 
 // If `expression` fails, responds with the error and returns from the handler.
+#define ES_REPLY_CHECK(call, expression)                      \
+  do {                                                        \
+    if (const Status es_reply = (expression); !es_reply.ok()) \
+      return (call)->fail(es_reply.error());                  \
+  } while (false)
 #define ES_REPLY_TRY(declaration, call, expression) \
   ES_REPLY_TRY_INNER(ES_CONCAT(es_reply_, __LINE__), declaration, call, expression)
 #define ES_REPLY_TRY_INNER(name, declaration, call, expression) \

@@ -23,8 +23,7 @@ void run(const Route& route, const CallPtr& call) {
 
 void authorize_and_run(const Route& route, const CallPtr& call) {
   if (route.access == Access::kAnyNode) return run(route, call);
-  if (const Status manager = check_manager(call->membership.status()); !manager.ok())
-    return call->fail(manager.error());
+  ES_REPLY_CHECK(call, check_manager(call->membership.status()));
   if (route.access == Access::kManager) return run(route, call);
   await_tables(call, Call::then<void>(call, [&route, call] {
                  // The node may have been demoted while it waited.

@@ -59,8 +59,7 @@ Status check_job_limit(const Context& context) {
 }
 
 void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job&)> work) {
-  if (const Status allowed = check_job_limit(context_of(call)); !allowed.ok())
-    return call->fail(allowed.error());
+  ES_REPLY_CHECK(call, check_job_limit(context_of(call)));
   context_of(call).jobs.start<Json>(
       std::move(work),
       api::Call::then<Json>(call, [call](const Json& document) { call->reply(document); }));

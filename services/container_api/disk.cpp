@@ -51,8 +51,7 @@ void save_images(const CallPtr& call) {
     if (key == "names") names.push_back(value);
   }
   if (names.empty()) return call->fail(invalid("name at least one image"));
-  if (const Status allowed = check_job_limit(context_of(call)); !allowed.ok())
-    return call->fail(allowed.error());
+  ES_REPLY_CHECK(call, check_job_limit(context_of(call)));
   const bool with_digests = call->flag("digests");
   if (with_digests) names = resolve_digests(*call, names);
   std::vector<ports::Image> chosen;

@@ -199,8 +199,7 @@ void start_exec(const CallPtr& call) {
   ES_REPLY_TRY(const ExecForm start, call, read_exec_form(call->request.body));
   if (exec->is_started || context.runtime() == nullptr)
     return call->fail(conflict("exec command " + exec->id + " has already run"));
-  if (const Status allowed = check_exec_limits(context, exec->task.id); !allowed.ok())
-    return call->fail(allowed.error());
+  ES_REPLY_CHECK(call, check_exec_limits(context, exec->task.id));
   ES_REPLY_TRY(runtime::ExecPlan plan, call,
                context.runtime()->plan_exec(exec->task.id, exec->id.substr(0, 12)));
   exec->is_started = true;

@@ -33,8 +33,7 @@ Status send_signal(const CallPtr& call, const Task& task, int number) {
 }
 
 void kill_with(const CallPtr& call, const Task& task, int number) {
-  if (const Status sent = send_signal(call, task, number); !sent.ok())
-    return call->fail(sent.error());
+  ES_REPLY_CHECK(call, send_signal(call, task, number));
   if (number != SIGKILL) return call->reply_empty(204);
   api::await_container(call, task.id, api::ContainerAction::kEnded,
                        [call](int64_t) { call->reply_empty(204); });

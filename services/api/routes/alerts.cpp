@@ -3,7 +3,6 @@
 #include "core/base/text.h"
 #include "services/api/routes/overview.h"
 #include "services/api/routes/routes.h"
-#include "services/json/read.h"
 #include "services/json/write.h"
 
 namespace es::api {
@@ -22,17 +21,10 @@ std::string origin_of_url(std::string_view url) {
   return std::string(url.substr(0, begin)) + std::string(host.substr(host.rfind('@') + 1));
 }
 
-void submit_alerts(const CallPtr& call, orchestrator::UpdateAlerts command) {
-  call->cluster.submit(std::move(command), Call::then<orchestrator::CommandResult>(
-                                               call, [call](const auto&) { call->reply_empty(); }));
-}
-
 void list_alerts(const CallPtr& call) { call->reply(json::write(alert_overviews(*call))); }
 
 void add_alert(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  schema::AlertRequest request;
-  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::AlertRequest>());
   if (request.heartbeat_interval == Duration{})
     return call->fail(invalid("the interval of a heartbeat must be from 5s to 24h"));
   const std::vector<AlertReceiver> others = alert_settings(*call).receivers;
@@ -46,12 +38,13 @@ void add_alert(const CallPtr& call) {
                                request.body_template,
                                request.delay.value_or(kDefaultAlertDelay),
                                request.heartbeat_interval.value_or(Duration{})};
-  if (const Status checked = call->monitor.check_receiver(receiver); !checked.ok())
-    return call->fail(checked.error());
-  submit_alerts(call, {.added = receiver});
+  ES_REPLY_CHECK(call, call->monitor.check_receiver(receiver));
+  submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver});
 }
 
-void remove_alert(const CallPtr& call) { submit_alerts(call, {.removed = call->argument(0)}); }
+void remove_alert(const CallPtr& call) {
+  submit_for_status(call, orchestrator::UpdateAlerts{.removed = call->argument(0)});
+}
 
 void test_alert(const CallPtr& call) {
   for (const AlertReceiver& receiver : alert_settings(*call).receivers) {
@@ -66,7 +59,7 @@ void test_alert(const CallPtr& call) {
 void silence_alerts(const CallPtr& call) {
   const auto length_s = whole_number<uint32_t>(call->query("seconds"));
   if (!length_s) return call->fail(invalid("a silence may last from 0s to 168h"));
-  submit_alerts(call, {.silence = seconds(*length_s)});
+  submit_for_status(call, orchestrator::UpdateAlerts{.silence = seconds(*length_s)});
 }
 
 // ?seconds= leaves out what has ended before that many seconds, by this manager's clock.

@@ -138,21 +138,14 @@ void plan_restored_volume(const CallPtr& call) {
       node ? node->description.hostname : ""}));
 }
 
-void submit_restore_step(const CallPtr& call, orchestrator::Command command) {
-  call->cluster.submit(std::move(command),
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply_warnings(result.warnings);
-                       }));
-}
-
 void bind_restored_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
-  if (const Status valid = check_volume_name(name); !valid.ok()) return call->fail(valid.error());
-  submit_restore_step(call, orchestrator::RestoreVolume{name, node_parameter(*call, "from"),
+  ES_REPLY_CHECK(call, check_volume_name(name));
+  submit_for_warnings(call, orchestrator::RestoreVolume{name, node_parameter(*call, "from"),
                                                         node_parameter(*call, "to")});
 }
 
-void end_restore(const CallPtr& call) { submit_restore_step(call, orchestrator::FinishRestore{}); }
+void end_restore(const CallPtr& call) { submit_for_warnings(call, orchestrator::FinishRestore{}); }
 
 constexpr std::array kBackupRoutes{
     Route{"POST", "/edgeswarm/v1/backup", Access::kManager, send_backup_state},

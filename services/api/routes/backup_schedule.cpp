@@ -8,17 +8,11 @@
 #include "core/model/job_schedule.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
-#include "services/json/read.h"
 #include "services/json/write.h"
 
 namespace es::api {
 
 namespace {
-
-void submit_backup_command(const CallPtr& call, orchestrator::Command command) {
-  call->cluster.submit(std::move(command), Call::then<orchestrator::CommandResult>(
-                                               call, [call](const auto&) { call->reply_empty(); }));
-}
 
 void show_backup_schedule(const CallPtr& call) {
   const auto overview = backup_overview(*call->cluster.tables(), call->system.now());
@@ -26,20 +20,18 @@ void show_backup_schedule(const CallPtr& call) {
 }
 
 void set_backup_schedule(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  schema::BackupScheduleRequest request;
-  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::BackupScheduleRequest>());
   const std::optional<std::string> passphrase = from_base64(request.passphrase);
   if (!passphrase) return call->fail(invalid("Passphrase: must be in base 64"));
-  submit_backup_command(call, orchestrator::SetBackupSchedule{request.spec, *passphrase});
+  submit_for_status(call, orchestrator::SetBackupSchedule{request.spec, *passphrase});
 }
 
 void remove_backup_schedule(const CallPtr& call) {
-  submit_backup_command(call, orchestrator::SetBackupSchedule{});
+  submit_for_status(call, orchestrator::SetBackupSchedule{});
 }
 
 void run_backup_schedule(const CallPtr& call) {
-  submit_backup_command(call, orchestrator::RequestBackup{});
+  submit_for_status(call, orchestrator::RequestBackup{});
 }
 
 // For the process that makes a backup. It can name neither the node nor the directory.

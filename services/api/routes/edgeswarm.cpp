@@ -16,10 +16,7 @@ namespace es::api {
 namespace {
 
 void join(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  schema::JoinRequest request;
-  const Status read = json::read(body, request);
-  if (!read.ok()) return call->fail(read.error());
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::JoinRequest>());
   if (request.token.empty()) return call->fail(invalid("token: missing join token"));
   if (has_to_leave_first(call->membership.status())) {
     return call->fail(
@@ -32,13 +29,6 @@ void join(const CallPtr& call) {
         const LocalStatus status = call->membership.status();
         call->reply(json::write(schema::JoinResponse{status.node, status.is_manager}));
       }));
-}
-
-void submit_for_warnings(const CallPtr& call, orchestrator::Command command) {
-  call->cluster.submit(std::move(command),
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply_warnings(result.warnings);
-                       }));
 }
 
 // ?node= selects one of several copies.
@@ -54,14 +44,15 @@ void release_volume(const CallPtr& call) {
 // ?to= is the new node, and ?from= selects one of several copies. The response's ID is that of the
 // new node; the client then polls the copies.
 void move_volume(const CallPtr& call) {
-  call->cluster.submit(orchestrator::MoveVolume{call->argument(0), std::string(call->query("to")),
-                                                std::string(call->query("from"))},
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         Json out;
-                         out["ID"] = result.id;
-                         out["Warnings"] = json::write(result.warnings);
-                         call->reply(out);
-                       }));
+  submit_then(call,
+              orchestrator::MoveVolume{call->argument(0), std::string(call->query("to")),
+                                       std::string(call->query("from"))},
+              [call](const auto& result) {
+                Json out;
+                out["ID"] = result.id;
+                out["Warnings"] = json::write(result.warnings);
+                call->reply(out);
+              });
 }
 
 // With ?prefix=1, lists the copies of all volumes whose names begin with the name.
@@ -84,12 +75,10 @@ void promote_volume(const CallPtr& call) {
 
 // The body is an object with the labels to set.
 void update_volume(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
   orchestrator::UpdateVolume command{call->argument(0), {}};
   command.accepts_loss = call->flag("accept-data-loss");
   command.replacement = call->query("replacement");
-  if (const Status read = json::read(body, command.labels); !read.ok())
-    return call->fail(read.error());
+  ES_REPLY_TRY(command.labels, call, call->body_as<Labels>());
   submit_for_warnings(call, std::move(command));
 }
 
@@ -162,9 +151,7 @@ void show_path_check(const CallPtr& call) {
 
 // It needs no leader. The client then asks for the readings until no clock is being set.
 void set_clocks(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  wire::SetClock request;
-  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
+  ES_REPLY_TRY(auto request, call, call->body_as<wire::SetClock>());
   if (!request.is_valid()) return call->fail(invalid("the time must be in the years 2020 to 2099"));
   call->cluster.set_clocks(request);
   call->reply_empty(202);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/image_reference.h"
+#include "core/model/stack.h"
 #include "services/api/filters.h"
 #include "services/api/routes/routes.h"
 
@@ -26,17 +27,11 @@ const std::initializer_list<std::string_view> kEventFilters{
 // events of the container "web.1.…".
 constexpr size_t kActorFilters = 9;
 
-const std::string& attribute(const DockerEvent& event, const std::string& name) {
-  static const std::string kNone;
-  const auto found = event.attributes.find(name);
-  return found == event.attributes.end() ? kNone : found->second;
-}
-
 // Matches the ID or the name of an image, with or without its tag. For a container, matches the
 // name of its image.
 bool has_image(const Filters& filters, const DockerEvent& event) {
   if (!filters.has("image")) return true;
-  const std::string name = attribute(event, event.type == "image" ? "name" : "image");
+  const std::string name = label_value(event.attributes, event.type == "image" ? "name" : "image");
   if (filters.matches_exactly("image", event.id) || filters.matches_exactly("image", name))
     return true;
   if (filters.matches_exactly("image", name.substr(0, name.find('@')))) return true;
@@ -57,7 +52,7 @@ bool passes_filters(const Filters& filters, const DockerEvent& event) {
          std::all_of(kEventFilters.begin(), kEventFilters.begin() + kActorFilters,
                      [&](std::string_view key) {
                        return filters.matches_prefix(key, event.id) ||
-                              filters.matches_prefix(key, attribute(event, "name"));
+                              filters.matches_prefix(key, label_value(event.attributes, "name"));
                      });
 }
 

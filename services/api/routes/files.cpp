@@ -69,12 +69,9 @@ void inspect_file(const CallPtr& call, FileKind kind) {
 void create_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, kind));
-  if (const Status valid = orchestrator::validate(spec); !valid.ok())
-    return call->fail(valid.error());
-  call->cluster.submit(orchestrator::CreateFile{std::move(spec)},
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply({{"ID", result.id}}, 201);
-                       }));
+  ES_REPLY_CHECK(call, orchestrator::validate(spec));
+  submit_then(call, orchestrator::CreateFile{std::move(spec)},
+              [call](const auto& result) { call->reply({{"ID", result.id}}, 201); });
 }
 
 bool has_same_content(const FileSpec& a, const FileSpec& b) {
@@ -118,9 +115,7 @@ void update_file(const CallPtr& call, FileKind kind) {
 
 void remove_file(const CallPtr& call, FileKind kind) {
   ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
-  call->cluster.submit(orchestrator::RemoveFile{file->id},
-                       Call::then<orchestrator::CommandResult>(
-                           call, [call](const auto&) { call->reply_empty(204); }));
+  submit_for_status(call, orchestrator::RemoveFile{file->id}, 204);
 }
 
 template <void (*kHandle)(const CallPtr&, FileKind)>

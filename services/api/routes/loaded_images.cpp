@@ -8,7 +8,6 @@
 #include "services/api/routes/routes.h"
 #include "services/images/image_config.h"
 #include "services/images/image_digests.h"
-#include "services/json/read.h"
 #include "services/json/write.h"
 #include "services/schema/checks.h"
 #include "services/schema/stack.h"
@@ -118,9 +117,7 @@ void name_next_image(const CallPtr& call, ImageNames rest, Labels named) {
 // The body has the digests of loaded images for each name, one for each platform. Gives each name to
 // its image, or to an index of them, and responds with the digest of each name.
 void name_images(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  ImageNames names;
-  if (const Status read = json::read(body, names); !read.ok()) return call->fail(read.error());
+  ES_REPLY_TRY(auto names, call, call->body_as<ImageNames>());
   if (names.size() > kMaxStoredImages)
     return call->fail(invalid("name at most 256 images at once"));
   name_next_image(call, std::move(names), {});

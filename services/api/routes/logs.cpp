@@ -35,16 +35,16 @@ void stream_logs(const CallPtr& call, const LogFollow::Subject& subject, bool ha
   std::make_shared<LogFollow>(call, subject, request, format, call->flag("details"))->start();
 }
 
-Status check_log(const TaskSpec& task) {
-  if (!task.log_driver || task.log_driver->name != kNoLog) return {};
-  return unsupported("the service keeps no output: its log driver is none");
+void stream_task_logs(const CallPtr& call, const LogFollow::Subject& subject,
+                      const TaskSpec& task) {
+  if (task.log_driver && task.log_driver->name == kNoLog)
+    return call->fail(unsupported("the service keeps no output: its log driver is none"));
+  stream_logs(call, subject, task.container.tty);
 }
 
 void service_logs(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
-  const Status kept = check_log(*service->spec.task);
-  if (!kept.ok()) return call->fail(kept.error());
-  stream_logs(call, service->id, service->spec.task->container.tty);
+  stream_task_logs(call, service->id, *service->spec.task);
 }
 
 // Always with frames, because only some of the services may have a terminal.
@@ -57,16 +57,12 @@ void stack_logs(const CallPtr& call) {
 
 void task_logs(const CallPtr& call) {
   ES_REPLY_TRY(const auto task, call, find_task(*call->cluster.tables(), call->argument(0)));
-  const Status kept = check_log(*task->spec);
-  if (!kept.ok()) return call->fail(kept.error());
-  stream_logs(call, task->id, task->spec->container.tty);
+  stream_task_logs(call, task->id, *task->spec);
 }
 
 void container_logs(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, find_container(*call));
-  const Status kept = check_log(*task.spec);
-  if (!kept.ok()) return call->fail(kept.error());
-  stream_logs(call, std::make_shared<const Task>(task), task.spec->container.tty);
+  stream_task_logs(call, std::make_shared<const Task>(task), *task.spec);
 }
 
 constexpr std::array kLogRoutes{

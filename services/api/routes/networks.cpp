@@ -170,8 +170,7 @@ void list_networks(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"),
                               {"name", "id", "driver", "scope", "type", "label", "dangling"}));
-  if (const Status valid = filters.check_patterns("name"); !valid.ok())
-    return call->fail(valid.error());
+  ES_REPLY_CHECK(call, filters.check_patterns("name"));
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   Json list = Json::array();
   for (const Predefined& network : kPredefined) {
@@ -235,16 +234,14 @@ void create_network(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   json::UnknownNames unknown;
   ES_REPLY_TRY(NetworkSpec spec, call, read_network_spec(body, unknown));
-  const Status valid = orchestrator::validate(spec);
-  if (!valid.ok()) return call->fail(valid.error());
+  ES_REPLY_CHECK(call, orchestrator::validate(spec));
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
-  call->cluster.submit(
-      orchestrator::CreateNetwork{std::move(spec)},
-      Call::then<orchestrator::CommandResult>(call, [call, warning](const auto& result) {
-        call->reply({{"Id", result.id}, {"Warning", warning}}, 201);
-      }));
+  submit_then(call, orchestrator::CreateNetwork{std::move(spec)},
+              [call, warning](const auto& result) {
+                call->reply({{"Id", result.id}, {"Warning", warning}}, 201);
+              });
 }
 
 void remove_network(const CallPtr& call) {
@@ -253,9 +250,7 @@ void remove_network(const CallPtr& call) {
         {Errc::kUnauthorized, *name + " is a pre-defined network and cannot be removed"});
   }
   ES_REPLY_TRY(const auto network, call, find_network(*call->cluster.tables(), call->argument(0)));
-  call->cluster.submit(orchestrator::RemoveNetwork{network->id},
-                       Call::then<orchestrator::CommandResult>(
-                           call, [call](const auto&) { call->reply_empty(204); }));
+  submit_for_status(call, orchestrator::RemoveNetwork{network->id}, 204);
 }
 
 struct Pruning {

@@ -42,9 +42,8 @@ void list_nodes(const CallPtr& call) {
   ES_REPLY_TRY(Filters filters, call,
                Filters::parse(call->query("filters"),
                               {"id", "name", "label", "node.label", "membership", "role"}));
-  Status known = check_filter_values(filters, "role", {"manager", "worker"});
-  if (known.ok()) known = check_filter_values(filters, "membership", {"accepted", "pending"});
-  if (!known.ok()) return call->fail(known.error());
+  ES_REPLY_CHECK(call, check_filter_values(filters, "role", {"manager", "worker"}));
+  ES_REPLY_CHECK(call, check_filter_values(filters, "membership", {"accepted", "pending"}));
   Json list = Json::array();
   for (const auto& [id, node] : call->cluster.tables()->rows<Node>()) {
     if (passes_filters(filters, *node))
@@ -63,12 +62,8 @@ void update_node(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   ES_REPLY_TRY(NodeSpec spec, call, read_node_spec(body));
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
-  const Status valid = orchestrator::validate(spec);
-  if (!valid.ok()) return call->fail(valid.error());
-  call->cluster.submit(orchestrator::UpdateNode{node->id, version, std::move(spec)},
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply_warnings(result.warnings);
-                       }));
+  ES_REPLY_CHECK(call, orchestrator::validate(spec));
+  submit_for_warnings(call, orchestrator::UpdateNode{node->id, version, std::move(spec)});
 }
 
 // Raft needs two commits to drop a member. On slow cards, all checks together leave time for that.
@@ -87,10 +82,7 @@ void remove_when_demoted(const CallPtr& call, NodeId id, int checks_left) {
     });
     return call->responder.on_gone([timer] { timer->reset(); });
   }
-  call->cluster.submit(orchestrator::RemoveNode{id, call->flag("force")},
-                       Call::then<orchestrator::CommandResult>(call, [call](const auto& result) {
-                         call->reply_warnings(result.warnings);
-                       }));
+  submit_for_warnings(call, orchestrator::RemoveNode{id, call->flag("force")});
 }
 
 // Unlike Swarm, demotes a manager that is down. The leader refuses that if it would cost the quorum.
@@ -102,11 +94,9 @@ void remove_node(const CallPtr& call) {
     return remove_when_demoted(call, node->id, 0);
   NodeSpec demoted = node->spec;
   demoted.role = NodeRole::kWorker;
-  call->cluster.submit(
-      orchestrator::UpdateNode{node->id, node->meta.version, std::move(demoted)},
-      Call::then<orchestrator::CommandResult>(call, [call, id = node->id](const auto&) {
-        remove_when_demoted(call, id, kMaxDemotionChecks);
-      }));
+  submit_then(
+      call, orchestrator::UpdateNode{node->id, node->meta.version, std::move(demoted)},
+      [call, id = node->id](const auto&) { remove_when_demoted(call, id, kMaxDemotionChecks); });
 }
 
 constexpr std::array kNodeRoutes{

@@ -112,15 +112,13 @@ void create_service(const CallPtr& call) {
   ES_REPLY_TRY(spec.task.own().container.login, call, login_of(*call, spec.task->container.image));
   if (spec.name.empty()) spec.name = make_service_name(*call);
   // The leader validates it, too. This avoids sending an invalid command through the cluster.
-  const Status valid = orchestrator::validate(spec);
-  if (!valid.ok()) return call->fail(valid.error());
+  ES_REPLY_CHECK(call, orchestrator::validate(spec));
   auto warnings = warnings_of(*call, unknown, nullptr, spec);
-  call->cluster.submit(
-      orchestrator::CreateService{std::move(spec)},
-      Call::then<CommandResult>(call, [call, warnings =
-                                                 std::move(warnings)](const CommandResult& result) {
-        call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}}, 201);
-      }));
+  submit_then(call, orchestrator::CreateService{std::move(spec)},
+              [call, warnings = std::move(warnings)](const CommandResult& result) {
+                call->reply({{"ID", result.id}, {"Warnings", warnings_document(warnings, result)}},
+                            201);
+              });
 }
 
 // Docker's clients do not know these settings of ports, and leave them out when they send a changed
@@ -169,22 +167,17 @@ void update_service(const CallPtr& call) {
                read_requested_spec(*call, state::Draft(*call->cluster.tables()), body,
                                    service.get(), unknown));
   ES_REPLY_TRY(spec.task.own().container.login, call, next_login(*call, *service, spec));
-  const Status valid = rolls_back ? Status() : orchestrator::validate(spec);
-  if (!valid.ok()) return call->fail(valid.error());
+  ES_REPLY_CHECK(call, rolls_back ? Status() : orchestrator::validate(spec));
   auto warnings = warnings_of(*call, unknown, &service->spec, spec);
-  call->cluster.submit(
-      orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
-      Call::then<CommandResult>(
-          call, [call, warnings = std::move(warnings)](const CommandResult& result) {
-            call->reply({{"Warnings", warnings_document(warnings, result)}});
-          }));
+  submit_then(call, orchestrator::UpdateService{service->id, version, std::move(spec), rolls_back},
+              [call, warnings = std::move(warnings)](const CommandResult& result) {
+                call->reply({{"Warnings", warnings_document(warnings, result)}});
+              });
 }
 
 void remove_service(const CallPtr& call) {
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
-  call->cluster.submit(
-      orchestrator::RemoveService{service->id},
-      Call::then<CommandResult>(call, [call](const CommandResult&) { call->reply_empty(); }));
+  submit_for_status(call, orchestrator::RemoveService{service->id});
 }
 
 constexpr std::array kServiceRoutes{

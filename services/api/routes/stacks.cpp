@@ -7,7 +7,6 @@
 #include "services/api/lookup.h"
 #include "services/api/releases/release_plan.h"
 #include "services/api/routes/routes.h"
-#include "services/json/read.h"
 #include "services/json/write.h"
 
 namespace es::api {
@@ -18,14 +17,6 @@ using orchestrator::CommandResult;
 
 constexpr Duration kProgressInterval = milliseconds(100);
 constexpr int kIntervalsPerHeartbeat = 10;
-
-template <class T>
-Result<T> body_as(const Call& call) {
-  ES_TRY(const Json body, call.body());
-  T value;
-  ES_CHECK(json::read(body, value));
-  return value;
-}
 
 using TimerSlot = std::shared_ptr<std::unique_ptr<Subscription>>;
 
@@ -42,14 +33,12 @@ void repeat_while_open(const CallPtr& call, const TimerSlot& timer, Duration int
 
 void submit_and_respond(const CallPtr& call, orchestrator::Command command,
                         const schema::ReleaseResponse& planned) {
-  call->cluster.submit(
-      std::move(command),
-      Call::then<CommandResult>(call, [call, planned](const CommandResult& result) {
-        schema::ReleaseResponse response = planned;
-        response.request_id = result.id;
-        std::ranges::copy(result.warnings, std::back_inserter(response.warnings));
-        call->reply(json::write(response), 201);
-      }));
+  submit_then(call, std::move(command), [call, planned](const CommandResult& result) {
+    schema::ReleaseResponse response = planned;
+    response.request_id = result.id;
+    std::ranges::copy(result.warnings, std::back_inserter(response.warnings));
+    call->reply(json::write(response), 201);
+  });
 }
 
 // `is_prepared`: the networks, secrets and configs of the request have been stored.
@@ -81,14 +70,14 @@ void carry_out(const CallPtr& call, const std::shared_ptr<ReleaseInputs>& inputs
 }
 
 void create_release(const CallPtr& call) {
-  ES_REPLY_TRY(auto request, call, body_as<schema::ReleaseRequest>(*call));
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::ReleaseRequest>());
   gather_inputs(call, std::move(request),
                 [call](const auto& inputs) { carry_out(call, inputs, false); });
 }
 
 // The body is a ReleaseOrigin. ?release= is the number to return to.
 void roll_back_stack(const CallPtr& call) {
-  ES_REPLY_TRY(ReleaseOrigin origin, call, body_as<ReleaseOrigin>(*call));
+  ES_REPLY_TRY(ReleaseOrigin origin, call, call->body_as<ReleaseOrigin>());
   const std::string_view text = call->query("release");
   const uint64_t number = parse_count(text).value_or(0);
   if (number == 0 && !text.empty())
@@ -134,34 +123,32 @@ void list_releases(const CallPtr& call) {
 
 template <bool kStarts>
 void stop_or_start(const CallPtr& call) {
-  submit_in_turn(call, {orchestrator::StopStack{call->argument(0), kStarts}},
-                 [call] { call->reply_empty(); });
+  submit_for_status(call, orchestrator::StopStack{call->argument(0), kStarts});
 }
 
 // The body has the members Name and Args of RunOneOff. The copy of the service lasts as long as the
 // connection, on which a line feed at each renewal finds a client that has vanished.
 void run_one_off(const CallPtr& call) {
-  ES_REPLY_TRY(auto command, call, body_as<orchestrator::RunOneOff>(*call));
+  ES_REPLY_TRY(auto command, call, call->body_as<orchestrator::RunOneOff>());
   ES_REPLY_TRY(const auto service, call, find_service(*call->cluster.tables(), call->argument(0)));
   if (is_one_off(*service->spec.task))
     return call->fail(invalid("this service is a copy for one command; name the original"));
   command.id = service->id;
-  call->cluster.submit(std::move(command),
-                       Call::then<CommandResult>(call, [call](const CommandResult& result) {
-                         const ServiceId id = ServiceId::parse(result.id).value_or(ServiceId());
-                         const auto timer = std::make_shared<TimerSlot::element_type>();
-                         const auto remove = [&cluster = call->cluster, id, timer] {
-                           timer->reset();
-                           cluster.submit(orchestrator::RemoveService{id}, [](const auto&) {});
-                         };
-                         if (call->responder.gone()) return remove();
-                         call->responder.on_gone(remove);
-                         call->responder.start(101, {});
-                         repeat_while_open(call, timer, Duration{kOneOffTtl.ns / 3}, [call, id] {
-                           call->cluster.submit(orchestrator::RunOneOff{id}, [](const auto&) {});
-                           call->responder.write("\n");
-                         });
-                       }));
+  submit_then(call, std::move(command), [call](const CommandResult& result) {
+    const ServiceId id = ServiceId::parse(result.id).value_or(ServiceId());
+    const auto timer = std::make_shared<TimerSlot::element_type>();
+    const auto remove = [&cluster = call->cluster, id, timer] {
+      timer->reset();
+      cluster.submit(orchestrator::RemoveService{id}, [](const auto&) {});
+    };
+    if (call->responder.gone()) return remove();
+    call->responder.on_gone(remove);
+    call->responder.start(101, {});
+    repeat_while_open(call, timer, Duration{kOneOffTtl.ns / 3}, [call, id] {
+      call->cluster.submit(orchestrator::RunOneOff{id}, [](const auto&) {});
+      call->responder.write("\n");
+    });
+  });
 }
 
 constexpr std::array kStackRoutes{

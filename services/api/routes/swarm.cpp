@@ -58,8 +58,6 @@ struct JoinForm {
   }
 };
 
-using orchestrator::CommandResult;
-
 Error already_in_swarm() {
   return unavailable(
       "This node is already part of a swarm. Use \"docker swarm leave\" to leave this swarm and "
@@ -143,8 +141,7 @@ void join_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
   JoinForm form;
   json::UnknownNames unknown;
-  const Status read = json::read(body, form, json::Path(unknown));
-  if (!read.ok()) return call->fail(read.error());
+  ES_REPLY_CHECK(call, json::read(body, form, json::Path(unknown)));
   if (has_to_leave_first(call->membership.status())) return call->fail(already_in_swarm());
   call->membership.join({form.listen_address, form.advertise_address, form.remote_addresses,
                          form.token, form.availability, form.data_path},
@@ -229,8 +226,7 @@ void update_swarm(const CallPtr& call) {
   const auto submit = [call, update](const Status& probed) {
     // Other nodes may be in a network in which this one is not. The leader checks that.
     if (!probed.ok() && probed.error().code != Errc::kNotFound) return call->fail(probed.error());
-    call->cluster.submit(update, Call::then<CommandResult>(
-                                     call, [call](const CommandResult&) { call->reply_empty(); }));
+    submit_for_status(call, update);
   };
   probe_floating_address(call, floating_address_in(spec.labels), floating_address_in(before.labels),
                          submit);

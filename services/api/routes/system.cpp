@@ -111,22 +111,6 @@ Json swarm_document(const Backends& backends) {
   return out;
 }
 
-struct TaskCounts {
-  int64_t running = 0;
-  int64_t ended = 0;
-};
-
-TaskCounts count_tasks(const TaskBackend& local) {
-  TaskCounts counts;
-  for (const Task& task : local.local_tasks()) {
-    if (container_runs(task.status))
-      ++counts.running;
-    else if (is_terminal(task.status.state))
-      ++counts.ended;
-  }
-  return counts;
-}
-
 void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board) {
   const std::string runtime = info.runtime.substr(0, info.runtime.find(' '));
   out["Driver"] = info.storage_driver;
@@ -194,12 +178,19 @@ void show_info(const CallPtr& call) {
   const Backends& backends = *call;
   const DaemonInfo info = backends.host.daemon_info();
   const ports::HostInfo board = backends.host.board();
-  const TaskCounts tasks = count_tasks(backends.tasks);
+  int64_t running = 0;
+  int64_t ended = 0;
+  for (const Task& task : backends.tasks.local_tasks()) {
+    if (container_runs(task.status))
+      ++running;
+    else if (is_terminal(task.status.state))
+      ++ended;
+  }
   Json out{{"ID", backends.membership.status().node.to_string()},
-           {"Containers", tasks.running + tasks.ended},
-           {"ContainersRunning", tasks.running},
+           {"Containers", running + ended},
+           {"ContainersRunning", running},
            {"ContainersPaused", 0},
-           {"ContainersStopped", tasks.ended},
+           {"ContainersStopped", ended},
            {"Images", call->storage.images().list().size()}};
   put_engine(out, info, board);
   put_host(out, backends, board);

@@ -67,8 +67,7 @@ void list_tasks(const CallPtr& call) {
   ES_REPLY_TRY(Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "label", "service", "node",
                                                        "desired-state", "runtime", kUpToDate}));
-  const Status resolved = resolve_names(*call, filters);
-  if (!resolved.ok()) return call->fail(resolved.error());
+  ES_REPLY_CHECK(call, resolve_names(*call, filters));
   const state::Tables& tables = *call->cluster.tables();
   const NodeId self = call->membership.status().node;
   std::vector<state::Ref<Task>> tasks;

@@ -5,7 +5,6 @@
 #include "core/orchestrator/upgrade.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
-#include "services/json/read.h"
 #include "services/json/write.h"
 
 namespace es::api {
@@ -78,13 +77,9 @@ void show_upgrade(const CallPtr& call) {
 }
 
 void start_upgrade(const CallPtr& call) {
-  ES_REPLY_TRY(const Json body, call, call->body());
-  schema::UpgradeRequest request;
-  if (const Status read = json::read(body, request); !read.ok()) return call->fail(read.error());
-  call->cluster.submit(
-      orchestrator::StartUpgrade{request.bundle, request.name, request.is_rollback},
-      Call::then<orchestrator::CommandResult>(
-          call, [call](const auto& result) { call->reply({{"ID", result.id}}); }));
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::UpgradeRequest>());
+  submit_then(call, orchestrator::StartUpgrade{request.bundle, request.name, request.is_rollback},
+              [call](const auto& result) { call->reply({{"ID", result.id}}); });
 }
 
 void upload_bundle(const CallPtr& call) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "core/agent/container.h"
+#include "core/base/text.h"
 #include "core/model/label_registry.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
@@ -94,9 +95,7 @@ std::set<std::string> other_volume_names(const Backends& backends,
 // If the volume is missing here and bound to another node, adds that node and the remedy.
 Error with_volume_location(const Backends& backends, const std::string& name, Error error) {
   if (error.code != Errc::kNotFound) return error;
-  std::string nodes;
-  for (const std::string& node : bound_nodes(backends, name, false))
-    nodes += (nodes.empty() ? "" : ", ") + node;
+  const std::string nodes = joined_with(bound_nodes(backends, name, false), ", ");
   if (nodes.empty()) return error;
   error.message += " on this node; it is bound to " + nodes +
                    ": run this command there. If that node is gone for good, `edgeswarm volume "
@@ -133,8 +132,7 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
 void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"name", "driver", "label", "dangling"}));
-  if (const Status valid = filters.check_patterns("name"); !valid.ok())
-    return call->fail(valid.error());
+  ES_REPLY_CHECK(call, filters.check_patterns("name"));
   ES_REPLY_TRY(const std::optional<bool> dangling, call, filters.flag("dangling"));
   volumes.list(Call::then<std::vector<Volume>>(call, [call, filters, dangling](const auto& all) {
     const VolumeUsers users(*call);
@@ -203,10 +201,8 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
     const std::string& name = call->argument(0);
     if (!found.ok() && found.error().code == Errc::kNotFound) {
       if (!original_volume_name(name).empty() && !bound_nodes(*call, name, false).empty())
-        return call->cluster.submit(
-            orchestrator::UpdateVolume{.name = name, .labels = {}, .discards = true},
-            Call::then<orchestrator::CommandResult>(
-                call, [call](const auto&) { call->reply_empty(204); }));
+        return submit_for_status(
+            call, orchestrator::UpdateVolume{.name = name, .labels = {}, .discards = true}, 204);
       return call->flag("force") ? call->reply_empty(204)
                                  : call->fail(with_volume_location(*call, name, found.error()));
     }
