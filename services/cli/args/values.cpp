@@ -145,4 +145,17 @@ Result<std::string> parse_image(const std::string& text) {
   return images::familiar_reference(text);
 }
 
+Result<int64_t> parse_nanoseconds(std::string_view text) {
+  ES_TRY(const Duration duration, parse_duration(text));
+  return duration.ns;
+}
+
+std::function<Result<std::string>(const std::string&)> one_of(std::vector<std::string> words) {
+  return [words = std::move(words)](const std::string& text) -> Result<std::string> {
+    if (std::ranges::count(words, text) > 0) return text;
+    return invalid("must be " + joined_with({words.begin(), words.end() - 1}, ", ") + " or " +
+                   words.back());
+  };
+}
+
 }  // namespace es::cli

@@ -3,6 +3,7 @@
 // errors are kInvalid, and describe a correct value.
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -56,5 +57,11 @@ ImageName split_image_name(const std::string& text);
 
 // Checks the image name for a service, and returns its short form with a tag. Errors: kInvalid.
 Result<std::string> parse_image(const std::string& text);
+
+// Parses a duration, in the unit of Docker's JSON.
+Result<int64_t> parse_nanoseconds(std::string_view text);
+
+// Returns a parser that accepts only these words. Pre: there are at least two.
+std::function<Result<std::string>(const std::string&)> one_of(std::vector<std::string> words);
 
 }  // namespace es::cli

@@ -9,10 +9,11 @@ namespace es::cli {
 
 namespace {
 
-auto flag_tables() {
-  return std::array{container_flags(),  health_flags(),        resource_flags(),
-                    scheduling_flags(), update_config_flags(), task_setting_flags(),
-                    schedule_flags(),   mirror_flags()};
+const auto& flag_tables() {
+  static const std::array tables{container_flags(),    health_flags(),
+                                 scheduling_flags(),   update_config_flags(),
+                                 task_setting_flags(), service_label_flags()};
+  return tables;
 }
 
 std::vector<SpecListFlag> all_list_flags() {
@@ -29,21 +30,11 @@ Status set_image(Json& spec, const std::string& text) {
   return {};
 }
 
-Status set_args(Json& spec, const std::string& text) {
-  ES_TRY(spec["TaskTemplate"]["ContainerSpec"]["Args"], split_words(text));
-  return {};
-}
-
 // Changing this counter replaces all tasks, even if nothing else has changed.
 Status force_update(Json& spec, const std::string& text) {
   ES_TRY(const bool force, parse_bool(text));
   Json& count = spec["TaskTemplate"]["ForceUpdate"];
   if (force) count = (count.is_number() ? count.get<uint64_t>() : 0) + 1;
-  return {};
-}
-
-Status set_name(Json& spec, const std::string& text) {
-  spec["Name"] = text;
   return {};
 }
 
@@ -81,7 +72,7 @@ void SpecEdits::declare_common(Syntax& syntax, bool is_update) {
 }
 
 void SpecEdits::declare_create(Syntax& syntax) {
-  declare(syntax, {"name", "NAME", "Service name", set_name});
+  declare(syntax, {"name", "NAME", "Service name", set_member(spec_part(""), "Name")});
   declare(syntax,
           {"mode", "MODE", "replicated, global, replicated-job or global-job (default replicated)",
            set_mode});
@@ -99,7 +90,8 @@ void SpecEdits::declare_update(Syntax& syntax) {
   // accepts all of them.
   (*scratch_)["Mode"]["ReplicatedJob"] = Json::object();
   declare(syntax, {"image", "IMAGE", "New image", set_image});
-  declare(syntax, {"args", "COMMAND", "New arguments for the command, as one string", set_args});
+  declare(syntax, {"args", "COMMAND", "New arguments for the command, as one string",
+                   set_member(container, "Args", split_words)});
   declare(syntax, {"force", "", "Replace all tasks even if nothing has changed", force_update});
   declare_common(syntax, true);
   for (const SpecListFlag& flag : all_list_flags()) {
@@ -144,10 +136,19 @@ ApplyToSpec create_flag(std::string_view name) {
       if (flag.names.substr(flag.names.find(',') + 1) == name) return flag.apply;
     }
   }
-  const std::vector<SpecListFlag> flags = all_list_flags();
+  static const std::vector<SpecListFlag> flags = all_list_flags();
   const auto flag = std::ranges::find(flags, name, &SpecListFlag::name);
   ES_ASSERT(flag != flags.end());
   return flag->add;
+}
+
+SpecPart spec_part(const std::string& pointer) {
+  return [path = Json::json_pointer(pointer)](Json& spec) -> Json& { return spec[path]; };
+}
+
+ApplyToSpec set_member(SpecPart part, const char* name) {
+  return set_member(std::move(part), name,
+                    [](const std::string& text) { return Result<std::string>(text); });
 }
 
 }  // namespace es::cli

@@ -3,19 +3,36 @@
 // specification, in Docker's JSON. Everything else stays the same, including members that this
 // client does not know.
 
-#include <span>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.h"
-#include "services/json/json_fwd.h"
+#include "services/json/json.h"
 
 namespace es::cli {
 
 using json::Json;
 
 // Applies the value of a flag to `spec`. Errors: kInvalid and kUnsupported for usage errors; kIo.
-using ApplyToSpec = Status (*)(Json& spec, const std::string& text);
+using ApplyToSpec = std::function<Status(Json& spec, const std::string& text)>;
+// Returns a part of `spec`, and adds it if it is missing.
+using SpecPart = std::function<Json&(Json& spec)>;
+
+// The part at a JSON pointer (RFC 6901).
+SpecPart spec_part(const std::string& pointer);
+
+// Sets the member `name` of `part` to what `parse` makes of the value, or to the value itself.
+template <class Parse>
+ApplyToSpec set_member(SpecPart part, const char* name, Parse parse) {
+  return [part = std::move(part), name, parse = std::move(parse)](
+             Json& spec, const std::string& text) -> Status {
+    ES_TRY(part(spec)[name], parse(text));
+    return {};
+  };
+}
+ApplyToSpec set_member(SpecPart part, const char* name);
 
 // A flag of both commands.
 struct SpecFlag {
@@ -37,16 +54,14 @@ struct SpecListFlag {
   std::string_view add_note = {};  // for the -add flag's help: ", for example nofile=1024:4096"
 };
 
-std::span<const SpecFlag> container_flags();
-std::span<const SpecFlag> health_flags();
-std::span<const SpecFlag> mirror_flags();
-std::span<const SpecFlag> resource_flags();
-std::span<const SpecFlag> schedule_flags();    // of jobs
-std::span<const SpecFlag> scheduling_flags();  // replicas, placement, restarts
-std::span<const SpecFlag> update_config_flags();
-std::span<const SpecFlag> task_setting_flags();  // privileges and namespaces
-std::span<const SpecListFlag> list_flags();
-std::span<const SpecListFlag> task_setting_list_flags();  // devices, groups, security options
+std::vector<SpecFlag> container_flags();
+std::vector<SpecFlag> health_flags();
+std::vector<SpecFlag> service_label_flags();  // schedules of jobs, and mirrors
+std::vector<SpecFlag> scheduling_flags();     // resources, replicas, placement, restarts
+std::vector<SpecFlag> update_config_flags();
+std::vector<SpecFlag> task_setting_flags();  // privileges and namespaces
+std::vector<SpecListFlag> list_flags();
+std::vector<SpecListFlag> task_setting_list_flags();  // devices, groups, security options
 
 Status set_mode(Json& spec, const std::string& text);  // --mode
 // Returns the function of the `service create` flag with this long name. Pre: the flag exists.

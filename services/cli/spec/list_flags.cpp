@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <array>
 #include <functional>
 
 #include "core/model/address.h"
@@ -10,6 +9,7 @@
 #include "services/cli/spec/dependency_flags.h"
 #include "services/cli/spec/flag.h"
 #include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::cli {
 
@@ -46,10 +46,37 @@ ElementMatcher has_key(const std::string& key) {
   };
 }
 
-ElementMatcher has_member(const char* name, const std::string& value) {
-  return [name, value](const Json& element) {
-    return element.is_object() && element.contains(name) && element[name] == value;
+// Matches the elements that have the text `value` at `pointer`.
+ElementMatcher has_member(const char* pointer, const std::string& value) {
+  return
+      [pointer, value](const Json& element) { return json::value_at(element, pointer) == value; };
+}
+
+SpecPart in_container(const std::string& name) {
+  return spec_part("/TaskTemplate/ContainerSpec/" + name);
+}
+
+ApplyToSpec edit_part(const SpecPart& part, const ApplyToSpec& edit) {
+  return [part, edit](Json& spec, const std::string& text) { return edit(part(spec), text); };
+}
+
+ApplyToSpec add_text(const SpecPart& list) {
+  return [list](Json& spec, const std::string& text) -> Status {
+    replace_in(list(spec), is_equal(text), text);
+    return {};
   };
+}
+
+ApplyToSpec remove_matching(const SpecPart& list,
+                            const std::function<ElementMatcher(const std::string&)>& matcher_for) {
+  return [list, matcher_for](Json& spec, const std::string& text) -> Status {
+    remove_from(list(spec), matcher_for(text));
+    return {};
+  };
+}
+
+ApplyToSpec remove_by_member(const SpecPart& list, const char* pointer) {
+  return remove_matching(list, std::bind_front(has_member, pointer));
 }
 
 Status put_label(Json& labels, const std::string& text) {
@@ -91,40 +118,31 @@ Result<std::string> spread_descriptor(const std::string& text) {
   return preference.value;
 }
 
-ElementMatcher spreads_over(const std::string& descriptor) {
-  return [descriptor](const Json& element) {
-    return element.value("/Spread/SpreadDescriptor"_json_pointer, "") == descriptor;
-  };
-}
-
 Status add_preference(Json& spec, const std::string& text) {
   ES_TRY(const std::string descriptor, spread_descriptor(text));
-  replace_in(placement(spec)["Preferences"], spreads_over(descriptor),
+  replace_in(placement(spec)["Preferences"], has_member("/Spread/SpreadDescriptor", descriptor),
              Json{{"Spread", {{"SpreadDescriptor", descriptor}}}});
   return {};
 }
 
 Status remove_preference(Json& spec, const std::string& text) {
   ES_TRY(const std::string descriptor, spread_descriptor(text));
-  remove_from(placement(spec)["Preferences"], spreads_over(descriptor));
+  remove_from(placement(spec)["Preferences"], has_member("/Spread/SpreadDescriptor", descriptor));
   return {};
 }
 
 Status add_mount(Json& spec, const std::string& text) {
   ES_TRY(Json mount, parse_mount(text));
   const std::string target = mount["Target"];
-  replace_in(container(spec)["Mounts"], has_member("Target", target), std::move(mount));
+  replace_in(container(spec)["Mounts"], has_member("/Target", target), std::move(mount));
   return {};
 }
 
 // Replaces a secret or config with the same target.
-Status add_file(Json& list, const char* name_member, const std::string& text) {
+Status add_file(const char* name_member, Json& list, const std::string& text) {
   ES_TRY(const Json file, parse_file_reference(text, name_member));
   const std::string target = file["File"]["Name"];
-  replace_in(
-      list,
-      [&](const Json& element) { return element.value("/File/Name"_json_pointer, "") == target; },
-      file);
+  replace_in(list, has_member("/File/Name", target), file);
   return {};
 }
 
@@ -145,7 +163,7 @@ Status add_network(Json& spec, const std::string& text) {
   }
   const std::string target = network.value("Target", "");
   if (target.empty()) return invalid("missing network name");
-  replace_in(spec["TaskTemplate"]["Networks"], has_member("Target", target), std::move(network));
+  replace_in(spec["TaskTemplate"]["Networks"], has_member("/Target", target), std::move(network));
   return {};
 }
 
@@ -226,7 +244,7 @@ Status add_ulimit(Json& spec, const std::string& text) {
     return invalid("must be NAME=SOFT or NAME=SOFT:HARD, for example nofile=1024:4096");
   if (*hard != -1 && (*soft > *hard || *soft == -1))
     return invalid("the soft limit must not exceed the hard limit");
-  replace_in(container(spec)["Ulimits"], has_member("Name", limit.key),
+  replace_in(container(spec)["Ulimits"], has_member("/Name", limit.key),
              Json{{"Name", limit.key}, {"Soft", *soft}, {"Hard", *hard}});
   return {};
 }
@@ -235,19 +253,13 @@ Json& generic_resources(Json& spec) {
   return spec["TaskTemplate"]["Resources"]["Reservations"]["GenericResources"];
 }
 
-ElementMatcher is_of_kind(const std::string& kind) {
-  return [kind](const Json& element) {
-    return element.value("/DiscreteResourceSpec/Kind"_json_pointer, "") == kind;
-  };
-}
-
 // "gpu=1".
 Status add_generic_resource(Json& spec, const std::string& text) {
   const KeyValue resource = split_key_value(text);
   const auto count = parse_count(resource.value);
   if (resource.key.empty() || !count.ok() || *count == 0)
     return invalid("must be KIND=COUNT, for example gpu=1");
-  replace_in(generic_resources(spec), is_of_kind(resource.key),
+  replace_in(generic_resources(spec), has_member("/DiscreteResourceSpec/Kind", resource.key),
              Json{{"DiscreteResourceSpec", {{"Kind", resource.key}, {"Value", *count}}}});
   return {};
 }
@@ -259,122 +271,61 @@ Status add_sysctl(Json& spec, const std::string& text) {
   return {};
 }
 
-// Flags for the lists of strings in DNSConfig.
-template <const char* const& kList>
-Status add_dns(Json& spec, const std::string& text) {
-  replace_in(container(spec)["DNSConfig"][kList], is_equal(text), text);
-  return {};
-}
-template <const char* const& kList>
-Status remove_dns(Json& spec, const std::string& text) {
-  remove_from(container(spec)["DNSConfig"][kList], is_equal(text));
-  return {};
-}
-constexpr const char* kServers = "Nameservers";
-constexpr const char* kSearch = "Search";
-constexpr const char* kOptions = "Options";
-
-constexpr std::array kListFlags{
-    SpecListFlag{
-        "label", 'l', "KEY=VALUE", "a service label", "KEY",
-        [](Json& spec, const std::string& text) { return put_label(spec["Labels"], text); },
-        [](Json& spec, const std::string& key) { return drop_member(spec["Labels"], key); }},
-    SpecListFlag{"container-label", 0, "KEY=VALUE", "a container label", "KEY",
-                 [](Json& spec, const std::string& text) {
-                   return put_label(container(spec)["Labels"], text);
-                 },
-                 [](Json& spec, const std::string& key) {
-                   return drop_member(container(spec)["Labels"], key);
-                 }},
-    SpecListFlag{"depends-on", 0, "SERVICE", "a service to wait for", "SERVICE", add_dependency,
-                 remove_dependency, ", for example db or db:service_healthy"},
-    SpecListFlag{"env-file", 0, "FILE", "environment variables from a file", "", add_env_file,
-                 nullptr},
-    SpecListFlag{"env", 'e', "KEY=VALUE", "an environment variable", "KEY", add_env,
-                 [](Json& spec, const std::string& key) -> Status {
-                   remove_from(container(spec)["Env"], has_key(key));
-                   return {};
-                 }},
-    SpecListFlag{"constraint", 0, "KEY==VALUE", "a placement constraint", "CONSTRAINT",
-                 add_constraint,
-                 [](Json& spec, const std::string& text) -> Status {
-                   remove_from(placement(spec)["Constraints"], is_equal(text));
-                   return {};
-                 },
-                 ", for example node.role==worker"},
-    SpecListFlag{"placement-pref", 0, "spread=LABEL", "a placement preference", "spread=LABEL",
-                 add_preference, remove_preference, ", for example spread=node.labels.rack"},
-    SpecListFlag{"mount", 0, "MOUNT", "a mount", "TARGET", add_mount,
-                 [](Json& spec, const std::string& target) -> Status {
-                   remove_from(container(spec)["Mounts"], has_member("Target", target));
-                   return {};
-                 },
-                 ", for example type=bind,source=/srv,target=/data,readonly"},
-    SpecListFlag{"secret", 0, "SECRET", "a secret", "NAME",
-                 [](Json& spec, const std::string& text) {
-                   return add_file(container(spec)["Secrets"], "SecretName", text);
-                 },
-                 [](Json& spec, const std::string& name) -> Status {
-                   remove_from(container(spec)["Secrets"], has_member("SecretName", name));
-                   return {};
-                 },
-                 ": its name, or for example source=key2,target=key,uid=33,mode=0400"},
-    SpecListFlag{"config", 0, "CONFIG", "a config", "NAME",
-                 [](Json& spec, const std::string& text) {
-                   return add_file(container(spec)["Configs"], "ConfigName", text);
-                 },
-                 [](Json& spec, const std::string& name) -> Status {
-                   remove_from(container(spec)["Configs"], has_member("ConfigName", name));
-                   return {};
-                 },
-                 ": its name, or for example source=site,target=/etc/site.conf"},
-    SpecListFlag{"network", 0, "NAME", "a network", "NAME", add_network,
-                 [](Json& spec, const std::string& name) -> Status {
-                   remove_from(spec["TaskTemplate"]["Networks"], has_member("Target", name));
-                   return {};
-                 },
-                 ""},
-    SpecListFlag{"publish", 'p', "PORT", "a published port", "TARGET[/PROTOCOL]", add_port,
-                 remove_port,
-                 ", for example 8080:80, 53:53/udp, 127.0.0.1:8080:80, or published=80,target=80 "
-                 "with mode=host or source=keep"},
-    SpecListFlag{"host", 0, "NAME:IP", "an /etc/hosts entry", "NAME[:IP]", add_host, remove_host},
-    SpecListFlag{"dns", 0, "IP", "a name server for names outside the cluster", "IP",
-                 add_dns<kServers>, remove_dns<kServers>},
-    SpecListFlag{"dns-search", 0, "DOMAIN", "a DNS search domain", "DOMAIN", add_dns<kSearch>,
-                 remove_dns<kSearch>},
-    SpecListFlag{"dns-option", 0, "OPTION", "a DNS option", "OPTION", add_dns<kOptions>,
-                 remove_dns<kOptions>, ", for example timeout:1"},
-    SpecListFlag{"group", 0, "GROUP", "a supplementary group", "GROUP",
-                 [](Json& spec, const std::string& group) -> Status {
-                   replace_in(container(spec)["Groups"], is_equal(group), group);
-                   return {};
-                 },
-                 [](Json& spec, const std::string& group) -> Status {
-                   remove_from(container(spec)["Groups"], is_equal(group));
-                   return {};
-                 }},
-    SpecListFlag{"generic-resource", 0, "KIND=COUNT",
-                 "a reservation of a generic resource (see `edgeswarm daemon --help`)", "KIND",
-                 add_generic_resource,
-                 [](Json& spec, const std::string& kind) -> Status {
-                   remove_from(generic_resources(spec), is_of_kind(kind));
-                   return {};
-                 }},
-    SpecListFlag{"sysctl", 0, "KEY=VALUE", "a kernel parameter of the container", "KEY", add_sysctl,
-                 [](Json& spec, const std::string& key) {
-                   return drop_member(container(spec)["Sysctls"], key);
-                 }},
-    SpecListFlag{"ulimit", 0, "NAME=SOFT[:HARD]", "a ulimit", "NAME", add_ulimit,
-                 [](Json& spec, const std::string& name) -> Status {
-                   remove_from(container(spec)["Ulimits"], has_member("Name", name));
-                   return {};
-                 },
-                 ", for example nofile=1024:4096"},
-};
-
 }  // namespace
 
-std::span<const SpecListFlag> list_flags() { return kListFlags; }
+std::vector<SpecListFlag> list_flags() {
+  return {
+      {"label", 'l', "KEY=VALUE", "a service label", "KEY",
+       edit_part(spec_part("/Labels"), put_label), edit_part(spec_part("/Labels"), drop_member)},
+      {"container-label", 0, "KEY=VALUE", "a container label", "KEY",
+       edit_part(in_container("Labels"), put_label),
+       edit_part(in_container("Labels"), drop_member)},
+      {"depends-on", 0, "SERVICE", "a service to wait for", "SERVICE", add_dependency,
+       remove_dependency, ", for example db or db:service_healthy"},
+      {"env-file", 0, "FILE", "environment variables from a file", "", add_env_file, nullptr},
+      {"env", 'e', "KEY=VALUE", "an environment variable", "KEY", add_env,
+       remove_matching(in_container("Env"), has_key)},
+      {"constraint", 0, "KEY==VALUE", "a placement constraint", "CONSTRAINT", add_constraint,
+       remove_matching(spec_part("/TaskTemplate/Placement/Constraints"), is_equal),
+       ", for example node.role==worker"},
+      {"placement-pref", 0, "spread=LABEL", "a placement preference", "spread=LABEL",
+       add_preference, remove_preference, ", for example spread=node.labels.rack"},
+      {"mount", 0, "MOUNT", "a mount", "TARGET", add_mount,
+       remove_by_member(in_container("Mounts"), "/Target"),
+       ", for example type=bind,source=/srv,target=/data,readonly"},
+      {"secret", 0, "SECRET", "a secret", "NAME",
+       edit_part(in_container("Secrets"), std::bind_front(add_file, "SecretName")),
+       remove_by_member(in_container("Secrets"), "/SecretName"),
+       ": its name, or for example source=key2,target=key,uid=33,mode=0400"},
+      {"config", 0, "CONFIG", "a config", "NAME",
+       edit_part(in_container("Configs"), std::bind_front(add_file, "ConfigName")),
+       remove_by_member(in_container("Configs"), "/ConfigName"),
+       ": its name, or for example source=site,target=/etc/site.conf"},
+      {"network", 0, "NAME", "a network", "NAME", add_network,
+       remove_by_member(spec_part("/TaskTemplate/Networks"), "/Target"), ""},
+      {"publish", 'p', "PORT", "a published port", "TARGET[/PROTOCOL]", add_port, remove_port,
+       ", for example 8080:80, 53:53/udp, 127.0.0.1:8080:80, or published=80,target=80 "
+       "with mode=host or source=keep"},
+      {"host", 0, "NAME:IP", "an /etc/hosts entry", "NAME[:IP]", add_host, remove_host},
+      {"dns", 0, "IP", "a name server for names outside the cluster", "IP",
+       add_text(in_container("DNSConfig/Nameservers")),
+       remove_matching(in_container("DNSConfig/Nameservers"), is_equal)},
+      {"dns-search", 0, "DOMAIN", "a DNS search domain", "DOMAIN",
+       add_text(in_container("DNSConfig/Search")),
+       remove_matching(in_container("DNSConfig/Search"), is_equal)},
+      {"dns-option", 0, "OPTION", "a DNS option", "OPTION",
+       add_text(in_container("DNSConfig/Options")),
+       remove_matching(in_container("DNSConfig/Options"), is_equal), ", for example timeout:1"},
+      {"group", 0, "GROUP", "a supplementary group", "GROUP", add_text(in_container("Groups")),
+       remove_matching(in_container("Groups"), is_equal)},
+      {"generic-resource", 0, "KIND=COUNT",
+       "a reservation of a generic resource (see `edgeswarm daemon --help`)", "KIND",
+       add_generic_resource, remove_by_member(generic_resources, "/DiscreteResourceSpec/Kind")},
+      {"sysctl", 0, "KEY=VALUE", "a kernel parameter of the container", "KEY", add_sysctl,
+       edit_part(in_container("Sysctls"), drop_member)},
+      {"ulimit", 0, "NAME=SOFT[:HARD]", "a ulimit", "NAME", add_ulimit,
+       remove_by_member(in_container("Ulimits"), "/Name"), ", for example nofile=1024:4096"},
+  };
+}
 
 }  // namespace es::cli

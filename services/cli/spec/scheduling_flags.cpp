@@ -32,59 +32,6 @@ Status set_max_concurrent(Json& spec, const std::string& text) {
   return {};
 }
 
-Json& restart_policy(Json& spec) { return spec["TaskTemplate"]["RestartPolicy"]; }
-
-Status set_restart_condition(Json& spec, const std::string& text) {
-  if (text != "none" && text != "on-failure" && text != "any")
-    return invalid("must be none, on-failure or any");
-  restart_policy(spec)["Condition"] = text;
-  return {};
-}
-
-Status set_restart_duration(Json& spec, const char* member, const std::string& text) {
-  ES_TRY(const Duration duration, parse_duration(text));
-  restart_policy(spec)[member] = duration.ns;
-  return {};
-}
-
-constexpr std::array kSchedulingFlags{
-    SpecFlag{"endpoint-mode", "MODE",
-             "Resolve the service name to a virtual IP (vip, default) "
-             "or to the addresses of its tasks (dnsrr)",
-             [](Json& spec, const std::string& text) -> Status {
-               if (text != "vip" && text != "dnsrr") return invalid("must be vip or dnsrr");
-               spec["EndpointSpec"]["Mode"] = text;
-               return {};
-             }},
-    SpecFlag{"replicas", "N", "Number of tasks (default 1)", set_replicas},
-    SpecFlag{"max-concurrent", "N",
-             "Number of job tasks that run at the same time (default: all replicas)",
-             set_max_concurrent},
-    SpecFlag{"replicas-max-per-node", "N", "Maximum number of tasks per node (0: no limit)",
-             [](Json& spec, const std::string& text) -> Status {
-               ES_TRY(const uint64_t count, parse_count(text));
-               spec["TaskTemplate"]["Placement"]["MaxReplicas"] = count;
-               return {};
-             }},
-    SpecFlag{"restart-condition", "CONDITION",
-             "When to restart a task: none, on-failure or any (default any)",
-             set_restart_condition},
-    SpecFlag{"restart-delay", "DURATION", "Delay before a restart (default 5s)",
-             [](Json& spec, const std::string& text) {
-               return set_restart_duration(spec, "Delay", text);
-             }},
-    SpecFlag{"restart-max-attempts", "N", "Maximum number of restarts (0: no limit)",
-             [](Json& spec, const std::string& text) -> Status {
-               ES_TRY(const uint64_t count, parse_count(text));
-               restart_policy(spec)["MaxAttempts"] = count;
-               return {};
-             }},
-    SpecFlag{"restart-window", "DURATION", "Count only restarts within this time",
-             [](Json& spec, const std::string& text) {
-               return set_restart_duration(spec, "Window", text);
-             }},
-};
-
 }  // namespace
 
 Status set_mode(Json& spec, const std::string& text) {
@@ -103,6 +50,40 @@ Status set_mode(Json& spec, const std::string& text) {
   return invalid("must be replicated, global, replicated-job or global-job");
 }
 
-std::span<const SpecFlag> scheduling_flags() { return kSchedulingFlags; }
+std::vector<SpecFlag> scheduling_flags() {
+  const SpecPart reservations = spec_part("/TaskTemplate/Resources/Reservations");
+  const SpecPart limits = spec_part("/TaskTemplate/Resources/Limits");
+  const SpecPart restart_policy = spec_part("/TaskTemplate/RestartPolicy");
+  return {
+      {"reserve-cpu", "CPUS", "CPUs to reserve for each task, for example 0.25",
+       set_member(reservations, "NanoCPUs", parse_cpus)},
+      {"reserve-memory", "SIZE", "Memory to reserve for each task, for example 64m",
+       set_member(reservations, "MemoryBytes", parse_size)},
+      {"limit-cpu", "CPUS", "CPU limit for each task, for example 0.5",
+       set_member(limits, "NanoCPUs", parse_cpus)},
+      {"limit-memory", "SIZE", "Memory limit for each task; a task above it is killed",
+       set_member(limits, "MemoryBytes", parse_size)},
+      {"limit-pids", "N", "Process limit for each task (0: the node's default)",
+       set_member(limits, "Pids", parse_count)},
+      {"endpoint-mode", "MODE",
+       "Resolve the service name to a virtual IP (vip, default) "
+       "or to the addresses of its tasks (dnsrr)",
+       set_member(spec_part("/EndpointSpec"), "Mode", one_of({"vip", "dnsrr"}))},
+      {"replicas", "N", "Number of tasks (default 1)", set_replicas},
+      {"max-concurrent", "N",
+       "Number of job tasks that run at the same time (default: all replicas)", set_max_concurrent},
+      {"replicas-max-per-node", "N", "Maximum number of tasks per node (0: no limit)",
+       set_member(spec_part("/TaskTemplate/Placement"), "MaxReplicas", parse_count)},
+      {"restart-condition", "CONDITION",
+       "When to restart a task: none, on-failure or any (default any)",
+       set_member(restart_policy, "Condition", one_of({"none", "on-failure", "any"}))},
+      {"restart-delay", "DURATION", "Delay before a restart (default 5s)",
+       set_member(restart_policy, "Delay", parse_nanoseconds)},
+      {"restart-max-attempts", "N", "Maximum number of restarts (0: no limit)",
+       set_member(restart_policy, "MaxAttempts", parse_count)},
+      {"restart-window", "DURATION", "Count only restarts within this time",
+       set_member(restart_policy, "Window", parse_nanoseconds)},
+  };
+}
 
 }  // namespace es::cli
