@@ -69,30 +69,23 @@ std::string unlock_key_lines(const std::string& key, bool quiet) {
 }  // namespace
 
 void declare_cluster_settings(Syntax& syntax, Json& changes) {
-  const auto duration = [&changes](const char* group, const char* name) {
-    return [&changes, group, name](const std::string& text) -> Status {
-      ES_TRY(const Duration value, parse_duration(text));
-      changes[group][name] = value.ns;
+  const auto setting = [&changes](const char* group, const char* name, auto parse) {
+    return [&changes, group, name, parse](const std::string& text) -> Status {
+      ES_TRY(changes[group][name], parse(text));
       return {};
     };
   };
   syntax.toggle("autolock",
                 "Require an unlock key to start a manager; --autolock=false turns this off",
-                [&changes](const std::string& text) -> Status {
-                  ES_TRY(changes["EncryptionConfig"]["AutoLockManagers"], parse_bool(text));
-                  return {};
-                });
+                setting("EncryptionConfig", "AutoLockManagers", parse_bool));
   syntax.value("cert-expiry", "DURATION", "Validity of new node certificates (default 2160h)",
-               duration("CAConfig", "NodeCertExpiry"));
+               setting("CAConfig", "NodeCertExpiry", parse_nanoseconds));
   syntax.value("dispatcher-heartbeat", "DURATION",
                "Heartbeat period; if above 5s, "
                "an unreachable node keeps its tasks for three periods",
-               duration("Dispatcher", "HeartbeatPeriod"));
+               setting("Dispatcher", "HeartbeatPeriod", parse_nanoseconds));
   syntax.value("task-history-limit", "N", "Tasks to keep for each replica (default 5)",
-               [&changes](const std::string& text) -> Status {
-                 ES_TRY(changes["Orchestration"]["TaskHistoryRetentionLimit"], parse_integer(text));
-                 return {};
-               });
+               setting("Orchestration", "TaskHistoryRetentionLimit", parse_integer));
   declare_manager_settings(syntax, changes);
   declare_failover_settings(syntax, changes);
   syntax.value("floating-addr", "CIDR", "Address that one node holds, or none",

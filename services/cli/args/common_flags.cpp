@@ -1,5 +1,6 @@
 #include "services/cli/args/common_flags.h"
 
+#include "services/cli/args/values.h"
 #include "services/cli/format/human.h"
 
 namespace es::cli {
@@ -24,9 +25,17 @@ void ListOptions::declare_for_tasks(Syntax& syntax) {
   syntax.flag(no_resolve, "no-resolve", "Show IDs instead of names");
 }
 
-Status check_availability(const std::string& text) {
-  if (text == "active" || text == "pause" || text == "drain") return {};
-  return invalid("must be active, pause or drain");
+void declare_availability(Syntax& syntax, std::string& availability) {
+  const std::string note = availability.empty() ? "" : " (default " + availability + ")";
+  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain" + note,
+               parse_into(availability, one_of({"active", "pause", "drain"})));
+}
+
+void declare_node_addresses(Syntax& syntax, std::string& advertise, std::string& listen) {
+  syntax.text(advertise, "advertise-addr", "IP[:PORT]",
+              "Address at which other nodes reach this one (default: detected)");
+  syntax.text(listen, "listen-addr", "IP[:PORT]",
+              "Address to listen on (default: the daemon's --listen-addr)");
 }
 
 void InspectOptions::declare(Syntax& syntax, bool has_pretty) {

@@ -19,8 +19,10 @@ struct ListOptions {
   void declare_for_tasks(Syntax& syntax);  // and --no-trunc --no-resolve
 };
 
-// Checks that `text` is a node availability: active, pause or drain. Errors: kInvalid.
-Status check_availability(const std::string& text);
+// Declares --availability. The help names the present value as the default, unless it is empty.
+void declare_availability(Syntax& syntax, std::string& availability);
+// Declares --advertise-addr and --listen-addr.
+void declare_node_addresses(Syntax& syntax, std::string& advertise, std::string& listen);
 
 struct InspectOptions {
   std::string format;

@@ -204,10 +204,7 @@ Syntax::Syntax(Call& call, std::initializer_list<std::string_view> examples)
 Syntax::~Syntax() = default;
 
 void Syntax::flag(bool& value, std::string_view names, std::string_view help) {
-  toggle(names, help, [&value](const std::string& text) -> Status {
-    ES_TRY(value, parse_bool(text));
-    return {};
-  });
+  toggle(names, help, parse_into(value, parse_bool));
 }
 
 void Syntax::text(std::string& value, std::string_view names, std::string_view metavar,

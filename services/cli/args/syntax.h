@@ -62,4 +62,13 @@ class Syntax {
   std::unique_ptr<State> state_;
 };
 
+// Returns a handler that stores in `value` what `parse` makes of the text.
+template <class T, class Parse>
+Syntax::Handler parse_into(T& value, Parse parse) {
+  return [&value, parse = std::move(parse)](const std::string& text) -> Status {
+    ES_TRY(value, parse(text));
+    return {};
+  };
+}
+
 }  // namespace es::cli

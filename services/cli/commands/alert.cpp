@@ -5,6 +5,7 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/listing.h"
+#include "services/cli/format/object_list.h"
 #include "services/json/write.h"
 #include "services/schema/alerts.h"
 
@@ -19,13 +20,6 @@ Result<std::string> value_or_file(const std::string& text) {
   if (!text.starts_with('@')) return text;
   ES_TRY(const std::string content, read_input(text.substr(1), 16 << 10));
   return std::string(trimmed(content));
-}
-
-Syntax::Handler duration_into(std::optional<Duration>& duration) {
-  return [&duration](const std::string& text) -> Status {
-    ES_TRY(duration, parse_duration(text));
-    return {};
-  };
 }
 
 Result<std::vector<schema::AlertOverview>> fetch_alerts(EngineClient& engine) {
@@ -45,10 +39,10 @@ Result<int> alert_add(Call& call) {
               "What messages call this cluster (default: as in the other alerts, or the name of "
               "this manager)");
   syntax.value("after", "DURATION", "Post a problem when it has lasted this long (default: 2m)",
-               duration_into(request.delay));
+               parse_into(request.delay, parse_duration));
   syntax.value("heartbeat", "INTERVAL",
                "Call the URL at this interval instead, as Healthchecks and Uptime Kuma expect",
-               duration_into(request.heartbeat_interval));
+               parse_into(request.heartbeat_interval, parse_duration));
   syntax.texts(request.headers, "header", "LINE|@FILE", "Send a header: \"Name: value\"");
   syntax.text(request.body_template, "template", "TEXT|@FILE",
               "A Go template for the body (default: JSON for Slack and Mattermost)");
@@ -99,19 +93,7 @@ Result<int> alert_ls(Call& call) {
   return kExitSuccess;
 }
 
-Result<int> alert_rm(Call& call) {
-  std::vector<std::string> names;
-  Syntax syntax(call, {"alert rm team"});
-  syntax.arguments(names, 1, SIZE_MAX);
-  if (const auto code = syntax.parse()) return *code;
-
-  EngineClient engine(call.endpoint);
-  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove(kAlertsTarget + ("/" + path_escape(name))));
-    call.console.out(name + "\n");
-    return {};
-  });
-}
+Result<int> alert_rm(Call& call) { return remove_objects(call, {"alert rm team"}, kAlertsTarget); }
 
 Result<int> alert_test(Call& call) {
   std::vector<std::string> names;

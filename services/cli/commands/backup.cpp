@@ -6,6 +6,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/backup/backup_source.h"
 #include "services/cli/backup/passphrase.h"
 #include "services/cli/backup/restorer.h"
@@ -245,10 +246,7 @@ Result<int> backup_restore(Call& call) {
   Syntax syntax(
       call, {"restore /media/usb/site.backup", "-H ssh://pi-4 restore -k site.key site.backup"});
   backup::declare_key_file(syntax, key_file);
-  syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
-              "Address at which other nodes reach this one (default: detected)");
-  syntax.text(options.listen_address, "listen-addr", "IP[:PORT]",
-              "Address to listen on (default: the daemon's --listen-addr)");
+  declare_node_addresses(syntax, options.advertise_address, options.listen_address);
   syntax.text(options.data_path, "data-path-addr", "IP",
               "Address or interface for overlay traffic (default: the advertise address)");
   syntax.value("wait", "DURATION",

@@ -94,40 +94,28 @@ Result<std::string> read_token(const std::string& path) {
 }  // namespace
 
 Result<int> init(Call& call) {
-  Json body{{"ListenAddr", ""},
-            {"AdvertiseAddr", ""},
-            {"Availability", "active"},
-            {"Spec", Json::object()}};
-  const auto member = [&body](const char* name) {
-    return [&body, name](const std::string& text) -> Status {
-      body[name] = text;
-      return {};
-    };
-  };
+  Json body;
+  std::string advertise_address;
+  std::string listen_address;
+  std::string data_path;
   Syntax syntax(call, {"init", "init --advertise-addr 192.168.1.10", "init --force-new-cluster"});
-  syntax.value("advertise-addr", "IP[:PORT]",
-               "Address at which other nodes reach this one (default: detected)",
-               member("AdvertiseAddr"));
-  syntax.value("listen-addr", "IP[:PORT]",
-               "Address to listen on (default: the daemon's --listen-addr)", member("ListenAddr"));
-  syntax.value("availability", "AVAILABILITY",
-               "Node availability: active, pause or drain (default active)",
-               [&body](const std::string& text) -> Status {
-                 ES_CHECK(check_availability(text));
-                 body["Availability"] = text;
-                 return {};
-               });
+  declare_node_addresses(syntax, advertise_address, listen_address);
+  std::string availability = "active";
+  declare_availability(syntax, availability);
   bool force = false;
   syntax.flag(force, "force-new-cluster",
               "Make this node the only manager if most managers are permanently lost");
   Json spec = Json::object();
   declare_cluster_settings(syntax, spec);
   declare_network_plan(syntax, body);
-  syntax.value("data-path-addr", "IP",
-               "Address or interface for overlay traffic (default: the advertise address)",
-               member("DataPathAddr"));
+  syntax.text(data_path, "data-path-addr", "IP",
+              "Address or interface for overlay traffic (default: the advertise address)");
   if (const auto code = syntax.parse()) return *code;
 
+  body["ListenAddr"] = listen_address;
+  body["AdvertiseAddr"] = advertise_address;
+  if (!data_path.empty()) body["DataPathAddr"] = data_path;
+  body["Availability"] = availability;
   body["ForceNewCluster"] = force;
   body["Spec"] = spec;
 
@@ -153,33 +141,16 @@ Result<int> init(Call& call) {
 
 Result<int> join(Call& call) {
   schema::JoinRequest body;
-  const auto member = [](std::string& value) {
-    return [&value](const std::string& text) -> Status {
-      value = text;
-      return {};
-    };
-  };
   std::vector<std::string> words;
   Syntax syntax(call,
                 {"join ESWTKN-1-…", "join ESWTKN-1-… 192.168.1.10:2377", "join - < token.txt"});
   std::string token_file;
-  syntax.value("advertise-addr", "IP[:PORT]",
-               "Address at which other nodes reach this one (default: detected)",
-               member(body.advertise_address));
-  syntax.value("listen-addr", "IP[:PORT]",
-               "Address to listen on (default: the daemon's --listen-addr)",
-               member(body.listen_address));
-  syntax.value("availability", "AVAILABILITY",
-               "Node availability: active, pause or drain (default active)",
-               [&body](const std::string& text) -> Status {
-                 ES_CHECK(check_availability(text));
-                 from_string(text, body.availability);
-                 return {};
-               });
-  syntax.value("data-path-addr", "IP",
-               "Address or interface for overlay traffic (default: the advertise address)",
-               member(body.data_path));
-  syntax.value("token", "TOKEN", "Join token, instead of the TOKEN argument", member(body.token));
+  declare_node_addresses(syntax, body.advertise_address, body.listen_address);
+  std::string availability = "active";
+  declare_availability(syntax, availability);
+  syntax.text(body.data_path, "data-path-addr", "IP",
+              "Address or interface for overlay traffic (default: the advertise address)");
+  syntax.text(body.token, "token", "TOKEN", "Join token, instead of the TOKEN argument");
   syntax.text(token_file, "token-file", "FILE",
               "Read the token from FILE, to keep it out of the process list "
               "(TOKEN \"-\": read standard input)");
@@ -198,6 +169,7 @@ Result<int> join(Call& call) {
     words.erase(words.begin());
   }
   body.addresses = words;
+  from_string(availability, body.availability);
 
   EngineClient engine(call.endpoint);
   ES_TRY(const auto response,

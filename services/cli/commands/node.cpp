@@ -222,19 +222,9 @@ Result<int> node_update(Call& call) {
   std::vector<std::string> names;
   Syntax syntax(
       call, {"node update --availability drain pi-3", "node update --label-add rack=kitchen pi-3"});
-  syntax.value("availability", "AVAILABILITY", "Node availability: active, pause or drain",
-               [&edits](const std::string& text) -> Status {
-                 ES_CHECK(check_availability(text));
-                 edits.availability = text;
-                 return {};
-               });
+  declare_availability(syntax, edits.availability);
   syntax.value("role", "ROLE", "Node role: worker or manager",
-               [&edits](const std::string& text) -> Status {
-                 if (text != "worker" && text != "manager")
-                   return invalid("must be worker or manager");
-                 edits.role = text;
-                 return {};
-               });
+               parse_into(edits.role, one_of({"worker", "manager"})));
   syntax.value("label-add", "KEY=VALUE", "Add or change a label",
                [&edits](const std::string& text) -> Status {
                  edits.labels_added.push_back(split_key_value(text));

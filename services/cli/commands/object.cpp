@@ -5,8 +5,8 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/for_each_name.h"
 #include "services/cli/format/inspect.h"
+#include "services/cli/format/object_list.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -35,18 +35,7 @@ Result<int> object_inspect(Call& call) {
 
 Result<int> object_rm(Call& call) {
   const std::string kind = call.command.group();
-  const std::string example = kind + " rm backend";
-  std::vector<std::string> names;
-  Syntax syntax(call, {example});
-  syntax.arguments(names, 1, SIZE_MAX);
-  if (const auto code = syntax.parse()) return *code;
-
-  EngineClient engine(call.endpoint);
-  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/" + kind + "s/" + path_escape(name)));
-    call.console.out(name + "\n");
-    return {};
-  });
+  return remove_objects(call, {kind + " rm backend"}, "/" + kind + "s");
 }
 
 }  // namespace es::cli

@@ -12,6 +12,7 @@
 #include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
+#include "services/cli/format/object_list.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/spec/edits.h"
 #include "services/json/json.h"
@@ -247,17 +248,7 @@ Result<int> service_run(Call& call) {
 }
 
 Result<int> service_rm(Call& call) {
-  std::vector<std::string> names;
-  Syntax syntax(call, {"service rm web", "service rm web db"});
-  syntax.arguments(names, 1, SIZE_MAX);
-  if (const auto code = syntax.parse()) return *code;
-
-  EngineClient engine(call.endpoint);
-  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
-    ES_CHECK(engine.remove("/services/" + path_escape(name)));
-    call.console.out(name + "\n");
-    return {};
-  });
+  return remove_objects(call, {"service rm web", "service rm web db"}, "/services");
 }
 
 }  // namespace es::cli

@@ -55,10 +55,6 @@ Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
                    std::to_string(number_at(*task, "/Slot")).size()};
 }
 
-Result<LogSource> stack_source(EngineClient&, const std::string& name) {
-  return LogSource{"/edgeswarm/v1/stacks/" + path_escape(name)};
-}
-
 // Like `exec`, it takes a service first, then a container of this node, and then a task on any node.
 Result<LogSource> find_any_source(const Call& call, EngineClient& engine, const std::string& name) {
   if (text_at(engine.get("/services/" + path_escape(name)).value_or({}), "/Spec/Name") == name)
@@ -232,7 +228,8 @@ Result<int> service_logs(Call& call) {
   for_names.set_accepts_stale(true);
   ES_TRY(const LogSource source,
          is_container ? find_any_source(call, engine, names.front())
-                      : (is_stack ? stack_source : find_source)(engine, names.front()));
+         : is_stack   ? LogSource{"/edgeswarm/v1/stacks/" + path_escape(names.front())}
+                      : find_source(engine, names.front()));
   if (is_container) options.raw = !source.path.starts_with("/services/");
   if (options.follow && !call.failover_context.empty() && !source.path.starts_with("/containers/"))
     ES_CHECK(follow_logs(call, source, options));

@@ -61,10 +61,7 @@ Result<int> cluster_status(Call& call) {
   syntax.text(options.format, "format", "FORMAT", "Print \"json\", or use a Go template");
   syntax.flag(options.watches, "w,watch", "Refresh every 2 seconds, until interrupted");
   syntax.value("since", "DURATION", "List the problems and events of this time instead",
-               [&](const std::string& text) -> Status {
-                 ES_TRY(options.since, parse_duration(text));
-                 return {};
-               });
+               parse_into(options.since, parse_duration));
   if (const auto code = syntax.parse()) return *code;
   if (options.since && options.watches) return syntax.usage_error("--since excludes --watch");
 

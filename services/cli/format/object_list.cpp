@@ -6,6 +6,7 @@
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/reading_client.h"
+#include "services/cli/for_each_name.h"
 #include "services/json/json.h"
 
 namespace es::cli {
@@ -85,6 +86,21 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
 
 std::string stack_filter(const std::string& stack) {
   return std::string("label=") + kStackLabel + "=" + stack;
+}
+
+Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,
+                           const std::string& path) {
+  std::vector<std::string> names;
+  Syntax syntax(call, examples);
+  syntax.arguments(names, 1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  return for_each_name(call.console, names, [&](const std::string& name) -> Status {
+    ES_CHECK(engine.remove(path + "/" + path_escape(name)));
+    call.console.out(name + "\n");
+    return {};
+  });
 }
 
 }  // namespace es::cli

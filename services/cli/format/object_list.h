@@ -1,6 +1,6 @@
 #pragma once
 // The `ls` commands that show one row for each object, in order. For the group "stack", they show
-// only the objects of the stack in their argument.
+// only the objects of the stack in their argument. Also the plain `rm` commands.
 
 #include <functional>
 #include <initializer_list>
@@ -33,6 +33,10 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
                          std::vector<ListingColumn> columns,
                          const std::function<std::vector<std::string>(const Json& object)>& row_of,
                          const ListSource& source = {});
+
+// Runs an `rm` command without flags: deletes `path`/NAME for each argument. Returns the exit code.
+Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,
+                           const std::string& path);
 
 // Returns the filter that selects the objects of `stack`, for filters_document().
 std::string stack_filter(const std::string& stack);
