@@ -13,29 +13,27 @@ namespace es::config {
 
 namespace {
 
-Status set_absolute_path(const std::string& text, std::string& path) {
+Result<std::string> parse_absolute_path(const std::string& text) {
   if (!text.starts_with('/')) return invalid("must be an absolute path");
-  path = text;
-  return {};
+  return text;
 }
 
-Status set_port_number(const std::string& text, uint16_t& port) {
+Result<uint16_t> parse_port_number(const std::string& text) {
   ES_TRY(const uint64_t number, parse_count(text));
   if (number == 0 || number > 65'535) return invalid("must be a port between 1 and 65535");
-  port = static_cast<uint16_t>(number);
-  return {};
+  return static_cast<uint16_t>(number);
 }
 
-Status add_offered_resource(const std::string& text, std::map<std::string, int64_t>& resources) {
+Status add_offered_resource(const std::string& text, Settings& to) {
   const KeyValue resource = split_key_value(text);
   const auto count = parse_count(resource.value);
   if (!count.ok() || *count == 0) return invalid("must be KIND=COUNT, for example gpu=2");
   NodeDescription sample;  // managers refuse nodes with an invalid description
   sample.hostname = "node";
-  sample.resources.generic = resources;
+  sample.resources.generic = to.generic_resources;
   sample.resources.generic[resource.key] = static_cast<int64_t>(*count);
   ES_CHECK(identity::check_description(sample));
-  resources = std::move(sample.resources.generic);
+  to.generic_resources = std::move(sample.resources.generic);
   return {};
 }
 
@@ -83,25 +81,17 @@ Status set_log_level(const std::string& text, Settings& to) {
 }
 
 constexpr std::array kDaemonFlags{
-    Setting{
-        "data-dir",
-        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.data_dir); },
-        "DIR", "Directory for persistent data (default /var/lib/edgeswarm)"},
-    Setting{
-        "run-dir",
-        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.run_dir); },
-        "DIR", "Directory for sockets and task state (default /run/edgeswarm)"},
-    Setting{
-        "runtime",
-        [](const std::string& text, Settings& to) { return set_absolute_path(text, to.runtime); },
-        "PATH", "Path of crun or runc (default: the bundled crun, or else the system's)"},
+    Setting{"data-dir", set_parsed<&Settings::data_dir, parse_absolute_path>, "DIR",
+            "Directory for persistent data (default /var/lib/edgeswarm)"},
+    Setting{"run-dir", set_parsed<&Settings::run_dir, parse_absolute_path>, "DIR",
+            "Directory for sockets and task state (default /run/edgeswarm)"},
+    Setting{"runtime", set_parsed<&Settings::runtime, parse_absolute_path>, "PATH",
+            "Path of crun or runc (default: the bundled crun, or else the system's)"},
     Setting{"store-alignment", set_store_alignment, "SIZE",
             "Atomic write size of the data disk: 4K, 16K, "
             "or 512 if the file system's blocks are that small (default 4K)"},
-    Setting{
-        "gossip-port",
-        [](const std::string& text, Settings& to) { return set_port_number(text, to.gossip_port); },
-        "PORT", "Gossip port, the same on every node (default 7946)"},
+    Setting{"gossip-port", set_parsed<&Settings::gossip_port, parse_port_number>, "PORT",
+            "Gossip port, the same on every node (default 7946)"},
     Setting{"group",
             [](const std::string& text, Settings& to) -> Status {
               if (text.empty()) return invalid("must be the name or number of a group");
@@ -137,44 +127,22 @@ constexpr std::array kDaemonFlags{
             "IP[:PORT]",
             "Serve metrics for Prometheus, without authentication, for example at 0.0.0.0:9323 "
             "(default: off)"},
-    Setting{"remote-exec",
-            [](const std::string& text, Settings& to) -> Status {
-              if (text != "yes" && text != "no") return invalid("must be yes or no");
-              to.allows_remote_exec = text == "yes";
-              return {};
-            },
-            "yes|no",
+    Setting{"remote-exec", set_parsed<&Settings::allows_remote_exec, parse_yes_or_no>, "yes|no",
             "Let managers use exec, cp and port-forward on this node's tasks (default yes)"},
-    Setting{"chrony",
-            [](const std::string& text, Settings& to) -> Status {
-              if (text != "yes" && text != "no") return invalid("must be yes or no");
-              to.uses_chrony = text == "yes";
-              return {};
-            },
-            "yes|no", "Let this board's chronyd share the time with the others (default yes)"},
+    Setting{"chrony", set_parsed<&Settings::uses_chrony, parse_yes_or_no>, "yes|no",
+            "Let this board's chronyd share the time with the others (default yes)"},
     Setting{"upgrade-trial", set_upgrade_trial, "DURATION",
             "How long a new program must run before it replaces this one (default 1m)"},
-    Setting{"node-generic-resource",
-            [](const std::string& text, Settings& to) {
-              return add_offered_resource(text, to.generic_resources);
-            },
-            "KIND=COUNT",
+    Setting{"node-generic-resource", add_offered_resource, "KIND=COUNT",
             "Offer a generic resource that tasks can reserve, for example gpu=2; can be repeated"},
-    Setting{"offer-cpus",
-            [](const std::string& text, Settings& to) -> Status {
-              ES_TRY(to.offered_cpu_nano, parse_cpus(text));
-              return {};
-            },
-            "NUMBER", "CPUs that tasks can reserve (default: all)"},
-    Setting{"offer-memory",
-            [](const std::string& text, Settings& to) -> Status {
-              ES_TRY(to.offered_memory_bytes, parse_size(text));
-              return {};
-            },
-            "SIZE", "Memory that tasks can reserve (default: all, minus a reserve for the system)"},
+    Setting{"offer-cpus", set_parsed<&Settings::offered_cpu_nano, parse_cpus>, "NUMBER",
+            "CPUs that tasks can reserve (default: all)"},
+    Setting{"offer-memory", set_parsed<&Settings::offered_memory_bytes, parse_size>, "SIZE",
+            "Memory that tasks can reserve (default: all, minus a reserve for the system)"},
     Setting{"certs-dir",
-            [](const std::string& text, Settings& to) {
-              return set_absolute_path(text, to.registries.certificates_dir);
+            [](const std::string& text, Settings& to) -> Status {
+              ES_TRY(to.registries.certificates_dir, parse_absolute_path(text));
+              return {};
             },
             "DIR",
             "Directory with certificates for registries, such as HOST:PORT/ca.crt "

@@ -39,12 +39,6 @@ Status set_join_token(const std::string& text, Settings& to) {
   return {};
 }
 
-Status set_first_board(const std::string& text, Settings& to) {
-  if (text != "yes" && text != "no") return invalid("must be yes or no");
-  to.is_first_board = text == "yes";
-  return {};
-}
-
 // A passphrase, or the key that wpa_passphrase(8) derives from it (IEEE 802.11, annex J.4).
 Status set_wifi_password(const std::string& text, Settings& to) {
   const bool is_key =
@@ -120,7 +114,7 @@ constexpr const char* kIpRule = "must be an address such as 192.168.1.1";
 
 constexpr std::array kFileKeys{
     Setting{kJoinTokenKey, set_join_token},
-    Setting{kFirstBoardKey, set_first_board},
+    Setting{kFirstBoardKey, set_parsed<&Settings::is_first_board, parse_yes_or_no>},
     Setting{kSiteSecretKey,
             [](const std::string& text, Settings& to) -> Status {
               ES_CHECK(SiteSecret::parse(text));
@@ -165,11 +159,7 @@ constexpr std::array kFileKeys{
                                   to.bundle_keys);
             }},
     Setting{"bundle-url", add_bundle_url},
-    Setting{"bundle-window",
-            [](const std::string& text, Settings& to) -> Status {
-              ES_TRY(to.bundle_window, UpdateWindow::parse(text));
-              return {};
-            }},
+    Setting{"bundle-window", set_parsed<&Settings::bundle_window, UpdateWindow::parse>},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {
               return set_if_valid(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes",
@@ -191,6 +181,11 @@ constexpr std::array kFileKeys{
 };
 
 }  // namespace
+
+Result<bool> parse_yes_or_no(const std::string& text) {
+  if (text != "yes" && text != "no") return invalid("must be yes or no");
+  return text == "yes";
+}
 
 Result<size_t> parse_manager_count(const std::string& text) {
   if (text != "1" && text != "3" && text != "5" && text != "7")

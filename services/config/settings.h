@@ -111,6 +111,16 @@ struct Setting {
   std::string_view help = {};
 };
 
+// A Setting::apply that stores the result of `kParse` in the member `kMember`.
+template <auto kMember, auto kParse>
+Status set_parsed(const std::string& text, Settings& to) {
+  ES_TRY(to.*kMember, kParse(text));
+  return {};
+}
+
+// Errors: kInvalid.
+Result<bool> parse_yes_or_no(const std::string& text);
+
 constexpr std::string_view kJoinTokenKey = "join-token";
 constexpr std::string_view kFirstBoardKey = "first-board";
 constexpr std::string_view kSiteSecretKey = "site-secret";
