@@ -85,7 +85,6 @@ struct Output {
 struct Counters {
   uint64_t probes = 0;
   uint64_t probes_failed = 0;
-  uint64_t refutations = 0;  // suspicions of this node that it refuted
   uint64_t stalls = 0;       // times this node was paused
   uint64_t syncs = 0;        // tables sent
   uint64_t foreign = 0;      // dropped: from another cluster
@@ -94,7 +93,6 @@ struct Counters {
   uint64_t forgotten = 0;    // dropped: from a node removed from the cluster
   uint64_t overflow = 0;     // dropped: a limit was reached
   uint64_t replayed = 0;     // dropped: received before
-  uint64_t challenges = 0;   // implausible rumours or message numbers that needed a challenge
 };
 
 class Gossip {

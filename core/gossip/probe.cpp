@@ -139,7 +139,6 @@ uint64_t Gossip::register_challenge(Instant now, NodeId node, const SocketAddres
 // Pings the member to learn whether it is alive, and with which incarnation. Returns false if no
 // challenge can be sent now.
 bool Gossip::challenge(Instant now, NodeId node, const SocketAddress& address) {
-  ++counters_.challenges;
   const uint64_t sequence = register_challenge(now, node, address);
   if (sequence != 0) send(address, node, Ping{sequence, node, 0});
   return sequence != 0;

@@ -77,7 +77,6 @@ void Gossip::refute(Instant now, const MemberRecord& record) {
   if (record.incarnation < self_.incarnation || record == self_) return;
   if (record.state == MemberState::kSuspect || record.state == MemberState::kDead) {
     health_.degrade(1);  // Lifeguard §IV-A: this node may be slow
-    ++counters_.refutations;
   }
   self_.incarnation = record.incarnation;
   announce(now);

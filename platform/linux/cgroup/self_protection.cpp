@@ -41,8 +41,4 @@ std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
   return refused;
 }
 
-std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes) {
-  return protect_daemon(host, memory_bytes, "/proc/self");
-}
-
 }  // namespace es::cgroup

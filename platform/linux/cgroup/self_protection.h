@@ -17,10 +17,8 @@ constexpr int kDaemonOomScoreAdj = -900;
 // Guarantees `memory_bytes` to this process's cgroup (v2) and lowers the OOM score of this process;
 // shims inherit the score. Returns a warning for each step that was not allowed. The daemon can
 // run without them.
-std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes);
-
-// For tests: protects the process whose directory in /proc is `proc_self`.
+// Tests give the directory of another process as `proc_self`.
 std::vector<std::string> protect_daemon(const Host& host, int64_t memory_bytes,
-                                        const std::string& proc_self);
+                                        const std::string& proc_self = "/proc/self");
 
 }  // namespace es::cgroup

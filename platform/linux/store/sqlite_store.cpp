@@ -175,7 +175,6 @@ Status SqliteStore::commit(const Group& group) {
     if (request.rejected) continue;
     ++counters_.batches;
     counters_.entries += request.batch.entries.size();
-    counters_.payload_bytes += request.bytes;
   }
   return status;
 }

@@ -56,9 +56,8 @@ struct StoreCounters {
   uint64_t batches = 0;
   uint64_t transactions = 0;
   uint64_t entries = 0;
-  uint64_t payload_bytes = 0;  // passed to write(): entries, records and snapshots
-  uint64_t rejected = 0;       // batches, because the queue was full
-  uint64_t queued = 0;         // batches now
+  uint64_t rejected = 0;  // batches, because the queue was full
+  uint64_t queued = 0;    // batches now
   Histogram flush_durations;
   Wear wear;  // since the store was created; the others count from the start of this object
 };

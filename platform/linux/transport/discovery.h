@@ -53,11 +53,6 @@ class LanSocket {
 
 class DiscoveryResponder {
  public:
-  struct Counters {
-    uint64_t replied = 0;
-    uint64_t ignored = 0;       // not a query, or a query for another cluster
-    uint64_t rate_limited = 0;  // over the limits below
-  };
   // The limit per IP address keeps one board from starving the others; a finder needs only one
   // reply. The total limit bounds an attacker who changes addresses, to 100 KiB/s.
   static constexpr int kMaxRepliesPerIpPerSecond = 5;
@@ -70,7 +65,6 @@ class DiscoveryResponder {
 
   // Errors: kIo.
   Status start();
-  const Counters& counters() const { return counters_; }
 
  private:
   void on_datagram(const SocketAddress& from, std::string_view datagram);
@@ -80,7 +74,6 @@ class DiscoveryResponder {
   loop::Loop& loop_;
   crypto::Digest ca_digest_;
   std::function<std::vector<SocketAddress>()> managers_;
-  Counters counters_;
   std::set<std::pair<std::string, uint32_t>> joined_;  // interface and address
   Instant window_start_;
   int replies_in_window_ = 0;

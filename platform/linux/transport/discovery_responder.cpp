@@ -41,21 +41,14 @@ void DiscoveryResponder::join_groups() {
 
 void DiscoveryResponder::on_datagram(const SocketAddress& from, std::string_view datagram) {
   const auto query = decode_query(datagram);
-  if (!query || !crypto::view(ca_digest_).starts_with(query->digest_prefix)) {
-    ++counters_.ignored;
-    return;
-  }
-  if (!may_reply(from.ip)) {
-    ++counters_.rate_limited;
-    return;
-  }
+  if (!query || !crypto::view(ca_digest_).starts_with(query->digest_prefix)) return;
+  if (!may_reply(from.ip)) return;
   sockaddr_in to{};
   to.sin_family = AF_INET;
   to.sin_port = htons(from.port);
   if (inet_pton(AF_INET, from.ip.c_str(), &to.sin_addr) != 1) return;
   socket_.send(to, 0,
                encode_reply({query->nonce, std::string(crypto::view(ca_digest_)), managers_()}));
-  ++counters_.replied;
 }
 
 bool DiscoveryResponder::may_reply(const std::string& ip) {

@@ -144,7 +144,6 @@ void GossipExchange::on_connection(int status) {
 void GossipExchange::call(const SocketAddress& to, std::string_view request,
                           Done<std::string> done) {
   ES_ASSERT(done != nullptr);
-  ++counters_.calls;
   const bool busy = count_streams(true) >= limits_.max_outbound;
   Stream& stream = add_stream(std::move(done));
   if (busy) return end(stream, over_limit("too many gossip exchanges at once"));
@@ -172,7 +171,6 @@ size_t GossipExchange::count_streams(bool outbound) const {
 void GossipExchange::end(Stream& stream, Result<std::string> result) {
   if (stream.stopped()) return;
   stream.stop();
-  if (!result.ok()) ++counters_.failed;
   if (result.ok() && !stream.done) ++counters_.served;
   if (stream.done) results_.emplace_back(stream.done, std::move(result));
   reaper_.at(loop_.now());

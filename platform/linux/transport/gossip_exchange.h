@@ -35,7 +35,7 @@ class GossipExchange {
     Duration timeout = seconds(5);  // for one stream, from connect to reply
   };
   struct Counters {
-    uint64_t calls = 0, served = 0, failed = 0, rejected = 0;
+    uint64_t served = 0, rejected = 0;
   };
   // Called on the loop. They must not destroy the exchange.
   using Handler = std::function<std::string(const SocketAddress& from, std::string_view request)>;

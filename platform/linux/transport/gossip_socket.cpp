@@ -44,10 +44,7 @@ Status GossipSocket::send(const SocketAddress& to, std::string_view payload) {
   const uv_buf_t buffer = uv_buf_init(sealed.data(), static_cast<unsigned>(sealed.size()));
   const int code =
       uv_udp_try_send(udp_.get(), &buffer, 1, reinterpret_cast<const sockaddr*>(&native));
-  if (code < 0) {
-    ++counters_.unsent;
-    return os::os_error("cannot gossip to " + to.to_string(), -code);
-  }
+  if (code < 0) return os::os_error("cannot gossip to " + to.to_string(), -code);
   ++counters_.sent;
   return {};
 }

@@ -22,8 +22,6 @@ class GossipSocket {
 
   struct Counters {
     uint64_t sent = 0, received = 0;
-    // The kernel refused the datagram: the network is congested. Gossip tries again by itself.
-    uint64_t unsent = 0;
     uint64_t unreadable = 0;  // not sealed with one of our keys, or too long
   };
   // The payload is valid during the call. The socket must not be destroyed inside it.

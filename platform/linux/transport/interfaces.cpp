@@ -39,9 +39,7 @@ std::vector<Interface> lan_interfaces() {
     if (std::any_of(found.begin(), found.end(),
                     [&](const Interface& one) { return one.name == name; }))
       continue;
-    const bool broadcasts = (entry->ifa_flags & IFF_BROADCAST) != 0;
     found.push_back({name, if_nametoindex(entry->ifa_name), address_of(entry->ifa_addr),
-                     broadcasts ? address_of(entry->ifa_broadaddr) : in_addr{},
                      (entry->ifa_flags & kLowerUp) != 0});
   }
   freeifaddrs(list);

@@ -12,7 +12,6 @@ struct Interface {
   std::string name;
   unsigned index = 0;
   in_addr address{};
-  in_addr broadcast{};  // 0 if there is none
   bool has_carrier = true;
 };
 

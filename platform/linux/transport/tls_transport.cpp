@@ -217,7 +217,6 @@ void TlsTransport::on_open(Entry& entry) {
 }
 
 void TlsTransport::on_message(Entry& entry, std::string_view payload) {
-  ++counters_.messages_received;
   if (entry.unauthenticated) {
     if (std::exchange(entry.has_request, true)) {
       return entry.connection.close(
@@ -274,7 +273,7 @@ Status TlsTransport::send(ConnectionId id, std::string payload) {
   Entry* entry = find(id);
   if (entry == nullptr) return unavailable("the connection is closed");
   Status sent = entry->connection.send(std::move(payload));
-  ++(sent.ok() ? counters_.messages_sent : counters_.sends_refused);
+  if (!sent.ok()) ++counters_.sends_refused;
   return sent;
 }
 

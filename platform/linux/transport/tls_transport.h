@@ -78,7 +78,6 @@ class TlsTransport {
     uint64_t rejected = 0;         // over a limit for connections or handshakes
     uint64_t protocol_errors = 0;  // malformed or oversized frames, handshake timeouts
     uint64_t sends_refused = 0;    // the connection's queue was full
-    uint64_t messages_received = 0, messages_sent = 0;
   };
 
   TlsTransport(loop::Loop& loop, Limits limits, Callbacks callbacks, Logger log);

@@ -50,14 +50,6 @@ void MetricList::gauge(std::string_view name, std::string_view help, Value value
   if (value.number) put_sample(family(name, help, "gauge"), name, labels, *value.number);
 }
 
-void MetricList::counter(std::string_view name, std::string_view help, Value value) {
-  counter(name, help, value, {});
-}
-
-void MetricList::gauge(std::string_view name, std::string_view help, Value value) {
-  gauge(name, help, value, {});
-}
-
 void MetricList::histogram(std::string_view name, std::string_view help,
                            const Histogram& durations) {
   std::string& lines = family(name, help, "histogram");

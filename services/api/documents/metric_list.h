@@ -27,10 +27,9 @@ class MetricList {
 
   // Each adds one series. The series of one name must have the same type and help, and different
   // labels. `help` is one line without a backslash. A label with an empty value is left out.
-  void counter(std::string_view name, std::string_view help, Value value, const Labels& labels);
-  void gauge(std::string_view name, std::string_view help, Value value, const Labels& labels);
-  void counter(std::string_view name, std::string_view help, Value value);
-  void gauge(std::string_view name, std::string_view help, Value value);
+  void counter(std::string_view name, std::string_view help, Value value,
+               const Labels& labels = {});
+  void gauge(std::string_view name, std::string_view help, Value value, const Labels& labels = {});
   void histogram(std::string_view name, std::string_view help, const Histogram& durations);
 
   // Sorted by name.

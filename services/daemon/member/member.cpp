@@ -43,10 +43,11 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
            .connect = ports_.connect_stream,
            .send_log = [this](const wire::LogRequest& request) { return send_log(request); }}),
       log_saver_({ports_.loop, saved_logs_, streams_,
-                  [this]() -> const node::LocalNode& { return node(); }, ports_.log_directory}) {}
+                  [this]() -> const node::LocalNode& { return node(); },
+                  [this](TaskId task) { return ports_.runtime.log_directory(task); }}) {}
 
 Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) {
-  const std::string directory = ports_.log_directory(request.task);
+  const std::string directory = ports_.runtime.log_directory(request.task);
   ES_TRY(LogSource source, LogSource::open(request, directory, saved_logs_.find(request.task)));
   const auto has_ended = [this, task = request.task] {
     const agent::LocalTask* const local = find_task(task);
@@ -54,7 +55,7 @@ Result<StreamRelay::Endpoint> Member::send_log(const wire::LogRequest& request) 
   };
   return {std::make_shared<LogSender>(
       ports_.loop, std::move(source),
-      [this, task = request.task] { return ports_.log_directory(task); }, has_ended)};
+      [this, task = request.task] { return ports_.runtime.log_directory(task); }, has_ended)};
 }
 
 std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequest& request,
@@ -69,9 +70,9 @@ Status Member::open(const ports::Loaded& loaded,
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
   const driver::Ports driver_ports{
-      transport_,      ports_.store,   clock_, signer_,
-      images_,         ports_.runtime, *this,  &ports_.image_distribution,
-      &floating_link_, &mirrors_};
+      transport_,      ports_.store,     clock_, signer_,
+      images_,         ports_.runtime,   *this,  &ports_.image_distribution,
+      &floating_link_, &mirrors_.local()};
   devices_.watch({});  // first, because the agent may name devices at once
   ES_TRY(driver_, driver::Driver::start(driver_ports, options_.node, loaded, containers));
   ES_CHECK(transport_.open(*driver_, signer_.identity(), options_.listen, options_.node.gossip_port,

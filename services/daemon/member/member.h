@@ -12,6 +12,7 @@
 #include "core/driver/driver.h"
 #include "platform/linux/crypto/vault.h"
 #include "platform/linux/dataplane/floating_link.h"
+#include "platform/linux/runtime/container_runtime.h"
 #include "services/api/notification.h"
 #include "services/daemon/host/device_monitor.h"
 #include "services/daemon/logs/log_saver.h"
@@ -35,11 +36,9 @@ struct MemberPorts {
   loop::Loop& loop;
   ports::Store& store;
   images::LocalImages& images;
-  ports::Runtime& runtime;
+  runtime::ContainerRuntime& runtime;
   distribution::ImageDistribution& image_distribution;
   const crypto::Vault& vault;
-  std::function<std::string(TaskId)> log_directory;
-  MountMonitor::BundleDirectory bundle_directory;
   // Takes the node's private key for encrypted networks, and returns the public one. Empty: the
   // node cannot encrypt.
   std::function<std::string(crypto::Secret)> use_tunnel_key;
@@ -48,13 +47,9 @@ struct MemberPorts {
   Logger log;
   std::function<void(const api::Notification&)> on_notification;  // for clients that watch events
   std::function<void(std::string reason)> on_end;                 // the membership has ended
-  std::function<void(uint32_t)> set_handed_over;                  // see dataplane::TaskNetwork
   StreamRelay::Connect connect_stream;
   std::function<wire::NodeReadings(bool with_tasks)> read_node;
   std::function<void(const wire::SetClock&)> set_clock;
-  volumes::LocalVolumes& volumes;
-  volumes::Freezer& freezer;
-  const cgroup::Tree& cgroups;
   std::string data_dir;
   std::function<void(NodeId from, const wire::HistorySync&)> on_history;
 };
@@ -155,8 +150,8 @@ class Member final : private driver::Host {
   StreamRelay streams_;
   LogSaver log_saver_;
   PeerMirrors mirrors_{
-      {ports_.loop, ports_.volumes, ports_.freezer, signer_.identity().self().node,
-       [this]() -> const node::LocalNode& { return node(); },
+      {ports_.loop, ports_.runtime.volumes(), ports_.runtime.freezer(),
+       signer_.identity().self().node, [this]() -> const node::LocalNode& { return node(); },
        [this](NodeId to, const driver::Envelope& envelope, const SocketAddress& at) {
          return driver_->send_out_of_band(to, envelope, at);
        },
@@ -170,7 +165,8 @@ class Member final : private driver::Host {
        [this] { return other_live_nodes(); },
        [this] { return node().leads() ? NodeId() : node().leader().value_or(NodeId()); },
        [this] { return recorder_.history(); }}};
-  dataplane::FloatingLink floating_link_{ports_.loop, ports_.set_handed_over};
+  dataplane::FloatingLink floating_link_{
+      ports_.loop, [this](uint32_t ip) { ports_.runtime.network().set_handed_over(ip); }};
   DeviceMonitor devices_{ports_.loop, ports_.post, ports_.log.with_component("host"),
                          [this](DeviceScan scan) {
                            if (!node().has_left())
@@ -184,9 +180,9 @@ class Member final : private driver::Host {
          driver_->handle(node::EvictionRequested{task, std::move(reason)});
        }},
       ports_.post,
-      ports_.cgroups,
+      ports_.runtime.cgroups(),
       ports_.data_dir,
-      ports_.bundle_directory};
+      [this](TaskId task) { return ports_.runtime.bundle_directory(task); }};
   loop::Jobs path_scans_{ports_.post, 1};
   MemberStatistics statistics_;
   bool is_shutting_down_ = false;

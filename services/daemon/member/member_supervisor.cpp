@@ -57,8 +57,6 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       *runtime,
       node_.image_distribution,
       node_.data.vault(),
-      [runtime](TaskId task) { return runtime->log_directory(task); },
-      [runtime](TaskId task) { return runtime->bundle_directory(task); },
       [this](crypto::Secret key) { return use_tunnel_key(std::move(key)); },
       node_.post,
       node_.log,
@@ -67,13 +65,9 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
         node_.member.notify(notification);
       },
       on_end_,
-      [runtime](uint32_t ip) { runtime->network().set_handed_over(ip); },
       std::cref(node_.member.connect_stream),
       [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
       [&time = node_.time](const wire::SetClock& request) { time.set_clock(request); },
-      runtime->volumes(),
-      runtime->freezer(),
-      runtime->cgroups(),
       node_.settings.data_dir,
       std::cref(node_.member.on_history)};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));

@@ -1,5 +1,5 @@
 #pragma once
-// PeerMirrors: the Mirrors port of a member. It connects mirrors::LocalMirrors to those of other
+// PeerMirrors: owns the Mirrors port of a member. It connects mirrors::LocalMirrors to those of other
 // nodes, by a StreamRelay of its own: so passes and streams to tasks cannot crowd each other out.
 
 #include <functional>
@@ -10,7 +10,7 @@
 
 namespace es::daemon {
 
-class PeerMirrors final : public ports::Mirrors {
+class PeerMirrors {
  public:
   // All of them outlive this object.
   struct Ports {
@@ -24,15 +24,6 @@ class PeerMirrors final : public ports::Mirrors {
   };
 
   explicit PeerMirrors(Ports ports);
-
-  void watch(Listener* listener) override { local_.watch(listener); }
-  void start_pass(const ports::MirrorPass& pass) override { local_.start_pass(pass); }
-  void finish_pass(VolumeMirrorId mirror) override { local_.finish_pass(mirror); }
-  void cancel_pass(VolumeMirrorId mirror) override { local_.cancel_pass(mirror); }
-  void accept_passes(const std::map<VolumeMirrorId, NodeId>& sources) override {
-    local_.accept_passes(sources);
-  }
-  void change(const ports::MirrorChange& change) override { local_.change(change); }
 
   mirrors::LocalMirrors& local() { return local_; }
   void receive(NodeId from, const wire::PassStream& stream);

@@ -47,16 +47,14 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
   listener_ = &listener;
   listen_ = listen;
   ES_CHECK(set_identity(identity));
-  ES_TRY(const SocketAddress control, links_.listen(listen));
-  static_cast<void>(control);
+  ES_CHECK(links_.listen(listen));
   const SocketAddress gossip_address{listen.ip, gossip_port};
   ES_TRY(auto keys, crypto::KeyRing::make(gossip_keys));
   gossip_ = std::make_unique<transport::GossipSocket>(
       loop_, std::move(keys), [this](const SocketAddress& from, std::string_view payload) {
         listener_->on_datagram(from, payload);
       });
-  ES_TRY(const SocketAddress udp, gossip_->open(gossip_address));
-  static_cast<void>(udp);
+  ES_CHECK(gossip_->open(gossip_address));
   ES_TRY(auto exchange_keys, crypto::KeyRing::make(gossip_keys));
   exchange_ = std::make_unique<transport::GossipExchange>(
       loop_, transport::GossipExchange::Limits{}, std::move(exchange_keys),
@@ -64,8 +62,7 @@ Status PeerTransport::open(Listener& listener, const crypto::NodeIdentity& ident
         listener_->on_sync(message);
         return std::string();  // if gossip replies, it uses another exchange
       });
-  ES_TRY(const SocketAddress tcp, exchange_->listen(gossip_address));
-  static_cast<void>(tcp);
+  ES_CHECK(exchange_->listen(gossip_address));
   return {};
 }
 
