@@ -28,7 +28,7 @@ client_library(platform platform/linux
 client_library(services services
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/manifest bundle/programs bundle/systems bundle/transfer)
-client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|bug_report|firewall_remedy|cli/shutdown|provision|installer|program_update|system_update|directory_source|scheduled_run|site_apply|bundle_finder")
+client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|bug_report|firewall_remedy|cli/shutdown|provision|installer|directory_source|scheduled_run|site_apply")
 
 add_subdirectory(../version version)
 add_subdirectory(../cli/dashboard dashboard)

@@ -2,30 +2,150 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/process.h"
+#include "services/bundle/bundle_file.h"
+#include "services/bundle/program_files.h"
 #include "services/bundle/series.h"
+#include "services/bundle/system_slots.h"
+#include "services/bundle/systems.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/packing.h"
-#include "services/cli/bundle/program_update.h"
-#include "services/cli/bundle/system_update.h"
 #include "services/cli/client/archives.h"
 #include "services/cli/client/document.h"
+#include "services/cli/client/engine_client.h"
 #include "services/cli/client/loaded_images.h"
+#include "services/cli/console.h"
 #include "services/cli/progress/release_watch.h"
+#include "services/cli/progress/wait.h"
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
 #include "services/schema/bundle.h"
 
 namespace es::cli::bundle {
-
 namespace {
+
+// Replaces the daemon's executable so that an unattended board is always left with a working one.
+
+using namespace es::bundle;
+
+// For the daemon to stop before a trial, and to answer after it.
+constexpr Duration kDaemonRestartTimeout = minutes(1);
+
+// Reads the record, because the daemon may be unable to answer.
+Status await_trial(EngineClient& daemon, const std::string& data_dir) {
+  Instant deadline = os::steady_now() + kDaemonRestartTimeout;
+  for (; os::steady_now() < deadline; sleep_for(milliseconds(200))) {
+    const ProgramFiles files(data_dir);
+    if (files.is_supervised()) {
+      deadline = os::steady_now() + kDaemonRestartTimeout;
+    } else if (!files.record().change && daemon.get("/version").ok()) {
+      if (files.record().error.empty()) return {};
+      return invalid(files.record().error +
+                     ", so the old one was restored; see `journalctl -u edgeswarm`");
+    }
+  }
+  return unavailable(
+      "the daemon has not come back from the trial of the new program; see `journalctl -u "
+      "edgeswarm`, or stop the daemon and repeat this command");
+}
+
+// Returns the path of the daemon's program while no daemon can tell: the one that systemd starts
+// if `is_system_daemon` is set and there is one, or else this program.
+std::string installed_program(bool is_system_daemon) {
+  for (const char* path : {"/usr/local/bin/edgeswarm", "/usr/bin/edgeswarm"}) {
+    if (is_system_daemon && os::exists(path)) return path;
+  }
+  return os::program_path();
+}
+
+// Installs `programs` in place of the edgeswarm at the path `installed`, unless they are older or
+// the same. With a `daemon`, returns after their trial; if it is null, the trial is the daemon's
+// next start. Pre: the caller holds lock_installation(). Errors: kInvalid if the program does not
+// run, or fails its trial; kUnavailable, kCorrupt, kIo.
+Status update_program(const Console& console, EngineClient* daemon, const BundleFile& bundle,
+                      const Programs& programs, const std::string& installed,
+                      const std::string& data_dir) {
+  const ProgramAge age = compare_programs(programs, installed);
+  if (age == ProgramAge::kOlder)
+    console.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
+  if (age != ProgramAge::kNewer) return {};
+  ProgramFiles files(data_dir);
+  ES_CHECK(files.stage(bundle, programs, installed, 0, os::Cancellation()));
+  const std::string done = "Installed " + files.record().change->target;
+  if (daemon == nullptr) {
+    ES_CHECK(files.request_trial_in_place());
+    console.out(done + ". Restart the daemon to use it; tasks keep running.\n");
+    return {};
+  }
+  if (const Result<Json> begun = daemon->post("/edgeswarm/v1/upgrade/trial"); !begun.ok()) {
+    ES_CHECK(files.go_back(begun.error().message));
+    return begun.error();
+  }
+  console.out("Trying the new program for a while; tasks keep running.\n");
+  ES_CHECK(await_trial(*daemon, data_dir));
+  console.out(done + ", and restarted the daemon.\n");
+  return {};
+}
+
+// Gives this board the system of a bundle. The daemon reboots, and judges the trial.
+
+using namespace es::bundle;
+
+// Returns the system that this board must install; null if there is none, and prints why if the
+// bundle has one. Errors: kInvalid if it is older, or does not fit; kPrecondition with autolock.
+Result<const Part*> choose_system(const Console& console, EngineClient& daemon,
+                                  const BundleFile& bundle, const Platform& platform) {
+  const Part* const none = nullptr;
+  const Manifest& manifest = bundle.header().manifest;
+  if (!manifest.has(PartKind::kSystem)) return none;
+  const auto card = BootCard::find();
+  const SystemDescription running = card ? card->description() : SystemDescription();
+  const auto system = system_for(manifest, platform, running);
+  if (!system.ok()) return prefixed(bundle.path() + " ", system.error());
+  if (*system == nullptr) {
+    console.out("This board skips the system, because " +
+                std::string(why_system_is_skipped(running)) + "\n");
+    return none;
+  }
+  const SystemAge age = compare_systems(**system, running);
+  if (age == SystemAge::kSame) return none;
+  if (age == SystemAge::kOlder)
+    return invalid(bundle.path() + " has the system " + (*system)->version +
+                   ", which is older than this board's " + running.version + "; use a newer one");
+  // The daemon would refuse, too, but only after the previous system is overwritten.
+  const Result<Json> cluster = daemon.get("/swarm");
+  if (cluster.ok() && flag_at(*cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
+    return precondition(kAutolockForbidsReboot);
+  return *system;
+}
+
+// Writes the idle slot, and returns a few seconds before the reboot. Pre: `system` is from
+// choose_system(); the caller holds lock_installation(). Errors: those of SystemSlots::stage(), and
+// of the daemon.
+Status update_system(const Console& console, EngineClient& daemon, const BundleFile& bundle,
+                     const Part& system, const std::string& data_dir) {
+  ES_CHECK(daemon.get("/version"));
+  console.out("Writing the system " + one_line(system.version) + " to the card\n");
+  SystemSlots slots(data_dir, *BootCard::find());
+  ES_CHECK(slots.stage(bundle, system, 0, os::Cancellation()));
+  if (const Result<Json> begun = daemon.post("/edgeswarm/v1/upgrade/trial"); !begun.ok()) {
+    ES_CHECK(slots.end_change(""));
+    return begun.error();
+  }
+  console.out(
+      "The board reboots in a few seconds to try it. If it fails, the old system returns, and "
+      "`edgeswarm status` says why.\n");
+  return {};
+}
 
 class Installer {
  public:

@@ -1,23 +1,98 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "core/base/text.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/socket_pair.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/client/one_off.h"
 #include "services/cli/client/pump.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/client/upgrade.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/logs/stream_decoder.h"
+#include "services/cli/progress/wait.h"
 #include "services/cli/terminal.h"
 #include "services/json/json.h"
 
 namespace es::cli {
-
 namespace {
+
+// OneOffTask: the container in which `stack run` executes its command (core/orchestrator/one_off.h).
+class OneOffTask {
+ public:
+  explicit OneOffTask(const std::string& endpoint) : endpoint_(endpoint) {}
+  // Removes the container. If this process dies instead, the cluster does that.
+  ~OneOffTask();
+
+  // Waits until the container runs, and returns the ID of its task. `service` may lack the name of its stack, if only one stack has
+  // it. Errors: kPrecondition, with the reason why it cannot start; those of the daemon.
+  Result<std::string> start(const std::string& service, const std::vector<std::string>& args);
+
+ private:
+  const std::string endpoint_;
+  std::string name_;      // of its service
+  std::string task_id_;   // empty until it has a task
+  os::FileHandle lease_;  // the service exists while this connection does
+};
+
+constexpr Duration kOneOffPollInterval = milliseconds(100);
+// How long the container may wait for a node or its data, and how long it may take to go.
+constexpr Duration kOneOffTimeout = seconds(15);
+
+Result<std::string> full_service_name(EngineClient& engine, const std::string& name) {
+  std::vector<std::string> found;
+  bool is_full = false;
+  ES_CHECK(engine.for_each("/services", [&](const Json& service) {
+    const std::string own = text_at(service, "/Spec/Name");
+    is_full = is_full || own == name;
+    if (own == text_at(service, "/Spec/Labels/com.docker.stack.namespace") + "_" + name)
+      found.push_back(own);
+    return Status();
+  }));
+  if (is_full || found.empty()) return name;
+  if (found.size() == 1) return found[0];
+  return invalid("several stacks have a service " + name + "; use one of " +
+                 joined_with(found, ", "));
+}
+
+Result<std::string> OneOffTask::start(const std::string& service,
+                                      const std::vector<std::string>& args) {
+  EngineClient engine(endpoint_);
+  ES_TRY(const std::string original, full_service_name(engine, service));
+  uint64_t random = 0;
+  crypto::fill_random(&random, sizeof random);
+  name_ = original.substr(0, 50) + "-run-" + hex_text(random, 8);
+  ES_TRY(lease_, upgrade(engine, "/edgeswarm/v1/services/" + path_escape(original) + "/one-off",
+                         json::print({{"Name", name_}, {"Args", args}})));
+  for (Instant waiting_since = kNever;; sleep_for(kOneOffPollInterval)) {
+    ES_TRY(const Json tasks,
+           engine.get("/tasks" + query({{"filters", filters_document({"service=" + name_})}})));
+    const Json task = tasks.empty() ? Json() : tasks.front();
+    task_id_ = text_at(task, "/ID");
+    if (text_at(task, "/Status/State") == "running") break;
+    const std::string error = text_at(task, "/Status/Err");
+    const bool waits =
+        tasks.empty() || !error.empty() || value_at(task, "/Status").contains("Wait");
+    waiting_since = waits ? earlier(waiting_since, os::steady_now()) : kNever;
+    if (text_at(task, "/DesiredState") == "shutdown" ||
+        (waits && os::steady_now() - waiting_since > kOneOffTimeout))
+      return precondition("cannot start a container of " + original + ": " +
+                          (error.empty() ? text_at(task, "/Status/Message") : error));
+  }
+  return task_id_;
+}
+
+OneOffTask::~OneOffTask() {
+  EngineClient engine(endpoint_);
+  if (!lease_ || !engine.remove("/services/" + name_).ok() || task_id_.empty()) return;
+  const Instant deadline = os::steady_now() + kOneOffTimeout;
+  while (os::steady_now() < deadline && engine.get("/tasks/" + task_id_).ok())
+    sleep_for(kOneOffPollInterval);
+}
 
 // Returns a socket that receives a byte for each SIGWINCH, for the rest of the process's life.
 int watch_terminal_size() {

@@ -2,6 +2,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <string>
 
 #include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
@@ -11,15 +12,84 @@
 #include "services/cli/client/reading_client.h"
 #include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/format/human.h"
+#include "services/cli/logs/log_line.h"
 #include "services/cli/logs/stream_decoder.h"
-#include "services/cli/logs/task_prefix.h"
 #include "services/cli/remote/failover.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
 
 namespace es::cli {
-
 namespace {
+
+struct PrefixOptions {
+  bool no_resolve = false;  // IDs instead of names
+  bool no_task_ids = false;
+  bool no_trunc = false;
+};
+
+// TaskPrefix: the prefix of each line in a service's log, "web.1.x0zhu2tmn5ju@pi-3    | ". It
+// requests each name only once.
+class TaskPrefix {
+ public:
+  // `slot_width`: digits of the highest slot, so that lines are aligned.
+  TaskPrefix(EngineClient& engine, PrefixOptions options, size_t slot_width)
+      : engine_(engine), options_(options), slot_width_(slot_width) {}
+
+  // Returns the prefix for `line`. Shows the ID of a service or node that no longer exists, and
+  // slot 0 for a task that no longer exists.
+  std::string of(const LogLine& line);
+
+ private:
+  std::string make(const LogLine& line);
+  std::string name_at(const std::string& path, const char* pointer, const char* other_pointer);
+
+  EngineClient& engine_;
+  PrefixOptions options_;
+  size_t slot_width_;
+  std::map<std::string, std::string> known_;  // task ID -> prefix
+};
+
+constexpr const char* kTaskDetail = "com.docker.swarm.task.id";
+constexpr const char* kNodeDetail = "com.docker.swarm.node.id";
+constexpr const char* kServiceDetail = "com.docker.swarm.service.id";
+
+std::string TaskPrefix::of(const LogLine& line) {
+  const std::string task = line.detail(kTaskDetail);
+  const auto found = known_.find(task);
+  if (found != known_.end()) return found->second;
+  return known_.emplace(task, make(line)).first->second;
+}
+
+std::string TaskPrefix::name_at(const std::string& path, const char* pointer,
+                                const char* other_pointer) {
+  const auto object = engine_.get(path);
+  if (!object.ok()) return {};
+  const std::string name = text_at(*object, pointer);
+  return name.empty() ? text_at(*object, other_pointer) : name;
+}
+
+std::string TaskPrefix::make(const LogLine& line) {
+  const std::string task_id = line.detail(kTaskDetail);
+  std::string service = line.detail(kServiceDetail);
+  std::string node = line.detail(kNodeDetail);
+  std::string slot = "0";
+  if (!options_.no_resolve) {
+    const std::string service_name =
+        name_at("/services/" + path_escape(service), "/Spec/Name", "/ID");
+    const std::string node_name =
+        name_at("/nodes/" + path_escape(node), "/Spec/Name", "/Description/Hostname");
+    if (!service_name.empty()) service = service_name;
+    if (!node_name.empty()) node = node_name;
+  }
+  if (const auto task = engine_.get("/tasks/" + path_escape(task_id)); task.ok())
+    slot = std::to_string(number_at(*task, "/Slot"));
+  std::string prefix = service + "." + slot;
+  if (!options_.no_task_ids) prefix += "." + (options_.no_trunc ? task_id : short_id(task_id));
+  prefix += "@" + node;
+  if (slot.size() < slot_width_) prefix.append(slot_width_ - slot.size(), ' ');
+  return one_line(prefix) + "    | ";
+}
 
 struct LogsOptions {
   bool follow = false;

@@ -1,7 +1,13 @@
 // site apply: the first board of a site applies its bundle, once (docs/decisions/0074). The line
 // site-bundle says that this is still to do, so the command goes on after any power cut.
 
+#include <sched.h>
+#include <sys/mount.h>
+
 #include <algorithm>
+#include <climits>
+#include <cstdlib>
+#include <string>
 
 #include "core/base/backoff.h"
 #include "core/base/printable.h"
@@ -9,6 +15,9 @@
 #include "core/base/utf8.h"
 #include "core/membership/founding.h"
 #include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/os_error.h"
+#include "services/bundle/bundle_file.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/bundle/installer.h"
@@ -16,13 +25,77 @@
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/progress/wait.h"
-#include "services/cli/site/bundle_finder.h"
 #include "services/config/config_file.h"
+#include "services/config/settings.h"
 #include "services/json/write.h"
 
 namespace es::cli {
-
 namespace {
+
+// BundleFinder: looks for the bundle of a site beside edgeswarm.conf, and then on USB sticks. It
+// mounts those read-only, in a mount namespace that it gives this process. So the process must have
+// only one thread, and whatever ends it leaves no mount behind.
+class BundleFinder {
+ public:
+  // `settings` must outlive this object.
+  explicit BundleFinder(const config::Settings& settings) : settings_(settings) {}
+
+  // The file can be read until the next call. Errors: kNotFound, with the remedy; those of
+  // BundleFile::open() for a file with the right name; kIo.
+  Result<es::bundle::BundleFile> find();
+
+ private:
+  Status prepare_mount_point(const std::string& path);
+
+  const config::Settings& settings_;
+  bool has_namespace_ = false;
+};
+
+// On the card image, /etc/edgeswarm.conf is a link into the boot partition.
+std::string real_directory_of(const std::string& file) {
+  char resolved[PATH_MAX];
+  const std::string path = realpath(file.c_str(), resolved) != nullptr ? resolved : file;
+  return path.substr(0, path.rfind('/'));
+}
+
+bool mount_stick(const std::string& device, const std::string& target) {
+  constexpr auto kFlags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_SILENT;
+  for (const char* type : {"vfat", "exfat", "ext4"}) {
+    if (mount(device.c_str(), target.c_str(), type, kFlags, nullptr) == 0) return true;
+  }
+  return false;
+}
+
+// As a slave, the namespace keeps nothing mounted that the daemon unmounts.
+Status BundleFinder::prepare_mount_point(const std::string& path) {
+  if (!has_namespace_ &&
+      (unshare(CLONE_NEWNS) != 0 || mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0))
+    return os::os_error("cannot look for a USB stick");
+  has_namespace_ = true;
+  umount2(path.c_str(), MNT_DETACH);  // it fails unless an earlier stick is there
+  return os::make_directories(path, 0700);
+}
+
+Result<es::bundle::BundleFile> BundleFinder::find() {
+  const std::string& name = settings_.site.bundle;
+  const auto open_in = [&](const std::string& directory) {
+    return es::bundle::BundleFile::open(directory + "/" + name, &settings_.bundle_keys);
+  };
+  auto found = open_in(real_directory_of(settings_.config_file));
+  const std::string target = settings_.run_dir + "/usb-stick";
+  os::DirectoryReader devices("/dev");
+  for (const dirent* device; !found.ok() && devices && (device = devices.next()) != nullptr;) {
+    if (!std::string_view(device->d_name).starts_with("sd")) continue;
+    ES_CHECK(prepare_mount_point(target));
+    if (!mount_stick(std::string("/dev/") + device->d_name, target)) continue;
+    auto on_stick = open_in(target);
+    if (on_stick.ok() || on_stick.error().code != Errc::kNotFound) found = std::move(on_stick);
+  }
+  if (found.ok()) return found;
+  if (has_namespace_) ES_CHECK(prepare_mount_point(target));
+  if (found.error().code != Errc::kNotFound) return found;
+  return not_found(name + " is not on the card; plug in a USB stick that has it");
+}
 
 constexpr Duration kSitePollInterval = seconds(2);
 // After a deploy has failed. Each attempt reads the whole bundle, and loads its images.
@@ -49,7 +122,7 @@ class FirstDeploy {
   const Console& console_;
   const config::Settings& settings_;
   const std::string endpoint_;
-  site::BundleFinder finder_;
+  BundleFinder finder_;
   std::optional<Instant> wait_end_;  // for the last boards
   Backoff backoff_{kMinFirstDeployBackoff, kMaxFirstDeployBackoff};
   Duration pause_;  // until the next attempt
