@@ -1,15 +1,71 @@
 #include "services/api/docker_api.h"
 
+#include <algorithm>
 #include <exception>
+#include <utility>
 
 #include "services/api/access.h"
-#include "services/api/read_barrier.h"
+#include "services/api/call.h"
 #include "services/api/routes/routes.h"
-#include "services/api/routes/unsupported.h"
 
 namespace es::api {
-
 namespace {
+
+// Waits until a request may read this manager's tables. A GET request may accept the local copy
+// when no leader confirms it, with the directives of RFC 9111 §5.2.1:
+//   Cache-Control: max-stale        waits for at most kStaleReadTimeout
+//   Cache-Control: only-if-cached   does not wait
+// The response then has the header Age: a lower bound of the copy's age, in seconds.
+
+// Must cover an election, so that the failure of one manager seldom causes a stale read, and stay
+// below the 2 s by which a silent board may delay a command.
+constexpr Duration kStaleReadTimeout = milliseconds(1'600);
+
+// A new manager has nothing to show before it has caught up. One that is fenced or out of service
+// must say so, and not blame the leader.
+bool has_local_copy(const Call& call) {
+  const state::Tables* const tables = call.cluster.tables();
+  const LocalStatus status = call.membership.status();
+  return tables != nullptr && tables->cluster() != nullptr &&
+         (status.error.empty() || status.reason == Reason::kNoLeader);
+}
+
+void use_local_copy(const Call& call, const Done<void>& done) {
+  const Duration age = std::max(call.cluster.time_without_leader(), kStaleReadTimeout);
+  call.responder.add_header({"Age", std::to_string(age.ns / seconds(1).ns)});
+  done({});
+}
+
+// Calls `done` once. Errors: those of ClusterBackend::barrier().
+void await_tables(const CallPtr& call, Done<void> done) {
+  const std::string_view directive =
+      http::find_header(call->request.headers, "Cache-Control").value_or("");
+  const bool accepts_stale = directive == "max-stale" || directive == "only-if-cached";
+  if (!accepts_stale || call->request.method != "GET" || !has_local_copy(*call))
+    return call->cluster.barrier(std::move(done));
+  if (directive == "only-if-cached" || call->cluster.time_without_leader() > kStaleReadTimeout)
+    return use_local_copy(*call, done);
+
+  // The barrier's callback owns this, and always runs in the end.
+  struct Waiting {
+    CallPtr call;
+    Done<void> done;
+    std::unique_ptr<Subscription> timer = {};
+
+    void finish(const Status& confirmed) {
+      if (!done) return;
+      const CallPtr waited = std::move(call);
+      const Done<void> then = std::exchange(done, nullptr);
+      if (confirmed.ok() || confirmed.error().code != Errc::kUnavailable) return then(confirmed);
+      use_local_copy(*waited, then);
+    }
+  };
+  const auto waiting = std::make_shared<Waiting>(Waiting{call, std::move(done)});
+  waiting->timer = call->system.after(kStaleReadTimeout, [weak = std::weak_ptr(waiting)] {
+    if (const auto late = weak.lock()) late->finish(unavailable("no leader has answered"));
+  });
+  call->cluster.barrier([waiting](const Status& confirmed) { waiting->finish(confirmed); });
+}
 
 // Catches exceptions from libraries, so that a request cannot crash the daemon.
 void run(const Route& route, const CallPtr& call) {

@@ -4,21 +4,54 @@
 #include <sys/ioctl.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <string>
+#include <vector>
 
 #include "core/base/amount.h"
+#include "core/base/fields.h"
+#include "core/base/result.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/user_database.h"
 #include "services/api/routes/containers.h"
 #include "services/container_api/container_api.h"
-#include "services/container_api/exec_form.h"
 #include "services/container_api/exec_relay.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
+#include "services/json/read.h"
 #include "services/logs/docker_stream.h"
 
 namespace es::container_api {
+
+// ExecForm: the command that a client wants to run in a container.
+struct ExecForm {
+  std::vector<std::string> command;
+  std::vector<std::string> env;
+  std::string user;
+  std::string dir;
+  bool has_input = false;
+  bool has_output = false;
+  bool has_errors = false;
+  bool has_terminal = false;
+  bool is_detached = false;
+  bool is_privileged = false;
+  std::vector<uint32_t> size;  // rows and columns, or empty
+
+  static constexpr auto fields() {
+    using E = ExecForm;
+    return field_list(
+        field(1, "Cmd", &E::command), field(2, "Env", &E::env), field(3, "User", &E::user),
+        field(4, "WorkingDir", &E::dir), field(5, "AttachStdin", &E::has_input),
+        field(6, "AttachStdout", &E::has_output), field(7, "AttachStderr", &E::has_errors),
+        field(8, "Tty", &E::has_terminal), field(9, "Detach", &E::is_detached),
+        field(10, "Privileged", &E::is_privileged), field(11, "ConsoleSize", &E::size));
+  }
+};
 
 struct Exec {
   std::string id;
@@ -34,6 +67,66 @@ struct Exec {
 };
 
 namespace {
+
+// Up to kMaxIdleExecs forms stay in memory. The error message repeats the limit.
+constexpr size_t kMaxExecFormBytes = 256 << 10;
+
+// A name without a value removes the variable.
+void set_variable(std::vector<std::string>& env, const std::string& text) {
+  std::erase_if(env, [&](const std::string& one) {
+    return cut_at(one, '=').first == cut_at(text, '=').first;
+  });
+  if (text.find('=') != text.npos) env.push_back(text);
+}
+
+// Errors: kInvalid, kLimit, kUnsupported.
+Result<ExecForm> read_exec_form(std::string_view body) {
+  if (body.size() > kMaxExecFormBytes)
+    return over_limit("the command and its environment are larger than 256 KiB");
+  ES_TRY(const json::Json document, json::parse(body.empty() ? "{}" : body));
+  ExecForm form;
+  json::UnknownNames unknown;
+  ES_CHECK(json::read(document, form, json::Path(unknown)));
+  if (form.is_privileged)
+    return unsupported(
+        "privileged commands are not supported; give the service the capabilities with --cap-add");
+  if (!form.dir.empty() && form.dir[0] != '/')
+    return invalid("the working directory must be an absolute path");
+  if (form.size.size() != 2) form.size.clear();
+  return form;
+}
+
+// Returns the OCI process from the container's config.json as JSON, with the changes of the form.
+// `groups`: those of the task. Reads files. Errors: kInvalid, kIo.
+Result<std::string> process_of(const ExecForm& form, const std::string& config_path,
+                               const std::vector<std::string>& groups) {
+  ES_TRY(const std::string text, os::read_file(config_path, json::kMaxTextBytes));
+  ES_TRY(const json::Json config, json::parse(text));
+  json::Json process = json::member(config, "process");
+  if (!process.is_object()) return corrupt(config_path + " is damaged");
+  ES_TRY(std::vector<std::string> env, json::texts_member(process, "env"));
+  if (!form.user.empty()) {
+    ES_TRY(const std::string rootfs, json::text_member(json::member(config, "root"), "path"));
+    ES_TRY(const runtime::ContainerUser user, runtime::resolve_user_in(rootfs, form.user, groups));
+    process["user"] = {
+        {"uid", user.uid}, {"gid", user.gid}, {"additionalGids", user.additional_gids}};
+    set_variable(env, "HOME=" + user.home);
+  }
+  const auto names_terminal = [](const std::string& one) { return one.starts_with("TERM="); };
+  if (form.has_terminal && std::ranges::none_of(env, names_terminal))
+    env.emplace_back("TERM=xterm");
+  for (const std::string& one : form.env) set_variable(env, one);
+  process["env"] = env;
+  ES_TRY(const std::vector<std::string> own, json::texts_member(process, "args"));
+  const auto pause = std::ranges::find(own, kPauseArgument);
+  const bool runs_own = form.command.front() == kPauseArgument && pause != own.end();
+  process["args"] = runs_own ? std::vector(pause + 1, own.end()) : form.command;
+  process["terminal"] = form.has_terminal;
+  if (!form.dir.empty()) process["cwd"] = form.dir;
+  if (form.has_terminal && !form.size.empty())
+    process["consoleSize"] = {{"height", form.size[0]}, {"width", form.size[1]}};
+  return json::print(process);
+}
 
 // Of those that are not running. At this limit, the oldest is dropped.
 constexpr ptrdiff_t kMaxIdleExecs = 128;

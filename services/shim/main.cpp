@@ -2,20 +2,126 @@
 // records how it ended. It does not need the daemon, never kills the container, and ends with
 // it. docs/formats/shim.md is its manual.
 
+#include <stddef.h>
+
 #include "services/shim/bind_sources.h"
 #include "services/shim/init.h"
-#include "services/shim/line_stream.h"
 #include "services/shim/modes.h"
 #include "services/shim/options.h"
 #include "services/shim/records.h"
 #include "services/shim/runtime_call.h"
 #include "services/shim/segmented_log.h"
 #include "services/shim/system_call.h"
-#include "services/shim/terminal.h"
 
 namespace es::shim {
-
 namespace {
+
+// LineStream: reads one of the container's two output pipes. It collects bytes up to a newline,
+// like Docker, and passes lines to the log. A line that is longer than the buffer is split.
+class LineStream {
+ public:
+  // Takes ownership of the reading end of a pipe; `name` is 'o' or 'e'.
+  void open(char name, int fd);
+
+  int fd() const { return fd_; }  // -1 once the other end is closed
+
+  // Reads once. False if there was nothing to read.
+  bool pump(SegmentedLog& log);
+
+ private:
+  void take_lines(SegmentedLog& log, size_t searched);
+
+  // All zero until open(), so that the object needs no space in the executable.
+  char name_ = 0;
+  int fd_ = 0;
+  size_t used_ = 0;
+  char buffer_[4096] = {};  // the size is part of the log format
+};
+
+void LineStream::open(char name, int fd) {
+  name_ = name;
+  fd_ = fd;
+  make_nonblocking(fd);  // so that the rest can be read after the container has ended
+}
+
+bool LineStream::pump(SegmentedLog& log) {
+  if (fd_ < 0) return false;
+  const long n = read(fd_, buffer_ + used_, sizeof buffer_ - used_);
+  if (n == -EAGAIN) return false;
+  if (n <= 0) {
+    close(fd_);
+    fd_ = -1;
+    if (used_ > 0) log.append(name_, false, now_ns(), {buffer_, used_});
+    used_ = 0;
+    log.flush();
+    return false;
+  }
+  const size_t searched = used_;
+  used_ += static_cast<size_t>(n);
+  take_lines(log, searched);
+  log.flush();
+  return true;
+}
+
+void LineStream::take_lines(SegmentedLog& log, size_t searched) {
+  const int64_t time = now_ns();
+  size_t begin = 0;
+  for (size_t i = searched; i < used_; ++i) {
+    if (buffer_[i] != '\n') continue;
+    log.append(name_, true, time, {buffer_ + begin, i - begin});
+    begin = i + 1;
+  }
+  if (begin == 0 && used_ == sizeof buffer_) {
+    log.append(name_, false, time, {buffer_, used_});
+    begin = used_;
+  }
+  used_ -= begin;
+  memmove(buffer_, buffer_ + begin, used_);
+}
+
+// The terminal of a container. The OCI runtime creates it inside the container, connects to a
+// socket of the daemon, and passes the outer end through it (runc's "console socket"). The shim
+// keeps that end open while the container runs, and reads the output from it.
+
+// The structs iovec, msghdr, and cmsghdr with one descriptor, as in <sys/socket.h>.
+struct IoVec {
+  void* bytes;
+  size_t size;
+};
+struct MsgHdr {
+  void* name;
+  int name_size;
+  IoVec* parts;
+  size_t part_count;
+  void* control;
+  size_t control_size;
+  unsigned flags;
+};
+struct RightsCmsg {
+  size_t size;
+  int level;
+  int type;
+  int descriptor;
+};
+constexpr int kSocketLevel = 1;            // SOL_SOCKET
+constexpr int kRights = 1;                 // SCM_RIGHTS
+constexpr long kCloseOnExec = 0x40000000;  // MSG_CMSG_CLOEXEC
+
+// Receives the descriptor that the OCI runtime sent before it ended; -1 if there is none.
+int receive_terminal(int socket) {
+  make_nonblocking(socket);
+  const int connection = static_cast<int>(raw_syscall(__NR_accept4, socket, 0, 0, O_CLOEXEC));
+  if (connection < 0) return -1;
+  char name[64];  // of the terminal; not used
+  IoVec part{name, sizeof name};
+  RightsCmsg rights{};
+  MsgHdr message{nullptr, 0, &part, 1, &rights, sizeof rights, 0};
+  const long received = raw_syscall(__NR_recvmsg, connection, address(&message), kCloseOnExec);
+  close(connection);
+  const bool has_descriptor = received >= 0 && message.control_size > 0 &&
+                              rights.level == kSocketLevel && rights.type == kRights;
+  return has_descriptor ? rights.descriptor : -1;
+}
 
 constexpr int kMaxFinalReads = 1024;  // more than it takes to empty a pipe of 1 MiB
 

@@ -1,14 +1,16 @@
 // /edgeswarm/v1/backup/schedule (docs/decisions/0069-scheduled-backups.md).
 
-#include "services/api/routes/backup_schedule.h"
-
 #include <algorithm>
+#include <optional>
 
 #include "core/base/base64.h"
 #include "core/model/job_schedule.h"
+#include "services/api/backends.h"
+#include "services/api/routes/overview.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
 #include "services/json/write.h"
+#include "services/schema/backup.h"
 
 namespace es::api {
 

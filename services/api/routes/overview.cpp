@@ -3,24 +3,54 @@
 
 #include "services/api/routes/overview.h"
 
+#include <algorithm>
 #include <map>
+#include <vector>
 
 #include "core/base/text.h"
 #include "core/model/manager_policy.h"
 #include "core/state/reservations.h"
-#include "services/api/documents/bundle_reports.h"
+#include "core/state/tables.h"
 #include "services/api/documents/release_documents.h"
 #include "services/api/documents/service_summary.h"
 #include "services/api/documents/shapes.h"
 #include "services/api/documents/volume_copy_document.h"
-#include "services/api/routes/backup_schedule.h"
 #include "services/api/routes/routes.h"
-#include "services/api/routes/upgrade.h"
 #include "services/api/views.h"
+#include "services/json/json.h"
+#include "services/json/read.h"
+#include "services/schema/bundle.h"
 
 namespace es::api {
-
 namespace {
+
+// The problems with bundles that managers have recorded in the cluster's labels.
+
+// Returns one report for each series and fault. Leaves out what a former manager has said about a
+// channel, because nobody would withdraw it.
+std::vector<schema::BundleReport> bundle_reports(const state::Tables& tables) {
+  std::vector<schema::BundleReport> reports;
+  const auto cluster = tables.cluster();
+  if (!cluster) return reports;
+  for (const auto& [label, value] : cluster->spec.labels) {
+    if (!label.starts_with(kBundleLabelPrefix)) continue;
+    const std::string suffix = label.substr(label.rfind('.') + 1);
+    const auto node = tables.node(NodeId::parse(suffix).value_or(NodeId()));
+    const auto [series, rest] =
+        cut_at(std::string_view(label).substr(std::string_view(kBundleLabelPrefix).size()), '.');
+    if (rest == kBundleFailureSuffix)
+      reports.push_back({std::string(series), schema::BundleFault::kFailed, value, {}});
+    if (!node || !node->manager) continue;
+    const auto document = json::parse(value);
+    schema::BundleReport report;
+    if (!document.ok() || !json::read(*document, report, json::Path::lenient()).ok()) continue;
+    if (std::ranges::none_of(reports, [&](const schema::BundleReport& other) {
+          return other.name == report.name && other.fault == report.fault;
+        }))
+      reports.push_back(std::move(report));
+  }
+  return reports;
+}
 
 // A board that does not answer must delay no command by more than 2 s.
 constexpr int64_t kMaxReadingsTimeoutMs = 1'400;

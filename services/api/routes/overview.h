@@ -13,4 +13,10 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks);
 // Pre: this node has tables.
 std::vector<schema::AlertOverview> alert_overviews(const Backends& backends);
 
+// Returns the upgrade without its nodes. Pre: this node is a manager.
+schema::UpgradeOverview upgrade_overview(const Backends& call);
+
+// Returns nothing if there is no schedule.
+std::optional<schema::BackupOverview> backup_overview(const state::Tables& tables, WallTime now);
+
 }  // namespace es::api

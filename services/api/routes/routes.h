@@ -31,4 +31,9 @@ std::span<const Route> overview_routes();
 std::span<const Route> upgrade_routes();
 std::span<const Route> unsupported_routes();
 
+// Returns the error for a request without a route. kNotFound with Docker's message for an object of
+// an unsupported kind: `docker inspect` then tries the next kind. kUnsupported for other requests
+// of Docker's API, maybe with an alternative. kNotFound "page not found" for all others.
+Error no_route_error(std::string_view method, std::string_view path);
+
 }  // namespace es::api

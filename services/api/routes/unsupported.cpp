@@ -1,4 +1,5 @@
-#include "services/api/routes/unsupported.h"
+// Responds to requests for parts of Docker's API that edgeswarm does not support (yet), with one
+// sentence instead of "page not found".
 
 #include <array>
 

@@ -1,11 +1,12 @@
 // /edgeswarm/v1/upgrade: starts and shows the roll-out of a new program (docs/formats/upgrade.md).
 
-#include "services/api/routes/upgrade.h"
-
 #include "core/orchestrator/upgrade.h"
+#include "services/api/call.h"
+#include "services/api/routes/overview.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"
 #include "services/json/write.h"
+#include "services/schema/upgrade.h"
 
 namespace es::api {
 
