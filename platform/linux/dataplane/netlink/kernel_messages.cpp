@@ -60,8 +60,7 @@ bool has_output_device(std::string_view route, int device) {
 
 int first_error(std::string_view messages) {
   while (messages.size() >= sizeof(nlmsghdr)) {
-    nlmsghdr header;
-    std::memcpy(&header, messages.data(), sizeof header);
+    const auto header = native<nlmsghdr>(messages);
     if (header.nlmsg_len < sizeof header || header.nlmsg_len > messages.size()) return EPROTO;
     if (header.nlmsg_type == NLMSG_ERROR) {
       int code = 0;
@@ -80,8 +79,7 @@ bool is_about_table(std::string_view messages) {
   constexpr size_t kBody = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(nfgenmsg)) + NLA_HDRLEN;
   const std::string_view table(kTable, std::strlen(kTable) + 1);
   while (messages.size() >= kBody) {
-    nlmsghdr header;
-    std::memcpy(&header, messages.data(), sizeof header);
+    const auto header = native<nlmsghdr>(messages);
     if (header.nlmsg_len < kBody || header.nlmsg_len > messages.size()) return false;
     if (messages.substr(kBody, table.size()) == table) return true;
     messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));

@@ -57,9 +57,7 @@ void Message::end_nested(size_t start) {
 }
 
 Status NetlinkSocket::request(Message message, std::string_view what) {
-  std::vector<Message> messages;
-  messages.push_back(std::move(message));
-  return request(std::move(messages), what);
+  return request(std::vector{std::move(message)}, what);
 }
 
 // Sends the messages, and calls take(replies) until the socket is empty.
@@ -115,9 +113,7 @@ Result<std::string> NetlinkSocket::list(Message message) {
 }
 
 Status NetlinkSocket::list(Message message, const std::function<void(std::string_view)>& take) {
-  std::vector<Message> messages;
-  messages.push_back(std::move(message));
-  return exchange(std::move(messages), "cannot list objects of the kernel", take);
+  return exchange(std::vector{std::move(message)}, "cannot list objects of the kernel", take);
 }
 
 }  // namespace es::dataplane

@@ -228,9 +228,7 @@ Status change_routes(std::vector<Message> messages, std::string_view what) {
 }
 
 Status change_routes(Message message, std::string_view what) {
-  std::vector<Message> messages;
-  messages.push_back(std::move(message));
-  return change_routes(std::move(messages), what);
+  return change_routes(std::vector{std::move(message)}, what);
 }
 
 std::vector<IpRange> routes_through(const std::string& device, RouteTables tables) {

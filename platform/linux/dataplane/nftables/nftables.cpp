@@ -16,12 +16,6 @@ namespace {
 
 constexpr uint32_t kRegister = NFT_REG32_00;
 
-// Marks and states of connections are in the processor's byte order.
-void add_native(Message& message, uint16_t attribute, uint32_t value) {
-  add_data(message, attribute,
-           std::string_view(reinterpret_cast<const char*>(&value), sizeof value));
-}
-
 // Bits of ct state.
 constexpr uint32_t kEstablishedOrRelated =
     1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
@@ -93,35 +87,31 @@ Rule& Rule::add(const char* expression, Fill fill) {
   return *this;
 }
 
-Rule& Rule::load_meta(uint32_t key) {
-  return add("meta", [&] {
-    add_u32(message_, NFTA_META_DREG, kRegister);
-    add_u32(message_, NFTA_META_KEY, key);
+Rule& Rule::add(const char* expression,
+                std::initializer_list<std::pair<uint16_t, uint32_t>> numbers) {
+  return add(expression, [&] {
+    for (const auto& [type, value] : numbers) add_u32(message_, type, value);
   });
+}
+
+Rule& Rule::load_meta(uint32_t key) {
+  return add("meta", {{NFTA_META_DREG, kRegister}, {NFTA_META_KEY, key}});
 }
 
 Rule& Rule::load_ct(uint32_t key) {
-  return add("ct", [&] {
-    add_u32(message_, NFTA_CT_DREG, kRegister);
-    add_u32(message_, NFTA_CT_KEY, key);
-  });
+  return add("ct", {{NFTA_CT_DREG, kRegister}, {NFTA_CT_KEY, key}});
 }
 
 Rule& Rule::load_fib(uint32_t result, uint32_t flags) {
-  return add("fib", [&] {
-    add_u32(message_, NFTA_FIB_DREG, kRegister);
-    add_u32(message_, NFTA_FIB_RESULT, result);
-    add_u32(message_, NFTA_FIB_FLAGS, flags);
-  });
+  return add("fib",
+             {{NFTA_FIB_DREG, kRegister}, {NFTA_FIB_RESULT, result}, {NFTA_FIB_FLAGS, flags}});
 }
 
 Rule& Rule::load_payload(uint32_t header, uint32_t offset, uint32_t size, uint32_t to) {
-  return add("payload", [&] {
-    add_u32(message_, NFTA_PAYLOAD_DREG, to);
-    add_u32(message_, NFTA_PAYLOAD_BASE, header);
-    add_u32(message_, NFTA_PAYLOAD_OFFSET, offset);
-    add_u32(message_, NFTA_PAYLOAD_LEN, size);
-  });
+  return add("payload", {{NFTA_PAYLOAD_DREG, to},
+                         {NFTA_PAYLOAD_BASE, header},
+                         {NFTA_PAYLOAD_OFFSET, offset},
+                         {NFTA_PAYLOAD_LEN, size}});
 }
 
 uint32_t Rule::after_address() const {
@@ -189,28 +179,26 @@ Rule& Rule::set_port(PortField which, uint16_t port) {
   ES_ASSERT(protocol_ == IPPROTO_TCP || protocol_ == IPPROTO_UDP);
   const uint16_t wanted = htons(port);
   const uint32_t checksum = protocol_ == IPPROTO_TCP ? kTcpChecksum : kUdpChecksum;
-  return immediate(bytes_of(wanted)).add("payload", [&] {
-    add_u32(message_, NFTA_PAYLOAD_SREG, kRegister);
-    add_u32(message_, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_TRANSPORT_HEADER);
-    add_u32(message_, NFTA_PAYLOAD_OFFSET, which);
-    add_u32(message_, NFTA_PAYLOAD_LEN, sizeof port);
-    add_u32(message_, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
-    add_u32(message_, NFTA_PAYLOAD_CSUM_OFFSET, checksum);
-  });
+  return immediate(bytes_of(wanted))
+      .add("payload", {{NFTA_PAYLOAD_SREG, kRegister},
+                       {NFTA_PAYLOAD_BASE, NFT_PAYLOAD_TRANSPORT_HEADER},
+                       {NFTA_PAYLOAD_OFFSET, which},
+                       {NFTA_PAYLOAD_LEN, sizeof port},
+                       {NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET},
+                       {NFTA_PAYLOAD_CSUM_OFFSET, checksum}});
 }
 
 Rule& Rule::set_address(AddressField which, uint32_t address) {
   ES_ASSERT(family_ == Family::kIpv4);
   const uint32_t wanted = htonl(address);
-  return immediate(bytes_of(wanted)).add("payload", [&] {
-    add_u32(message_, NFTA_PAYLOAD_SREG, kRegister);
-    add_u32(message_, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
-    add_u32(message_, NFTA_PAYLOAD_OFFSET, offset_of(which));
-    add_u32(message_, NFTA_PAYLOAD_LEN, sizeof address);
-    add_u32(message_, NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET);
-    add_u32(message_, NFTA_PAYLOAD_CSUM_OFFSET, kIpv4Checksum);
-    add_u32(message_, NFTA_PAYLOAD_CSUM_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR);
-  });
+  return immediate(bytes_of(wanted))
+      .add("payload", {{NFTA_PAYLOAD_SREG, kRegister},
+                       {NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER},
+                       {NFTA_PAYLOAD_OFFSET, offset_of(which)},
+                       {NFTA_PAYLOAD_LEN, sizeof address},
+                       {NFTA_PAYLOAD_CSUM_TYPE, NFT_PAYLOAD_CSUM_INET},
+                       {NFTA_PAYLOAD_CSUM_OFFSET, kIpv4Checksum},
+                       {NFTA_PAYLOAD_CSUM_FLAGS, NFT_PAYLOAD_L4CSUM_PSEUDOHDR}});
 }
 
 Rule& Rule::tcp_flags_syn() {
@@ -226,9 +214,7 @@ Rule& Rule::immediate(std::string_view value) {
   });
 }
 
-Rule& Rule::notrack() {
-  return add("notrack", [] {});
-}
+Rule& Rule::notrack() { return add("notrack", {}); }
 
 Rule& Rule::cmp(uint32_t op, std::string_view value) {
   return add("cmp", [&] {
@@ -239,13 +225,14 @@ Rule& Rule::cmp(uint32_t op, std::string_view value) {
 }
 
 // register = (register & mask) ^ xor_bits
+// Marks and states of connections are in the processor's byte order.
 Rule& Rule::bitwise(uint32_t mask, uint32_t xor_bits) {
   return add("bitwise", [&] {
     add_u32(message_, NFTA_BITWISE_SREG, kRegister);
     add_u32(message_, NFTA_BITWISE_DREG, kRegister);
     add_u32(message_, NFTA_BITWISE_LEN, sizeof mask);
-    add_native(message_, NFTA_BITWISE_MASK, mask);
-    add_native(message_, NFTA_BITWISE_XOR, xor_bits);
+    add_data(message_, NFTA_BITWISE_MASK, bytes_of(mask));
+    add_data(message_, NFTA_BITWISE_XOR, bytes_of(xor_bits));
   });
 }
 
@@ -280,10 +267,7 @@ Rule& Rule::ct_mark_set_bits(uint32_t bit) {
 }
 
 Rule& Rule::store_ct_mark() {
-  return add("ct", [&] {
-    add_u32(message_, NFTA_CT_KEY, NFT_CT_MARK);
-    add_u32(message_, NFTA_CT_SREG, kRegister);
-  });
+  return add("ct", {{NFTA_CT_KEY, NFT_CT_MARK}, {NFTA_CT_SREG, kRegister}});
 }
 
 Rule& Rule::ct_mark_set_ether_saddr(uint32_t bits) {
@@ -294,10 +278,7 @@ Rule& Rule::ct_mark_set_ether_saddr(uint32_t bits) {
 }
 
 Rule& Rule::store_meta_mark() {
-  return add("meta", [&] {
-    add_u32(message_, NFTA_META_KEY, NFT_META_MARK);
-    add_u32(message_, NFTA_META_SREG, kRegister);
-  });
+  return add("meta", {{NFTA_META_KEY, NFT_META_MARK}, {NFTA_META_SREG, kRegister}});
 }
 
 Rule& Rule::meta_mark_set_ct_mark() { return load_ct(NFT_CT_MARK).store_meta_mark(); }
@@ -363,21 +344,17 @@ Rule& Rule::saddr_daddr_in(const std::string& pairs) {
 }
 
 Rule& Rule::daddr_dport_in(const std::string& set) {
-  load_address(kDestination, kRegister).add("meta", [&] {
-    add_u32(message_, NFTA_META_DREG, after_address());
-    add_u32(message_, NFTA_META_KEY, NFT_META_L4PROTO);
-  });
+  load_address(kDestination, kRegister)
+      .add("meta", {{NFTA_META_DREG, after_address()}, {NFTA_META_KEY, NFT_META_L4PROTO}});
   return load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, kDestinationPort, 2, after_address() + 1)
       .lookup(set, 0, std::nullopt);
 }
 
 Rule& Rule::dnat_round_robin(const AnonymousMap& backends) {
-  add("numgen", [&] {
-    add_u32(message_, NFTA_NG_DREG, kRegister);
-    add_u32(message_, NFTA_NG_MODULUS, backends.size);
-    add_u32(message_, NFTA_NG_TYPE, NFT_NG_INCREMENTAL);
-    add_u32(message_, NFTA_NG_OFFSET, 0);
-  });
+  add("numgen", {{NFTA_NG_DREG, kRegister},
+                 {NFTA_NG_MODULUS, backends.size},
+                 {NFTA_NG_TYPE, NFT_NG_INCREMENTAL},
+                 {NFTA_NG_OFFSET, 0}});
   const Hash64 before = digest_;
   lookup(kAnonymousMapName, backends.id, kRegister);
   digest_ = before;  // the same map has another ID in each batch
@@ -394,11 +371,10 @@ Rule& Rule::snat(const IpAddress& address) { return nat(NFT_NAT_SNAT, address); 
 Rule& Rule::dnat(const IpAddress& address) { return nat(NFT_NAT_DNAT, address); }
 
 Rule& Rule::nat(uint32_t type, const IpAddress& address) {
-  return immediate(address.bytes()).add("nat", [&] {
-    add_u32(message_, NFTA_NAT_TYPE, type);
-    add_u32(message_, NFTA_NAT_FAMILY, static_cast<uint32_t>(family_));
-    add_u32(message_, NFTA_NAT_REG_ADDR_MIN, kRegister);
-  });
+  return immediate(address.bytes())
+      .add("nat", {{NFTA_NAT_TYPE, type},
+                   {NFTA_NAT_FAMILY, static_cast<uint32_t>(family_)},
+                   {NFTA_NAT_REG_ADDR_MIN, kRegister}});
 }
 
 Rule& Rule::reject() {
@@ -419,18 +395,14 @@ Rule& Rule::verdict(uint32_t code) {
 
 Rule& Rule::accept() { return verdict(NF_ACCEPT); }
 Rule& Rule::drop() { return verdict(NF_DROP); }
-Rule& Rule::masquerade() {
-  return add("masq", [] {});
-}
+Rule& Rule::masquerade() { return add("masq", {}); }
 
 Message new_table(Family family) {
-  Message message = new_message(family, NFT_MSG_NEWTABLE, NFTA_TABLE_NAME, NLM_F_CREATE);
-  return message;
+  return new_message(family, NFT_MSG_NEWTABLE, NFTA_TABLE_NAME, NLM_F_CREATE);
 }
 
 Message delete_table(Family family) {
-  Message message = new_message(family, NFT_MSG_DELTABLE, NFTA_TABLE_NAME);
-  return message;
+  return new_message(family, NFT_MSG_DELTABLE, NFTA_TABLE_NAME);
 }
 
 namespace {
@@ -457,8 +429,7 @@ uint64_t counted_packets(NetlinkSocket& socket, Family family, const std::string
 }
 
 Message new_chain(Family family, const std::string& chain, const Hook& hook) {
-  Message message = new_message(family, NFT_MSG_NEWCHAIN, NFTA_CHAIN_TABLE, NLM_F_CREATE);
-  message.add_text(NFTA_CHAIN_NAME, chain);
+  Message message = new_chain(family, chain);
   message.add_text(NFTA_CHAIN_TYPE, hook.type);
   message.add_nested(NFTA_CHAIN_HOOK, [&] {
     add_u32(message, NFTA_HOOK_HOOKNUM, hook_number(hook.point));

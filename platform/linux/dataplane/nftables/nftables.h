@@ -121,6 +121,8 @@ class Rule {
   Rule& set_address(AddressField which, uint32_t address);
   template <class Fill>
   Rule& add(const char* expression, Fill fill);
+  // For an expression whose attributes are all numbers.
+  Rule& add(const char* expression, std::initializer_list<std::pair<uint16_t, uint32_t>> numbers);
   Rule& load_meta(uint32_t key);
   Rule& load_ct(uint32_t key);
   Rule& store_ct_mark();
