@@ -22,7 +22,9 @@ class JsonWriter {
   void number(int64_t value) { literal(std::to_string(value)); }
   void boolean(bool value);
 
-  // Writes a member of the current object.
+  // Writes a member of the current object, or begins one.
+  void begin_object(std::string_view name) { key(name), begin_object(); }
+  void begin_array(std::string_view name) { key(name), begin_array(); }
   void member(std::string_view name, std::string_view value) { key(name), text(value); }
   void member(std::string_view name, const char* value) { key(name), text(value); }
   void member(std::string_view name, int64_t value) { key(name), number(value); }
@@ -30,8 +32,7 @@ class JsonWriter {
   void member(std::string_view name, bool value) { key(name), boolean(value); }
   template <class Texts>
   void member_texts(std::string_view name, const Texts& values) {
-    key(name);
-    begin_array();
+    begin_array(name);
     for (const auto& value : values) text(value);
     end_array();
   }

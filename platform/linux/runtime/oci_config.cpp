@@ -38,12 +38,10 @@ std::vector<std::string> complete_env(std::vector<std::string> env, const Bundle
 }
 
 void write_user(JsonWriter& out, const ContainerUser& user) {
-  out.key("user");
-  out.begin_object();
+  out.begin_object("user");
   out.member("uid", int64_t{user.uid});
   out.member("gid", int64_t{user.gid});
-  out.key("additionalGids");
-  out.begin_array();
+  out.begin_array("additionalGids");
   for (const uint32_t gid : user.additional_gids) out.number(gid);
   out.end_array();
   out.end_object();
@@ -57,8 +55,7 @@ void write_rlimits(JsonWriter& out, std::vector<Ulimit> ulimits,
     };
     if (std::ranges::none_of(ulimits, is_same)) ulimits.push_back(limit);
   }
-  out.key("rlimits");
-  out.begin_array();
+  out.begin_array("rlimits");
   for (const Ulimit& limit : ulimits) {
     std::string name = "RLIMIT_";
     for (const char c : limit.name)
@@ -81,8 +78,7 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
   out.member_texts("args", args);
   out.member_texts("env", complete_env(config.env, info));
   out.member("cwd", config.dir.empty() ? "/" : config.dir);
-  out.key("capabilities");
-  out.begin_object();
+  out.begin_object("capabilities");
   for (const char* set : {"bounding", "effective", "permitted"})
     out.member_texts(set, info.capabilities);
   out.end_object();
@@ -97,8 +93,7 @@ void write_process(JsonWriter& out, const ports::ContainerConfig& config, const 
 }
 
 void write_memory(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
-  out.key("memory");
-  out.begin_object();
+  out.begin_object("memory");
   if (const int64_t limit = resources.limits.memory_bytes; limit > 0) {
     out.member("limit", limit);
     // No swap beyond the limit: it would wear out the SD card, and the task could exceed its limit.
@@ -113,8 +108,7 @@ void write_memory(JsonWriter& out, const ResourceRequirements& resources, const 
 // A task without a reservation keeps the kernel's default weight. OpenJDK 8 derives its number of
 // processors from any other one.
 void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
-  out.key("cpu");
-  out.begin_object();
+  out.begin_object("cpu");
   if (!info.cgroup_v2 && resources.reservations.cpu_nano > 0)
     out.member("shares", cgroup::cpu_shares(resources.reservations.cpu_nano));
   if (resources.limits.cpu_nano > 0) {
@@ -127,8 +121,7 @@ void write_cpu(JsonWriter& out, const ResourceRequirements& resources, const Bun
 // Files of cgroup v2, because the runtimes' conversion from v1 loses precision (weight), or has no
 // equivalent (min).
 void write_unified(JsonWriter& out, const ResourceRequirements& resources, const BundleInfo& info) {
-  out.key("unified");
-  out.begin_object();
+  out.begin_object("unified");
   if (info.cpu_controller && resources.reservations.cpu_nano > 0) {
     out.member("cpu.weight", std::to_string(cgroup::cpu_weight(resources.reservations.cpu_nano)));
   }
@@ -147,14 +140,12 @@ constexpr int64_t kNoLimit = -1;
 void write_resources(JsonWriter& out, const ports::ContainerConfig& config,
                      const BundleInfo& info) {
   const ResourceRequirements& resources = config.resources;
-  out.key("resources");
-  out.begin_object();
+  out.begin_object("resources");
   write_device_rules(out, config.settings, info);
   if (info.memory_controller) write_memory(out, resources, info);
   if (info.cpu_controller) write_cpu(out, resources, info);
   if (info.pids_controller) {
-    out.key("pids");
-    out.begin_object();
+    out.begin_object("pids");
     const int64_t limit = resources.limits.pids > 0 ? resources.limits.pids : info.max_default_pids;
     out.member("limit", limit > kMaxPids ? kNoLimit : limit);
     out.end_object();
@@ -169,8 +160,7 @@ bool has_network_namespace(const ports::ContainerConfig& config, const BundleInf
 
 void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
   Labels defaults = has_network_namespace(config, info) ? info.default_network_sysctls : Labels();
-  out.key("sysctl");
-  out.begin_object();
+  out.begin_object("sysctl");
   for (const auto& [name, value] : config.sysctls) {
     out.member(name, value);
     // With both spellings of a name, the OCI runtime would decide which one applies.
@@ -184,8 +174,7 @@ void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config, const 
 
 void write_namespaces(JsonWriter& out, const ports::ContainerConfig& config,
                       const BundleInfo& info) {
-  out.key("namespaces");
-  out.begin_array();
+  out.begin_array("namespaces");
   const auto add = [&](std::string_view type, const std::string& path) {
     out.begin_object();
     out.member("type", type);
@@ -212,8 +201,7 @@ void write_root_propagation(JsonWriter& out, const std::vector<BindSource>& sour
 
 void write_linux(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info,
                  const std::vector<BindSource>& sources) {
-  out.key("linux");
-  out.begin_object();
+  out.begin_object("linux");
   write_root_propagation(out, sources);
   write_namespaces(out, config, info);
   if (!info.cgroup_path.empty()) out.member("cgroupsPath", info.cgroup_path);
@@ -252,8 +240,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   if (config.init) args.insert(args.begin(), {kInitPath, "--"});
   out.key("process");
   write_process(out, config, info, args, config.tty);
-  out.key("root");
-  out.begin_object();
+  out.begin_object("root");
   out.member("path", config.rootfs);
   out.member("readonly", config.read_only);
   out.end_object();
@@ -263,8 +250,7 @@ Result<OciConfig> write_oci_config(const ports::ContainerConfig& config, const B
   write_linux(out, config, info, written.bind_sources);
   write_hooks(out, info.edits);
   if (!info.seccomp_program.empty()) {
-    out.key("annotations");
-    out.begin_object();
+    out.begin_object("annotations");
     out.member("run.oci.seccomp_bpf_data", info.seccomp_program);
     out.end_object();
   }

@@ -46,8 +46,7 @@ bool is_bind_mounted(const DeviceNode& node, const ports::ContainerConfig& confi
 void write_device_nodes(JsonWriter& out, const ports::ContainerConfig& config,
                         const BundleInfo& info) {
   if (info.edits.nodes.empty()) return;
-  out.key("devices");
-  out.begin_array();
+  out.begin_array("devices");
   for (const DeviceNode& node : info.edits.nodes) {
     if (is_bind_mounted(node, config) || is_below_bind_mount(node, config)) continue;
     out.begin_object();
@@ -66,8 +65,7 @@ void write_device_rules(JsonWriter& out, const TaskSettings& settings, const Bun
   // terminals, and allow mknod for all devices.
   constexpr uint32_t kDefaults[][2] = {{1, 3}, {1, 5}, {1, 7}, {1, 8},
                                        {1, 9}, {5, 0}, {5, 1}, {10, 200}};
-  out.key("devices");
-  out.begin_array();
+  out.begin_array("devices");
   out.begin_object();
   out.member("allow", settings.privileged);
   out.member("access", "rwm");
@@ -85,11 +83,9 @@ void write_hooks(JsonWriter& out, const ContainerEdits& edits) {
   if (edits.hooks.empty()) return;
   std::set<std::string> stages;
   for (const ContainerEdits::Hook& hook : edits.hooks) stages.insert(hook.stage);
-  out.key("hooks");
-  out.begin_object();
+  out.begin_object("hooks");
   for (const std::string& stage : stages) {
-    out.key(stage);
-    out.begin_array();
+    out.begin_array(stage);
     for (const ContainerEdits::Hook& hook : edits.hooks) {
       if (hook.stage != stage) continue;
       out.begin_object();

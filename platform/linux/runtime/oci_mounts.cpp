@@ -23,8 +23,7 @@ void begin_mount(JsonWriter& out, std::string_view type, std::string_view source
   out.member("destination", target);
   out.member("type", type);
   out.member("source", source);
-  out.key("options");
-  out.begin_array();
+  out.begin_array("options");
   for (const std::string& option : options) out.text(option);
 }
 
@@ -154,8 +153,7 @@ Result<std::vector<BindSource>> write_mounts(JsonWriter& out, const ports::Conta
   std::ranges::stable_sort(entries, {}, [](const Entry& entry) {
     return std::ranges::count(normalized_path(entry.mount.target), '/');
   });
-  out.key("mounts");
-  out.begin_array();
+  out.begin_array("mounts");
   write_docker_mounts(out, config, info);
   std::vector<BindSource> sources;
   for (const auto& [mount, is_bundle_file] : entries) {

@@ -123,8 +123,7 @@ void begin_rule(JsonWriter& out, const Names& names, bool allow, int64_t error =
 void allow_if(JsonWriter& out, std::string_view name, int64_t index, int64_t value,
               const char* operation, std::optional<int64_t> value_two = std::nullopt) {
   begin_rule(out, std::vector{name}, true);
-  out.key("args");
-  out.begin_array();
+  out.begin_array("args");
   out.begin_object();
   out.member("index", index);
   out.member("value", value);
@@ -164,8 +163,7 @@ void write_seccomp(JsonWriter& out, std::string_view machine,
   out.member("defaultAction", "SCMP_ACT_ERRNO");
   out.member("defaultErrnoRet", kEnosys);
   out.member_texts("architectures", architectures(machine));
-  out.key("syscalls");
-  out.begin_array();
+  out.begin_array("syscalls");
   begin_rule(out, allowed, true);
   out.end_object();
   begin_rule(out, denied, false);
