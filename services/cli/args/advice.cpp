@@ -1,7 +1,6 @@
 #include "services/cli/args/advice.h"
 
 #include <algorithm>
-#include <array>
 #include <vector>
 
 #include "core/base/closest_match.h"
@@ -13,53 +12,33 @@ namespace es::cli {
 namespace {
 
 struct DockerCommand {
-  std::string_view name;
+  std::string_view names;  // comma-separated
   std::string_view advice;
 };
 
-constexpr std::string_view kRegistryAdvice =
-    "edgeswarm only pulls from registries; use Docker or skopeo for this";
-constexpr std::string_view kBuildAdvice =
-    "building images is not supported; "
-    "`edgeswarm stack deploy --build` has this machine's Docker or Podman do it";
-constexpr std::string_view kContainerAdvice =
-    "containers run only as tasks of services; list them with `edgeswarm node ps`";
-constexpr std::string_view kStopAdvice = "use `edgeswarm service scale SERVICE=0`";
-constexpr std::string_view kStartAdvice = "use `edgeswarm service scale SERVICE=1`";
-
 // `docker image X` and `docker container X` are mostly the same as `docker X`, and are not listed
 // again.
-constexpr std::array kDockerCommands{
-    DockerCommand{"run", "use `edgeswarm service create`"},
-    DockerCommand{"create", "use `edgeswarm service create`"},
-    DockerCommand{"update", "use `edgeswarm service update`"},
-    DockerCommand{"rm", "use `edgeswarm service rm`"},
-    DockerCommand{"pause", kStopAdvice},
-    DockerCommand{"unpause", kStartAdvice},
-    DockerCommand{"start", kStartAdvice},
-    DockerCommand{"diff", kContainerAdvice},
-    DockerCommand{"export", kContainerAdvice},
-    DockerCommand{"rename", kContainerAdvice},
-    DockerCommand{"port", "use `edgeswarm service ls`"},
-
-    DockerCommand{"import", "use `edgeswarm image load` with an archive from `docker save`"},
-    DockerCommand{"push", kRegistryAdvice},
-    DockerCommand{"search", kRegistryAdvice},
-    DockerCommand{"manifest", kRegistryAdvice},
-    DockerCommand{"trust", kRegistryAdvice},
-    DockerCommand{"build", kBuildAdvice},
-    DockerCommand{"buildx", kBuildAdvice},
-    DockerCommand{"builder", kBuildAdvice},
-    DockerCommand{"commit", kBuildAdvice},
-
-    DockerCommand{"compose", "use `edgeswarm stack deploy`"},
-    DockerCommand{"network connect", "use `edgeswarm service update --network-add`"},
-    DockerCommand{"network disconnect", "use `edgeswarm service update --network-rm`"},
-    DockerCommand{"plugin", "plugins are not supported"},
-    DockerCommand{"context inspect", "use `edgeswarm context ls`"},
-    DockerCommand{"context show", "use `edgeswarm context ls`"},
-    DockerCommand{"system prune",
-                  "use `edgeswarm image prune`, `network prune` and `volume prune`"},
+constexpr DockerCommand kDockerCommands[] = {
+    {"run,create", "use `edgeswarm service create`"},
+    {"update", "use `edgeswarm service update`"},
+    {"rm", "use `edgeswarm service rm`"},
+    {"pause", "use `edgeswarm service scale SERVICE=0`"},
+    {"unpause,start", "use `edgeswarm service scale SERVICE=1`"},
+    {"diff,export,rename",
+     "containers run only as tasks of services; list them with `edgeswarm node ps`"},
+    {"push,search,manifest,trust",
+     "edgeswarm only pulls from registries; use Docker or skopeo for this"},
+    {"build,buildx,builder,commit",
+     "building images is not supported; "
+     "`edgeswarm stack deploy --build` has this machine's Docker or Podman do it"},
+    {"context inspect,context show", "use `edgeswarm context ls`"},
+    {"port", "use `edgeswarm service ls`"},
+    {"import", "use `edgeswarm image load` with an archive from `docker save`"},
+    {"compose", "use `edgeswarm stack deploy`"},
+    {"network connect", "use `edgeswarm service update --network-add`"},
+    {"network disconnect", "use `edgeswarm service update --network-rm`"},
+    {"plugin", "plugins are not supported"},
+    {"system prune", "use `edgeswarm image prune`, `network prune` and `volume prune`"},
 };
 
 // What users of Compose, kubectl and systemctl type, and the command that does it here.
@@ -132,7 +111,7 @@ std::string use(std::string_view command) { return "use `edgeswarm " + std::stri
 
 std::string advice_for(std::string_view command) {
   for (const DockerCommand& one : kDockerCommands) {
-    if (one.name == command) return std::string(one.advice);
+    if (is_among(command, one.names)) return std::string(one.advice);
   }
   for (const Habit& habit : kHabits) {
     if (is_among(command, habit.names)) return use(habit.command);

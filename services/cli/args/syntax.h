@@ -5,7 +5,6 @@
 // static binary, about 1 MB (docs/decisions/0003-no-iostreams.md).
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,7 +21,6 @@ class Syntax {
  public:
   // `call` outlives the syntax. `examples` are lines for --help, without the program's name.
   Syntax(Call& call, std::initializer_list<std::string_view> examples);
-  ~Syntax();
   Syntax(const Syntax&) = delete;
   Syntax& operator=(const Syntax&) = delete;
 
@@ -58,8 +56,37 @@ class Syntax {
   int usage_error(const std::string& message) const;
 
  private:
-  struct State;
-  std::unique_ptr<State> state_;
+  enum class Kind { kValue, kToggle, kRefused };
+
+  // A flag and the values from the command line. A value is after '=', or is the next word.
+  struct Option {
+    char letter = 0;   // 0: none
+    std::string name;  // "--quiet", or "-H" for a flag without a long name
+    Kind kind = Kind::kValue;
+    Handler handler;
+    std::vector<std::string> values;
+  };
+
+  void add(std::string_view names, Kind kind, Handler handler);
+  Option* find(std::string_view name);
+  Option* find(char letter);
+  // Both parse words[at]. If the value is the next word, they advance `at` to it.
+  Status read_long(const std::vector<std::string>& words, size_t& at);
+  Status read_short(const std::vector<std::string>& words, size_t& at);
+  Result<std::vector<std::string>> read_all();
+  std::string hint_for(const std::string& flag) const;
+  static Status run_handler(const Option& option, const std::string& text);
+  Status run_handlers();
+
+  Call& call_;
+  std::vector<std::string> examples_;
+  std::vector<Option> options_;
+  std::vector<FlagHelp> flag_help_;
+  std::vector<std::string>* arguments_ = nullptr;
+  size_t min_arguments_ = 0;
+  size_t max_arguments_ = 0;
+  bool stops_at_first_ = false;
+  bool wants_help_ = false;
 };
 
 // Returns a handler that stores in `value` what `parse` makes of the text.
