@@ -5,14 +5,7 @@
 
 namespace es {
 
-bool is_json_text(std::string_view text) {
-  while (!text.empty()) {
-    const CodePoint first = first_code_point(text);
-    if (first.value == kInvalidCodePoint || first.value == 0) return false;
-    text.remove_prefix(first.size);
-  }
-  return true;
-}
+bool is_json_text(std::string_view text) { return is_utf8(text) && text.find('\0') == text.npos; }
 
 void JsonWriter::separate() {
   if (needs_comma_) bytes_ += ',';

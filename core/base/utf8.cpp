@@ -32,4 +32,13 @@ std::string shortened(std::string_view text, size_t max_bytes) {
   return std::string(text.substr(0, max_bytes)) + "...";
 }
 
+bool is_utf8(std::string_view text) {
+  while (!text.empty()) {
+    const CodePoint next = first_code_point(text);
+    if (next.value == kInvalidCodePoint) return false;
+    text.remove_prefix(next.size);
+  }
+  return true;
+}
+
 }  // namespace es

@@ -19,6 +19,8 @@ struct CodePoint {
 // empty.
 CodePoint first_code_point(std::string_view text);
 
+bool is_utf8(std::string_view text);
+
 // For error messages: truncates a text of more than `max_bytes` between two code points, and
 // appends "...".
 std::string shortened(std::string_view text, size_t max_bytes = 128);

@@ -56,6 +56,13 @@ struct Batch {
     return !reset_log && !snapshot && !truncate_from && entries.empty() && !compact_to &&
            !hard_state && records.empty();
   }
+  // Of its data, for the limits of queues.
+  size_t size_bytes() const {
+    size_t bytes = snapshot ? snapshot->configuration.size() + snapshot->data.size() : 0;
+    for (const StoredEntry& entry : entries) bytes += entry.data.size();
+    for (const auto& [name, value] : records) bytes += name.size() + (value ? value->size() : 0);
+    return bytes;
+  }
 };
 
 // Entries were lost to corruption: index and term of the last entry that the log once held. Term 0:

@@ -85,21 +85,12 @@ Result<Target> parse_target(std::string_view text) {
   text = without_authority(text);
   if (!text.starts_with('/')) return invalid("the request target is not a path");
   text = text.substr(0, text.find('#'));
-  const size_t mark = text.find('?');
+  const auto [path, query] = cut_at(text, '?');
   Target target;
-  ES_TRY(target.path, percent_decode(text.substr(0, mark), false));
-  std::string_view rest =
-      mark == std::string_view::npos ? std::string_view() : text.substr(mark + 1);
-  while (!rest.empty()) {
-    const std::string_view pair = rest.substr(0, rest.find('&'));
-    rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
-    if (pair.empty()) continue;
-    const size_t equals = pair.find('=');
-    ES_TRY(std::string name, percent_decode(pair.substr(0, equals), true));
-    std::string value;
-    if (equals != std::string_view::npos) {
-      ES_TRY(value, percent_decode(pair.substr(equals + 1), true));
-    }
+  ES_TRY(target.path, percent_decode(path, false));
+  for (const std::string_view pair : split_nonempty(query, '&')) {
+    ES_TRY(std::string name, percent_decode(cut_at(pair, '=').first, true));
+    ES_TRY(std::string value, percent_decode(cut_at(pair, '=').second, true));
     target.query.emplace_back(std::move(name), std::move(value));
   }
   return target;

@@ -132,9 +132,8 @@ Status ResponseParser::feed(std::string_view bytes) {
 }
 
 Status ResponseParser::feed_end() {
-  if (llhttp_finish(&state_->parser) == HPE_OK || state_->complete) {
-    if (state_->complete) return {};
-  }
+  llhttp_finish(&state_->parser);
+  if (state_->complete) return {};
   return unavailable("the daemon closed the connection before its response was complete");
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es::json {
@@ -13,9 +14,7 @@ bool is_empty(const Json& value) {
     case Json::value_t::boolean:
       return !value.get<bool>();
     case Json::value_t::number_integer:
-      return value.get<int64_t>() == 0;
     case Json::value_t::number_unsigned:
-      return value.get<uint64_t>() == 0;
     case Json::value_t::number_float:
       return value.get<double>() == 0;
     case Json::value_t::string:
@@ -77,14 +76,10 @@ Status read_value(const Json& in, WallTime& value, const Path& at) {
 
 Error unknown_name(std::string_view given, const std::vector<std::string_view>& names,
                    const Path& at) {
-  std::string what = "\"" + shortened(given, 64) + "\" must be one of ";
-  bool first = true;
-  for (const std::string_view name : names) {
-    if (name.empty()) continue;
-    what += (first ? "" : ", ") + std::string(name);
-    first = false;
-  }
-  return at.error(Errc::kInvalid, what);
+  std::vector<std::string> shown(names.begin(), names.end());
+  std::erase(shown, "");
+  return at.error(Errc::kInvalid,
+                  "\"" + shortened(given, 64) + "\" must be one of " + joined_with(shown, ", "));
 }
 
 }  // namespace detail

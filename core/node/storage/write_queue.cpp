@@ -12,15 +12,6 @@ constexpr std::string_view kRaftRecordPrefix = "raft/";
 
 bool is_final(const Status& status) { return !status.ok() && status.error().code != Errc::kLimit; }
 
-size_t size_bytes(const ports::Batch& batch) {
-  size_t bytes = 0;
-  if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
-  for (const ports::StoredEntry& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.records)
-    bytes += name.size() + (value ? value->size() : 0);
-  return bytes;
-}
-
 }  // namespace
 
 // A batch is applied in the order reset, snapshot, truncate, append, compact, hard state, records
@@ -34,7 +25,7 @@ bool WriteQueue::can_merge(const Write& last, const ports::Batch& next, size_t n
 
 void WriteQueue::add(ports::Batch batch, uint64_t raft_batch) {
   if (suspended_) return defer(batch);
-  const size_t bytes = size_bytes(batch);
+  const size_t bytes = batch.size_bytes();
   waiting_bytes_ += bytes;
   // The first write may be about to be sent again, so it must not change.
   if (waiting_.empty() || retry_at_ != kNever || !can_merge(waiting_.back(), batch, bytes)) {

@@ -78,14 +78,13 @@ Status check_privileges(const std::string& proc_status) {
   const uint64_t effective =
       at == std::string::npos ? 0
                               : leading_number<uint64_t>(proc_status.substr(at + kKey.size()), 16);
-  std::string missing;
+  std::vector<std::string> missing;
   for (const RequiredCapability& one : kRequiredCapabilities) {
-    if (effective >> one.number & 1) continue;
-    missing += missing.empty() ? "" : ", ";
-    missing += one.name;
+    if ((effective >> one.number & 1) == 0) missing.emplace_back(one.name);
   }
   if (missing.empty()) return {};
-  return precondition("cannot run containers without " + missing + ": start the daemon as root");
+  return precondition("cannot run containers without " + joined_with(missing, ", ") +
+                      ": start the daemon as root");
 }
 
 }  // namespace es::runtime

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
+
 namespace es::runtime {
 
 namespace {
@@ -102,16 +104,6 @@ constexpr int64_t kEnosys = 38;
 constexpr int64_t kCloneNewNamespaces = 0x7E020000;  // every CLONE_NEW… flag
 constexpr int64_t kVsockFamily = 40;
 
-std::vector<std::string_view> words(std::string_view text) {
-  std::vector<std::string_view> result;
-  while (!text.empty()) {
-    const size_t end = std::min(text.find(' '), text.size());
-    if (end > 0) result.push_back(text.substr(0, end));
-    text.remove_prefix(std::min(end + 1, text.size()));
-  }
-  return result;
-}
-
 template <class Names>
 void begin_rule(JsonWriter& out, const Names& names, bool allow, int64_t error = kEperm) {
   out.begin_object();
@@ -147,14 +139,14 @@ void write_seccomp(JsonWriter& out, std::string_view machine,
   const auto has = [&](std::string_view name) {
     return std::find(capabilities.begin(), capabilities.end(), name) != capabilities.end();
   };
-  std::vector<std::string_view> allowed = words(kAllowedSyscalls);
+  std::vector<std::string_view> allowed = split_nonempty(kAllowedSyscalls, ' ');
   for (const CapabilityRule& one : kCapabilityRules) {
     if (!has(one.capability)) continue;
-    for (const std::string_view name : words(one.allowed)) allowed.push_back(name);
+    for (const std::string_view name : split_nonempty(one.allowed, ' ')) allowed.push_back(name);
   }
   std::sort(allowed.begin(), allowed.end());
   allowed.erase(std::unique(allowed.begin(), allowed.end()), allowed.end());
-  std::vector<std::string_view> denied = words(kDeniedSyscalls);
+  std::vector<std::string_view> denied = split_nonempty(kDeniedSyscalls, ' ');
   std::erase_if(denied, [&](std::string_view name) {
     return std::binary_search(allowed.begin(), allowed.end(), name);
   });

@@ -15,15 +15,6 @@ namespace {
 // memory. A larger batch is a transaction of its own.
 constexpr size_t kMaxGroupBytes = 1 << 20;
 
-size_t bytes_of(const ports::Batch& batch) {
-  size_t bytes = 0;
-  if (batch.snapshot) bytes += batch.snapshot->configuration.size() + batch.snapshot->data.size();
-  for (const auto& entry : batch.entries) bytes += entry.data.size();
-  for (const auto& [name, value] : batch.records)
-    bytes += name.size() + (value ? value->size() : 0);
-  return bytes;
-}
-
 }  // namespace
 
 SqliteStore::SqliteStore(StoreOptions options)
@@ -99,7 +90,7 @@ void SqliteStore::reopen_database(std::function<void(Result<ports::Loaded>)> don
 
 void SqliteStore::write(ports::Batch batch, std::function<void(Status)> done) {
   ES_ASSERT(thread_.joinable());
-  const size_t bytes = bytes_of(batch);
+  const size_t bytes = batch.size_bytes();
   {
     const std::lock_guard lock(mutex_);
     const bool full = queue_.size() >= options_.max_queue_batches ||

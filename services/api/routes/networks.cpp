@@ -33,11 +33,8 @@ struct Predefined {
 constexpr std::array kPredefined{Predefined{kBridgeNetwork, "bridge"},
                                  Predefined{kHostNetwork, "host"}, Predefined{kNoNetwork, "null"}};
 
-std::optional<std::string> predefined_network(std::string_view name_or_id) {
-  for (const Predefined& network : kPredefined) {
-    if (network.name == name_or_id) return std::string(network.name);
-  }
-  return std::nullopt;
+bool is_predefined(std::string_view name) {
+  return std::ranges::count(kPredefined, name, &Predefined::name) > 0;
 }
 
 // What a list shows, and what filters compare.
@@ -245,9 +242,9 @@ void create_network(const CallPtr& call) {
 }
 
 void remove_network(const CallPtr& call) {
-  if (const auto name = predefined_network(call->argument(0))) {
+  if (const std::string& name = call->argument(0); is_predefined(name)) {
     return call->fail(
-        {Errc::kUnauthorized, *name + " is a pre-defined network and cannot be removed"});
+        {Errc::kUnauthorized, name + " is a pre-defined network and cannot be removed"});
   }
   ES_REPLY_TRY(const auto network, call, find_network(*call->cluster.tables(), call->argument(0)));
   submit_for_status(call, orchestrator::RemoveNetwork{network->id}, 204);
@@ -310,10 +307,7 @@ constexpr std::array kNetworkRoutes{
 
 Status resolve_networks(const state::Draft& draft, ServiceSpec& spec) {
   for (NetworkAttachmentConfig& one : spec.task.own().networks) {
-    if (const auto name = predefined_network(one.target)) {
-      one.target = *name;
-      continue;
-    }
+    if (is_predefined(one.target)) continue;
     const state::Ref<Network> named = draft.network_by_name(one.target);
     ES_TRY(const auto network,
            named && !NetworkId::parse(one.target) ? named : find_network(draft.base(), one.target));

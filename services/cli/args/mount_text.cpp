@@ -1,5 +1,7 @@
 #include "services/cli/args/mount_text.h"
 
+#include <algorithm>
+
 #include "core/base/ascii.h"
 #include "services/cli/args/values.h"
 #include "services/json/json.h"
@@ -18,10 +20,7 @@ Status read_flag(const KeyValue& field, Json& out) {
 }
 
 bool is_one_of(std::string_view text, std::initializer_list<std::string_view> names) {
-  for (const std::string_view name : names) {
-    if (text == name) return true;
-  }
-  return false;
+  return std::ranges::count(names, text) > 0;
 }
 
 Status read_field(const KeyValue& field, Json& mount) {

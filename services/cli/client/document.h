@@ -28,4 +28,8 @@ inline std::string size_at(const Json& document, const char* pointer) {
   return human_size(static_cast<uint64_t>(std::max<int64_t>(number_at(document, pointer), 0)));
 }
 
+inline std::string digits_at(const Json& document, const char* pointer) {
+  return std::to_string(number_at(document, pointer));
+}
+
 }  // namespace es::cli

@@ -82,14 +82,13 @@ std::string translate_docker_terms(std::string message) {
 
 Error error_with_flag_names(const http::Response& response,
                             const EngineClient::FlagLookup& flag_of) {
-  const auto document = json::parse(response.body);
-  const bool has_message = document.ok() && document->is_object() &&
-                           document->contains("message") && (*document)["message"].is_string();
+  const Json document = json::parse(response.body).value_or({});
+  const bool has_message = json::member(document, "message").is_string();
   const std::string message =
-      has_message ? (*document)["message"].get<std::string>()
+      has_message ? text_at(document, "/message")
                   : "the daemon returned HTTP status " + std::to_string(response.status);
   Reason reason = Reason::kNone;
-  if (has_message) from_string(text_at(*document, "/reason"), reason);
+  if (has_message) from_string(text_at(document, "/reason"), reason);
   return {reason == Reason::kOutOfSequence ? Errc::kOutOfSequence : errc_of_status(response.status),
           translate_docker_terms(replace_field_path(one_line(message), flag_of)), reason};
 }

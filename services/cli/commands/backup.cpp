@@ -44,14 +44,8 @@ Result<os::FileHandle> open_backup(const std::string& path, const std::string& k
 // A restore reads the file twice. The copy of a pipe is still encrypted.
 Result<os::FileHandle> make_seekable(os::FileHandle file) {
   if (lseek(file.get(), 0, SEEK_CUR) == 0) return file;
-  ES_TRY(os::FileHandle copy, open_temporary_file());
   layers::FilePart pipe(std::move(file));
-  for (;;) {
-    ES_TRY(const std::string_view chunk, pipe.next());
-    if (chunk.empty()) return copy;
-    if (!os::write_all(copy.get(), chunk))
-      return os::os_error("cannot copy the backup (see TMPDIR)");
-  }
+  return copy_to_temporary_file(pipe);
 }
 
 Result<backup::Contents> verify_backup(os::FileHandle file, const crypto::Secret& passphrase) {

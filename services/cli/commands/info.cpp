@@ -47,8 +47,8 @@ std::string swarm_lines(const Json& swarm) {
     out += pretty_line(1, "Floating address", floating_text(floating));
   if (is_manager) {
     out += pretty_line(1, "Cluster ID", text_at(swarm, "/Cluster/ID"));
-    out += pretty_line(1, "Nodes", std::to_string(number_at(swarm, "/Nodes")));
-    out += pretty_line(1, "Managers", std::to_string(number_at(swarm, "/Managers")));
+    out += pretty_line(1, "Nodes", digits_at(swarm, "/Nodes"));
+    out += pretty_line(1, "Managers", digits_at(swarm, "/Managers"));
     out += failover_lines(value_at(swarm, "/Cluster"));
   }
   std::string managers;
@@ -59,34 +59,27 @@ std::string swarm_lines(const Json& swarm) {
 
 std::string written_line(const Json& info) {
   if (value_at(info, "/WrittenBytes").is_null()) return {};
-  return pretty_line(0, "Written",
-                     human_size(static_cast<uint64_t>(number_at(info, "/WrittenBytes"))) +
-                         " to its disk since the daemon started, by all programs");
+  return pretty_line(
+      0, "Written",
+      size_at(info, "/WrittenBytes") + " to its disk since the daemon started, by all programs");
 }
 
 std::string store_lines(const Json& store) {
   if (store.is_null()) return {};
-  const auto count = [&store](const char* pointer) {
-    return std::to_string(number_at(store, pointer));
-  };
-  const auto written_bytes = static_cast<uint64_t>(number_at(store, "/WrittenBytes"));
-  return pretty_line(0, "Store", "aligned to " + count("/Alignment") + " bytes") +
-         pretty_line(1, "Bytes written", human_size(written_bytes)) +
-         pretty_line(1, "Blocks of 4KiB", count("/Blocks4K")) +
-         pretty_line(1, "Pages of 16KiB", count("/Pages16K")) +
-         pretty_line(1, "Flushes", count("/Flushes")) +
-         pretty_line(1, "Repairs", count("/Repairs"));
+  return pretty_line(0, "Store", "aligned to " + digits_at(store, "/Alignment") + " bytes") +
+         pretty_line(1, "Bytes written", size_at(store, "/WrittenBytes")) +
+         pretty_line(1, "Blocks of 4KiB", digits_at(store, "/Blocks4K")) +
+         pretty_line(1, "Pages of 16KiB", digits_at(store, "/Pages16K")) +
+         pretty_line(1, "Flushes", digits_at(store, "/Flushes")) +
+         pretty_line(1, "Repairs", digits_at(store, "/Repairs"));
 }
 
 std::string engine_lines(const Json& info) {
-  const auto count = [&info](const char* pointer) {
-    return std::to_string(number_at(info, pointer));
-  };
   const bool has_memory = flag_at(info, "/MemoryLimit");
-  return pretty_line(
-             0, "Tasks",
-             count("/ContainersRunning") + " running, " + count("/ContainersStopped") + " ended") +
-         pretty_line(0, "Images", count("/Images")) +
+  return pretty_line(0, "Tasks",
+                     digits_at(info, "/ContainersRunning") + " running, " +
+                         digits_at(info, "/ContainersStopped") + " ended") +
+         pretty_line(0, "Images", digits_at(info, "/Images")) +
          pretty_line(0, "Version", text_at(info, "/ServerVersion")) +
          pretty_line(0, "Runtime", text_at(info, "/DefaultRuntime")) +
          pretty_line(0, "Storage", text_at(info, "/Driver")) +
@@ -102,7 +95,7 @@ std::string host_lines(const Json& info) {
          pretty_line(0, "System", text_at(info, "/OperatingSystem")) +
          pretty_line(0, "Kernel", text_at(info, "/KernelVersion")) +
          pretty_line(0, "Architecture", text_at(info, "/Architecture")) +
-         pretty_line(0, "CPUs", std::to_string(number_at(info, "/NCPU"))) +
+         pretty_line(0, "CPUs", digits_at(info, "/NCPU")) +
          pretty_line(0, "Memory",
                      human_memory(static_cast<uint64_t>(number_at(info, "/MemTotal"))));
 }

@@ -46,13 +46,11 @@ std::string mode_lines(const Json& service) {
   if (mode.contains("GlobalJob")) return pretty_line(0, "Service Mode", "Global Job");
   if (mode.contains("ReplicatedJob")) {
     return pretty_line(0, "Service Mode", "Replicated Job") +
-           pretty_line(1, "Max Concurrent",
-                       std::to_string(number_at(mode, "/ReplicatedJob/MaxConcurrent"))) +
-           pretty_line(1, "Total Completions",
-                       std::to_string(number_at(mode, "/ReplicatedJob/TotalCompletions")));
+           pretty_line(1, "Max Concurrent", digits_at(mode, "/ReplicatedJob/MaxConcurrent")) +
+           pretty_line(1, "Total Completions", digits_at(mode, "/ReplicatedJob/TotalCompletions"));
   }
   return pretty_line(0, "Service Mode", "Replicated") +
-         pretty_line(1, "Replicas", std::to_string(number_at(mode, "/Replicated/Replicas")));
+         pretty_line(1, "Replicas", digits_at(mode, "/Replicated/Replicas"));
 }
 
 std::string update_status_lines(const Json& service) {
@@ -81,8 +79,7 @@ std::string placement_lines(const Json& task) {
 
 std::string config_lines(const std::string& title, const Json& config) {
   if (!config.is_object()) return {};
-  return title + ":\n" +
-         pretty_line(1, "Parallelism", std::to_string(number_at(config, "/Parallelism"))) +
+  return title + ":\n" + pretty_line(1, "Parallelism", digits_at(config, "/Parallelism")) +
          pretty_line(1, "Delay", duration_at(config, "/Delay")) +
          pretty_line(1, "On failure", text_at(config, "/FailureAction")) +
          pretty_line(1, "Monitoring Period", duration_at(config, "/Monitor")) +
@@ -161,7 +158,7 @@ std::string resource_lines(const std::string& title, const Json& resources) {
   std::string generic;
   for (const Json& resource : value_at(resources, "/GenericResources")) {
     generic += pretty_line(2, text_at(resource, "/DiscreteResourceSpec/Kind"),
-                           std::to_string(number_at(resource, "/DiscreteResourceSpec/Value")));
+                           digits_at(resource, "/DiscreteResourceSpec/Value"));
   }
   const std::string lines =
       (cpu_nano == 0 ? "" : pretty_line(2, "CPU", cpu_text(cpu_nano))) +
@@ -223,14 +220,11 @@ std::string mode_name(const Json& service) {
 
 // "3/3", "2/3 (max 1 per node)", "1/1 (5/10 completed)"; for a global job "0/0 (2/2 completed)".
 std::string replicas(const Json& service) {
-  const auto number = [&service](const char* pointer) {
-    return std::to_string(number_at(service, pointer));
-  };
-  std::string text =
-      number("/ServiceStatus/RunningTasks") + "/" + number("/ServiceStatus/DesiredTasks");
+  std::string text = digits_at(service, "/ServiceStatus/RunningTasks") + "/" +
+                     digits_at(service, "/ServiceStatus/DesiredTasks");
   if (value_at(service, "/Spec/Mode").contains("ReplicatedJob")) {
-    return text + " (" + number("/ServiceStatus/CompletedTasks") + "/" +
-           number("/Spec/Mode/ReplicatedJob/TotalCompletions") + " completed)";
+    return text + " (" + digits_at(service, "/ServiceStatus/CompletedTasks") + "/" +
+           digits_at(service, "/Spec/Mode/ReplicatedJob/TotalCompletions") + " completed)";
   }
   if (value_at(service, "/Spec/Mode").contains("GlobalJob")) {
     const int64_t completed = number_at(service, "/ServiceStatus/CompletedTasks");

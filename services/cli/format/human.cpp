@@ -59,15 +59,6 @@ size_t text_width(std::string_view text) {
   return text.size() - static_cast<size_t>(std::ranges::count_if(text, is_continuation));
 }
 
-bool is_utf8(std::string_view text) {
-  while (!text.empty()) {
-    const CodePoint next = first_code_point(text);
-    if (next.value == kInvalidCodePoint) return false;
-    text.remove_prefix(next.size);
-  }
-  return true;
-}
-
 std::string ellipsis(std::string_view text, size_t width) {
   if (text_width(text) <= width) return std::string(text);
   if (width == 0) return {};

@@ -8,6 +8,7 @@
 
 #include "core/base/amount.h"
 #include "core/base/time.h"
+#include "core/base/utf8.h"
 #include "services/json/time_text.h"
 
 namespace es::cli {
@@ -25,7 +26,6 @@ std::string cpu_text(int64_t cpu_nano);
 std::string short_id(std::string_view id);
 // Returns the number of UTF-8 code points.
 size_t text_width(std::string_view text);
-bool is_utf8(std::string_view text);
 // Returns at most `width` characters. A shortened text ends with "…".
 std::string ellipsis(std::string_view text, size_t width);
 // Splits text at spaces into lines of at most `width` characters. A longer word gets a line of its
