@@ -18,7 +18,7 @@
 namespace es::ports {
 
 // Large messages use a separate connection, to avoid head-of-line blocking of urgent ones.
-enum class Channel : uint8_t { kControl, kBulk };
+enum class Channel : uint8_t { kControl = 0, kBulk = 1 };  // the numbers are on the wire
 
 class Transport {
  public:

@@ -10,12 +10,13 @@
 
 #include "core/base/fields.h"
 #include "core/base/result.h"
+#include "core/ports/transport.h"
 
 namespace es::transport {
 
 // Bulk data (snapshots, images, logs) has its own connection, so that a heartbeat never waits
 // behind a megabyte.
-enum class Channel : uint8_t { kControl = 0, kBulk = 1 };
+using ports::Channel;
 
 enum class FrameKind : uint8_t { kHello = 1, kMessage = 2 };
 

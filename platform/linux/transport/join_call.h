@@ -15,9 +15,6 @@ namespace es::transport {
 
 class JoinCall {
  public:
-  // Called once, in a later iteration of the loop; it may destroy the JoinCall. Errors:
-  // kUnauthorized (the peer is not a manager under the token's CA), kUnavailable (no connection, or
-  // closed without a reply), kTimeout, kCorrupt (protocol error), kLimit (request too large).
   // `done` is called once, in a later iteration of the loop; it may destroy the JoinCall. Errors:
   // kUnauthorized (the peer is not a manager under the token's CA), kUnavailable (no connection, or
   // closed without a reply), kTimeout, kCorrupt (protocol error), kLimit (request too large).

@@ -6,15 +6,6 @@
 
 namespace es::daemon {
 
-namespace {
-
-transport::Channel linux_channel(ports::Channel channel) {
-  return channel == ports::Channel::kBulk ? transport::Channel::kBulk
-                                          : transport::Channel::kControl;
-}
-
-}  // namespace
-
 PeerTransport::PeerTransport(loop::Loop& loop, Logger log)
     : loop_(loop), log_(std::move(log)), links_(loop, {}, link_callbacks(), log_) {}
 
@@ -24,10 +15,9 @@ transport::PeerLinks::Callbacks PeerTransport::link_callbacks() {
                                 std::string_view payload) { listener_->on_message(from, payload); };
   callbacks.on_down = [this](NodeId node, transport::Channel channel,
                              const transport::Closed& closed) {
-    const bool bulk = channel == transport::Channel::kBulk;
     // A log stream ends with its connection, no matter which side closed it.
-    if (!bulk && closed.kind == transport::CloseKind::kByUs) return;
-    listener_->on_peer_lost(node, bulk ? ports::Channel::kBulk : ports::Channel::kControl);
+    if (channel == ports::Channel::kControl && closed.kind == transport::CloseKind::kByUs) return;
+    listener_->on_peer_lost(node, channel);
   };
   callbacks.on_stalled = [this](NodeId node) { listener_->on_peer_stalled(node); };
   callbacks.on_member_found = [this](const PeerIdentity& peer, const SocketAddress& address) {
@@ -74,7 +64,7 @@ Status PeerTransport::set_identity(const crypto::NodeIdentity& identity) {
 
 Status PeerTransport::send(NodeId to, const SocketAddress& address, ports::Channel channel,
                            std::string bytes) {
-  return links_.send(to, address, std::move(bytes), linux_channel(channel));
+  return links_.send(to, address, std::move(bytes), channel);
 }
 
 void PeerTransport::send_on_all_connections(NodeId to, const SocketAddress& address,
