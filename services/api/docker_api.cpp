@@ -127,7 +127,10 @@ std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
   const auto path = without_version(head.target.path);
   const auto call = std::make_shared<Call>(backends_, events_, head, responder);
   const Route* found = path.ok() ? route(*call, *path) : nullptr;
-  return found == nullptr || found->stream == nullptr ? nullptr : found->stream(call);
+  if (found == nullptr || found->stream == nullptr) return nullptr;
+  auto sink = found->stream(call);
+  if (!sink.ok()) call->fail(sink.error());
+  return std::move(sink).value_or(nullptr);
 }
 
 void DockerApi::handle(http::Request request, http::Responder responder) {

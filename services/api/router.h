@@ -32,9 +32,8 @@ struct Route {
   std::string_view pattern;
   Access access;
   void (*handle)(const CallPtr& call);
-  // If set, it gets requests with a body instead, after their head. Returns null if it has
-  // responded.
-  std::unique_ptr<http::BodySink> (*stream)(const CallPtr& call) = nullptr;
+  // If set, it gets requests with a body instead, after their head. An error is the response.
+  Result<std::unique_ptr<http::BodySink>> (*stream)(const CallPtr& call) = nullptr;
 };
 
 // Routes of a module above the API, which derives the state of its handlers from this.

@@ -102,14 +102,9 @@ void copy_out(const CallPtr& call) {
       [call](const Status& sent) { finish_archive(*call, sent); });
 }
 
-std::unique_ptr<http::BodySink> copy_in(const CallPtr& call) {
-  const auto found = ContainerPath::of(call);
-  if (!found.ok()) {
-    call->fail(found.error());
-    return nullptr;
-  }
-  const auto extract = [location = *found](const loop::Job&,
-                                           layers::ByteSource& archive) -> Status {
+Result<std::unique_ptr<http::BodySink>> copy_in(const CallPtr& call) {
+  ES_TRY(const ContainerPath location, ContainerPath::of(call));
+  const auto extract = [location](const loop::Job&, layers::ByteSource& archive) -> Status {
     ES_CHECK(location.open_directory(location.path));
     return layers::extract_tree(archive, location.root->get(), location.path, os::Links::kFollowed);
   };

@@ -312,7 +312,7 @@ Result<Labels> read_import_labels(const api::Call& call) {
   return labels;
 }
 
-Result<std::unique_ptr<http::BodySink>> start_import(const CallPtr& call) {
+Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
   ES_TRY(const Labels labels, read_import_labels(*call));
   ES_TRY(const Transfer transfer, plan_transfer(call, true));
   const std::string more = "&labels=" + http::percent_encode(call->query("labels"));
@@ -324,13 +324,6 @@ Result<std::unique_ptr<http::BodySink>> start_import(const CallPtr& call) {
   };
   return receive_archive(call, work,
                          api::Call::then<void>(call, [call] { call->reply_empty(201); }));
-}
-
-std::unique_ptr<http::BodySink> import_volume(const CallPtr& call) {
-  auto sink = start_import(call);
-  if (sink.ok()) return *std::move(sink);
-  call->fail(sink.error());
-  return nullptr;
 }
 
 Result<Json> preview_local(const std::string& directory, layers::ByteSource& body,
@@ -359,14 +352,10 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
 }
 
 // The body is a list of files, followed by one zero byte, so that it is never empty.
-std::unique_ptr<http::BodySink> preview_merge(const CallPtr& call) {
-  const Result<Transfer> planned = plan_transfer(call, false);
-  if (!planned.ok()) {
-    call->fail(planned.error());
-    return nullptr;
-  }
+Result<std::unique_ptr<http::BodySink>> preview_merge(const CallPtr& call) {
+  ES_TRY(const Transfer transfer, plan_transfer(call, false));
   const auto response = std::make_shared<Json>();
-  const auto work = [call, response, transfer = *planned, asks_written = call->flag("written")](
+  const auto work = [call, response, transfer, asks_written = call->flag("written")](
                         const loop::Job& job, layers::ByteSource& body) -> Status {
     if (transfer.node.empty()) {
       const std::string directory = transfer.data_path.substr(0, transfer.data_path.rfind('/'));

@@ -89,8 +89,8 @@ class StateUpload final : public http::BodySink {
   InitOptions options_;
 };
 
-std::unique_ptr<http::BodySink> upload_state(const CallPtr& call) {
-  return std::make_unique<StateUpload>(call);
+Result<std::unique_ptr<http::BodySink>> upload_state(const CallPtr& call) {
+  return {std::make_unique<StateUpload>(call)};
 }
 
 void refuse_empty_restore(const CallPtr& call) { StateUpload(call).on_end(); }

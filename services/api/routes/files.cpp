@@ -47,13 +47,14 @@ Json file_document(const StoredFile& file) {
   return out;
 }
 
-void list_files(const CallPtr& call, FileKind kind) {
+template <FileKind Kind>
+void list_files(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "names", "label"}));
   std::vector<state::Ref<StoredFile>> files;
   for (const auto& [id, file] : call->cluster.tables()->rows<StoredFile>()) {
     const FileSpec& spec = file->spec;
-    if (spec.kind == kind && filters.matches_prefix("id", id.to_string()) &&
+    if (spec.kind == Kind && filters.matches_prefix("id", id.to_string()) &&
         filters.matches_prefix("name", spec.name) && filters.matches_exactly("names", spec.name) &&
         filters.matches_labels("label", spec.labels))
       files.push_back(file);
@@ -61,14 +62,16 @@ void list_files(const CallPtr& call, FileKind kind) {
   reply_list(call, files.size(), [files](size_t index) { return file_document(*files[index]); });
 }
 
-void inspect_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
+template <FileKind Kind>
+void inspect_file(const CallPtr& call) {
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), Kind, call->argument(0)));
   call->reply(file_document(*file));
 }
 
-void create_file(const CallPtr& call, FileKind kind) {
+template <FileKind Kind>
+void create_file(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
-  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, kind));
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, Kind));
   ES_REPLY_CHECK(call, orchestrator::validate(spec));
   submit_then(call, orchestrator::CreateFile{std::move(spec)},
               [call](const auto& result) { call->reply({{"ID", result.id}}, 201); });
@@ -103,41 +106,34 @@ orchestrator::Command add_version(const state::Tables& tables, FileSpec spec) {
   return orchestrator::CreateFile{std::move(spec)};
 }
 
-void update_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(const Version version, call, call->version(to_string(kind)));
+template <FileKind Kind>
+void update_file(const CallPtr& call) {
+  ES_REPLY_TRY(const Version version, call, call->version(to_string(Kind)));
   ES_REPLY_TRY(const Json body, call, call->body());
-  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, kind));
-  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
+  ES_REPLY_TRY(FileSpec spec, call, read_file_spec(body, Kind));
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), Kind, call->argument(0)));
   ES_REPLY_TRY(auto commands, call,
                file_update(*call->cluster.tables(), *file, version, std::move(spec)));
   submit_in_turn(call, std::move(commands), [call] { call->reply_empty(); });
 }
 
-void remove_file(const CallPtr& call, FileKind kind) {
-  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), kind, call->argument(0)));
+template <FileKind Kind>
+void remove_file(const CallPtr& call) {
+  ES_REPLY_TRY(const auto file, call, find_file(*call->cluster.tables(), Kind, call->argument(0)));
   submit_for_status(call, orchestrator::RemoveFile{file->id}, 204);
 }
 
-template <void (*kHandle)(const CallPtr&, FileKind)>
-void of_secrets(const CallPtr& call) {
-  kHandle(call, FileKind::kSecret);
-}
-template <void (*kHandle)(const CallPtr&, FileKind)>
-void of_configs(const CallPtr& call) {
-  kHandle(call, FileKind::kConfig);
-}
-
 constexpr std::array kFileRoutes{
-    Route{"GET", "/secrets", Access::kLinearizable, of_secrets<list_files>},
-    Route{"POST", "/secrets/create", Access::kManager, of_secrets<create_file>},
-    Route{"GET", "/secrets/{}", Access::kLinearizable, of_secrets<inspect_file>},
-    Route{"POST", "/secrets/{}/update", Access::kLinearizable, of_secrets<update_file>},
-    Route{"DELETE", "/secrets/{}", Access::kLinearizable, of_secrets<remove_file>},
-    Route{"GET", "/configs", Access::kLinearizable, of_configs<list_files>},
-    Route{"POST", "/configs/create", Access::kManager, of_configs<create_file>},
-    Route{"GET", "/configs/{}", Access::kLinearizable, of_configs<inspect_file>},
-    Route{"POST", "/configs/{}/update", Access::kLinearizable, of_configs<update_file>},
-    Route{"DELETE", "/configs/{}", Access::kLinearizable, of_configs<remove_file>},
+    Route{"GET", "/secrets", Access::kLinearizable, list_files<FileKind::kSecret>},
+    Route{"POST", "/secrets/create", Access::kManager, create_file<FileKind::kSecret>},
+    Route{"GET", "/secrets/{}", Access::kLinearizable, inspect_file<FileKind::kSecret>},
+    Route{"POST", "/secrets/{}/update", Access::kLinearizable, update_file<FileKind::kSecret>},
+    Route{"DELETE", "/secrets/{}", Access::kLinearizable, remove_file<FileKind::kSecret>},
+    Route{"GET", "/configs", Access::kLinearizable, list_files<FileKind::kConfig>},
+    Route{"POST", "/configs/create", Access::kManager, create_file<FileKind::kConfig>},
+    Route{"GET", "/configs/{}", Access::kLinearizable, inspect_file<FileKind::kConfig>},
+    Route{"POST", "/configs/{}/update", Access::kLinearizable, update_file<FileKind::kConfig>},
+    Route{"DELETE", "/configs/{}", Access::kLinearizable, remove_file<FileKind::kConfig>},
 };
 
 template <FileKind Kind>

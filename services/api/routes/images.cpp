@@ -117,9 +117,9 @@ class Upload : public http::BodySink {
   std::unique_ptr<ImageLoad> load_;
 };
 
-std::unique_ptr<http::BodySink> upload_image(const CallPtr& call) {
-  return std::make_unique<Upload>(*call, call->events, call->responder,
-                                  split_nonempty(call->query("names"), ','));
+Result<std::unique_ptr<http::BodySink>> upload_image(const CallPtr& call) {
+  return {std::make_unique<Upload>(*call, call->events, call->responder,
+                                   split_nonempty(call->query("names"), ','))};
 }
 
 // "busybox" matches "busybox:latest" and "busybox@sha256:…". The colon before a tag is after the

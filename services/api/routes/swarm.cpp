@@ -19,16 +19,11 @@ namespace {
 
 constexpr size_t kSecretBytes = 16;
 
-struct InitForm {
-  std::string listen_address;
-  std::string advertise_address;
-  bool force_new_cluster = false;
-  std::string data_path;
+struct InitForm : InitOptions {
   uint32_t data_port = 0;    // 0: the default
   uint32_t prefix_bits = 0;  // 0: the default
   std::vector<std::string> pools;
   bool auto_lock = false;
-  NodeAvailability availability = NodeAvailability::kActive;
   static constexpr auto fields() {
     using I = InitForm;
     return field_list(
@@ -41,13 +36,7 @@ struct InitForm {
   }
 };
 
-struct JoinForm {
-  std::string listen_address;
-  std::string advertise_address;
-  std::vector<std::string> remote_addresses;
-  std::string token;
-  std::string data_path;
-  NodeAvailability availability = NodeAvailability::kActive;
+struct JoinForm : JoinOptions {
   static constexpr auto fields() {
     using J = JoinForm;
     return field_list(field(1, "ListenAddr", &J::listen_address),
@@ -84,8 +73,7 @@ Result<InitOptions> read_init(const Json& body) {
   InitForm form;
   json::UnknownNames unknown;
   ES_CHECK(json::read(body, form, json::Path(unknown)));
-  InitOptions options{
-      form.listen_address, form.advertise_address, form.force_new_cluster, {}, form.availability};
+  InitOptions options = form;
   if (const Json* spec = json::find_member(body, "Spec")) {
     ES_TRY(options.spec, read_cluster_spec(*spec));
     ES_CHECK(orchestrator::validate(options.spec));
@@ -94,7 +82,6 @@ Result<InitOptions> read_init(const Json& body) {
   ES_TRY(options.unlock_key, read_chosen_unlock_key(body, options.spec));
   if (options.force_new_cluster && !options.unlock_key.empty())
     return invalid("a forced new cluster keeps its unlock key; rotate the key afterwards");
-  options.data_path = form.data_path;
   NetworkPlan& plan = options.network_plan;
   if (form.data_port != 0) plan.data_port = form.data_port;
   if (form.prefix_bits != 0) plan.prefix_bits = form.prefix_bits;
@@ -143,9 +130,7 @@ void join_swarm(const CallPtr& call) {
   json::UnknownNames unknown;
   ES_REPLY_CHECK(call, json::read(body, form, json::Path(unknown)));
   if (has_to_leave_first(call->membership.status())) return call->fail(already_in_swarm());
-  call->membership.join({form.listen_address, form.advertise_address, form.remote_addresses,
-                         form.token, form.availability, form.data_path},
-                        Call::then<void>(call, [call] { call->reply_empty(); }));
+  call->membership.join(form, Call::then<void>(call, [call] { call->reply_empty(); }));
 }
 
 // Returns Docker's message why a manager should not leave without force.
