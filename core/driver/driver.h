@@ -152,30 +152,30 @@ class Driver final : public ports::Transport::Listener,
   void execute(node::MakeSigningRequest& effect);
   void execute(node::InstallCertificate& effect);
   void execute(node::Disconnect& effect);
-  void execute(node::UseGossipKeys& effect);
+  void execute(node::UseGossipKeys& effect) { ports_.transport.use_gossip_keys(effect.keys); }
   void execute(node::ForgetCluster& effect);
-  void execute(node::Log& effect);
-  void execute(node::DiscoverManagers& effect);
+  void execute(node::Log& effect) { ports_.host.log(std::move(effect.record)); }
+  void execute(node::DiscoverManagers&) { ports_.transport.discover_managers(); }
   void execute(node::DrawSecret& effect);
-  void execute(node::CloseTransport& effect);
+  void execute(node::CloseTransport&) { ports_.transport.close(); }
   void execute(node::ProbePaths& effect);
   void execute(node::WatchArp& effect);
   void execute(node::BroadcastArp& effect) { ports_.lan->broadcast(effect.packet); }
   void execute(node::AssignAddress& effect) { ports_.lan->assign(effect.lifetime); }
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);
-  void execute(agent::MountImage& effect);
+  void execute(agent::MountImage& effect) { prepare(std::move(effect), {}); }
   void prepare(agent::MountImage wanted, agent::Prepared prepared);
   void execute(agent::CancelImagePull& effect);
-  void execute(agent::UnmountImage& effect);
+  void execute(agent::UnmountImage& effect) { ports_.images.unmount(effect.task); }
   void execute(agent::RetainImages& effect) { ports_.images.retain(std::move(effect.retention)); }
   void execute(agent::CopyImage& effect);
   void execute(agent::StartContainer& effect);
-  void execute(agent::StopContainer& effect);
+  void execute(agent::StopContainer& effect) { ports_.runtime.stop(effect.task); }
   void execute(agent::KillContainer& effect) { ports_.runtime.kill(effect.task); }
   void execute(agent::WatchDevices& effect) { ports_.host.watch_devices(std::move(effect.names)); }
   void execute(agent::ScanPaths& effect) { ports_.host.scan_paths(std::move(effect.paths)); }
-  void execute(agent::RemoveContainer& effect);
+  void execute(agent::RemoveContainer& effect) { ports_.runtime.remove(effect.task); }
   void execute(agent::ProbeContainer& effect);
   void execute(agent::SetVolumeAside& effect);
   void execute(node::FenceVolumes& effect) { ports_.runtime.fence_volumes(effect.deadlines); }

@@ -140,24 +140,14 @@ void Driver::execute(node::Disconnect& effect) {
   to_disconnect_.try_emplace(effect.node, ports_.clock.now() + kDisconnectDelay);
 }
 
-void Driver::execute(node::UseGossipKeys& effect) { ports_.transport.use_gossip_keys(effect.keys); }
-
 void Driver::execute(node::ForgetCluster& effect) {
   if (!std::exchange(ended_, true)) ports_.host.ended(std::move(effect.reason));
 }
-
-void Driver::execute(node::CloseTransport&) { ports_.transport.close(); }
-
-void Driver::execute(node::DiscoverManagers&) { ports_.transport.discover_managers(); }
 
 void Driver::execute(node::DrawSecret& effect) {
   std::string secret = ports_.signer.draw_secret(effect.bytes);
   if (secret.size() == effect.bytes) inbox_.push_back(node::SecretDrawn{std::move(secret)});
 }
-
-void Driver::execute(node::Log& effect) { ports_.host.log(std::move(effect.record)); }
-
-void Driver::execute(agent::MountImage& effect) { prepare(std::move(effect), {}); }
 
 void Driver::execute(agent::CancelImagePull& effect) {
   if (ports_.distribution != nullptr) ports_.distribution->cancel(effect.task);
@@ -202,8 +192,6 @@ void Driver::execute(agent::CopyImage& effect) {
     if (*alive) handle(node::ImageCopied{std::move(ensured)});
   });
 }
-
-void Driver::execute(agent::UnmountImage& effect) { ports_.images.unmount(effect.task); }
 
 void Driver::execute(agent::UpdateNetwork& effect) {
   ports_.runtime.update_network(effect.put, effect.removed, effect.scope);
@@ -250,9 +238,5 @@ void Driver::execute(agent::MirrorRequest& effect) {
 void Driver::execute(agent::SetVolumeAside& effect) {
   ports_.runtime.set_volume_aside(effect.name, effect.new_name);
 }
-
-void Driver::execute(agent::StopContainer& effect) { ports_.runtime.stop(effect.task); }
-
-void Driver::execute(agent::RemoveContainer& effect) { ports_.runtime.remove(effect.task); }
 
 }  // namespace es::driver
