@@ -2,6 +2,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
+#include "services/cli/format/inspect.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/format/node_text.h"
 
@@ -25,8 +26,8 @@ Result<int> device_ls(Call& call) {
     for (const Json& device : value_at(node, "/Description/Devices")) {
       listing.rows.push_back({text_at(node, "/Description/Hostname") + remark,
                               text_at(device, "/Path"), text_at(device, "/Class"), usb_text(device),
-                              device_list_text(device, "/Tasks"),
-                              device_list_text(device, "/Aliases")});
+                              list_text(value_at(device, "/Tasks"), ", "),
+                              list_text(value_at(device, "/Aliases"), ", ")});
     }
     return {};
   };

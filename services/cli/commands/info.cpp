@@ -36,8 +36,7 @@ std::string failover_lines(const Json& cluster) {
 std::string swarm_lines(const Json& swarm) {
   const bool is_manager = flag_at(swarm, "/ControlAvailable");
   std::string out = pretty_line(0, "Cluster", text_at(swarm, "/LocalNodeState"));
-  if (const std::string error = text_at(swarm, "/Error"); !error.empty())
-    out += pretty_line(1, "Error", error);
+  out += optional_line(1, "Error", text_at(swarm, "/Error"));
   if (text_at(swarm, "/LocalNodeState") == "inactive") return out;
   out += pretty_line(1, "Node ID", text_at(swarm, "/NodeID"));
   const bool is_locked = text_at(swarm, "/LocalNodeState") == "locked";  // only managers are
@@ -51,10 +50,8 @@ std::string swarm_lines(const Json& swarm) {
     out += pretty_line(1, "Managers", digits_at(swarm, "/Managers"));
     out += failover_lines(value_at(swarm, "/Cluster"));
   }
-  std::string managers;
-  for (const Json& manager : value_at(swarm, "/RemoteManagers"))
-    managers += (managers.empty() ? "" : ", ") + text_at(manager, "/Addr");
-  return out + (managers.empty() ? "" : pretty_line(1, "Manager addresses", managers));
+  const std::string managers = list_text(value_at(swarm, "/RemoteManagers"), ", ", "/Addr");
+  return out + optional_line(1, "Manager addresses", managers);
 }
 
 std::string written_line(const Json& info) {

@@ -37,14 +37,12 @@ std::string titled_labels(const std::string& title, const Json& labels) {
 
 std::string pretty(const Json& node) {
   std::string out = pretty_line(0, "ID", text_at(node, "/ID"));
-  if (const std::string name = text_at(node, "/Spec/Name"); !name.empty())
-    out += pretty_line(0, "Name", name);
+  out += optional_line(0, "Name", text_at(node, "/Spec/Name"));
   out += titled_labels("Labels", value_at(node, "/Spec/Labels"));
   out += pretty_line(0, "Hostname", text_at(node, "/Description/Hostname"));
   out += pretty_line(0, "Joined at", text_at(node, "/CreatedAt"));
   out += "Status:\n" + pretty_line(1, "State", capitalized(text_at(node, "/Status/State")));
-  if (const std::string message = text_at(node, "/Status/Message"); !message.empty())
-    out += pretty_line(1, "Message", message);
+  out += optional_line(1, "Message", text_at(node, "/Status/Message"));
   out += pretty_line(1, "Availability", capitalized(text_at(node, "/Spec/Availability")));
   out += pretty_line(1, "Address", text_at(node, "/Status/Addr"));
   if (const Json& manager = value_at(node, "/ManagerStatus"); !manager.is_null()) {
@@ -62,8 +60,7 @@ std::string pretty(const Json& node) {
       human_memory(static_cast<uint64_t>(number_at(node, "/Description/Resources/MemoryBytes"))));
   out += board_lines(value_at(node, "/Description/Board"));
   out += device_lines(value_at(node, "/Description/Devices"));
-  if (const std::string system = text_at(node, "/Description/SystemVersion"); !system.empty())
-    out += pretty_line(0, "System Version", system);
+  out += optional_line(0, "System Version", text_at(node, "/Description/SystemVersion"));
   out += pretty_line(0, "Engine Version", text_at(node, "/Description/Engine/EngineVersion"));
   return out + titled_labels("Engine Labels", value_at(node, "/Description/Engine/Labels"));
 }

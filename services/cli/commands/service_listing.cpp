@@ -18,26 +18,12 @@
 #include "services/cli/format/schedule_text.h"
 #include "services/cli/format/task_listing.h"
 #include "services/json/json.h"
-#include "services/json/json_fwd.h"
 
 namespace es::cli {
 namespace {
 
-// Formats a service for `service inspect --pretty`.
-
 std::string duration_at(const Json& document, const char* pointer) {
   return go_duration({number_at(document, pointer)});
-}
-
-std::string joined(const Json& list) {
-  std::string out;
-  for (const Json& element : list) out += (out.empty() ? "" : " ") + text_of(element);
-  return out;
-}
-
-// Returns "" if `value` is empty.
-std::string optional_line(size_t indent, const std::string& name, const std::string& value) {
-  return value.empty() ? "" : pretty_line(indent, name, value);
 }
 
 std::string mode_lines(const Json& service) {
@@ -64,13 +50,11 @@ std::string update_status_lines(const Json& service) {
 
 std::string placement_lines(const Json& task) {
   const Json& placement = value_at(task, "/Placement");
-  std::string spread;
-  for (const Json& preference : value_at(placement, "/Preferences")) {
-    spread += (spread.empty() ? "" : " ") + text_at(preference, "/Spread/SpreadDescriptor");
-  }
+  const std::string spread =
+      list_text(value_at(placement, "/Preferences"), " ", "/Spread/SpreadDescriptor");
   const int64_t max_per_node = number_at(placement, "/MaxReplicas");
   const std::string lines =
-      optional_line(1, "Constraints", joined(value_at(placement, "/Constraints"))) +
+      optional_line(1, "Constraints", list_text(value_at(placement, "/Constraints"), " ")) +
       optional_line(1, "Spread over", spread) +
       (max_per_node == 0 ? ""
                          : pretty_line(1, "Max Replicas Per Node", std::to_string(max_per_node)));
@@ -105,7 +89,7 @@ std::string file_lines(const std::string& title, const Json& files, const char* 
 }
 
 std::string health_lines(const Json& check) {
-  std::string lines = optional_line(1, "Test", joined(value_at(check, "/Test")));
+  std::string lines = optional_line(1, "Test", list_text(value_at(check, "/Test"), " "));
   for (const char* pointer : {"/Interval", "/Timeout", "/StartPeriod", "/StartInterval"}) {
     if (number_at(check, pointer) != 0)
       lines += pretty_line(1, pointer + 1, duration_at(check, pointer));
@@ -136,9 +120,9 @@ std::string task_setting_lines(const Json& labels) {
 std::string container_lines(const Json& container) {
   const Json& init = value_at(container, "/Init");
   return "ContainerSpec:\n" + pretty_line(1, "Image", text_at(container, "/Image")) +
-         optional_line(1, "Command", joined(value_at(container, "/Command"))) +
-         optional_line(1, "Args", joined(value_at(container, "/Args"))) +
-         optional_line(1, "Env", joined(value_at(container, "/Env"))) +
+         optional_line(1, "Command", list_text(value_at(container, "/Command"), " ")) +
+         optional_line(1, "Args", list_text(value_at(container, "/Args"), " ")) +
+         optional_line(1, "Env", list_text(value_at(container, "/Env"), " ")) +
          optional_line(1, "Dir", text_at(container, "/Dir")) +
          optional_line(1, "User", text_at(container, "/User")) +
          optional_line(1, "Hostname", text_at(container, "/Hostname")) +
@@ -187,6 +171,7 @@ std::string restart_lines(const Json& policy) {
               : pretty_line(1, "Window", duration_at(policy, "/Window")));
 }
 
+// Formats a service for `service inspect --pretty`.
 std::string service_text(const Json& service) {
   const Json& task = value_at(service, "/Spec/TaskTemplate");
   std::string out = "\n" + pretty_line(0, "ID", text_at(service, "/ID")) +
@@ -196,9 +181,7 @@ std::string service_text(const Json& service) {
   const std::string resources =
       resource_lines("Reservations", value_at(task, "/Resources/Reservations")) +
       resource_lines("Limits", value_at(task, "/Resources/Limits"));
-  std::string networks;
-  for (const Json& network : value_at(task, "/Networks"))
-    networks += (networks.empty() ? "" : " ") + text_at(network, "/Target");
+  const std::string networks = list_text(value_at(task, "/Networks"), " ", "/Target");
   return out + mode_lines(service) + schedule_lines(service, os::wall_now()) +
          update_status_lines(service) + placement_lines(task) +
          config_lines("UpdateConfig", value_at(service, "/Spec/UpdateConfig")) +

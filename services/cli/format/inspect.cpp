@@ -38,11 +38,21 @@ std::string pretty_line(size_t indent, const std::string& name, const std::strin
   return line + one_line(value) + "\n";
 }
 
+std::string optional_line(size_t indent, const std::string& name, const std::string& value) {
+  return value.empty() ? "" : pretty_line(indent, name, value);
+}
+
 std::string label_lines(const std::string& bullet, const Json& labels) {
   std::string out;
   for (const auto& [name, value] : labels.items())
     out += bullet + one_line(name + "=" + text_of(value)) + "\n";
   return out;
+}
+
+std::string list_text(const Json& list, const char* separator, const char* pointer) {
+  std::string text;
+  for (const Json& one : list) text += (text.empty() ? "" : separator) + text_at(one, pointer);
+  return text;
 }
 
 }  // namespace es::cli

@@ -11,23 +11,13 @@ std::string usb_text(const Json& device) {
   return vendor + ":" + text_at(device, "/ProductID") + (serial.empty() ? "" : " " + serial);
 }
 
-std::string device_list_text(const Json& device, const char* pointer) {
-  std::string text;
-  for (const Json& one : value_at(device, pointer))
-    text += (text.empty() ? "" : ", ") + text_of(one);
-  return text;
-}
-
 std::string device_lines(const Json& devices) {
   std::string out = devices.empty() ? "" : "Devices:\n";
-  const auto add = [&out](const char* name, const std::string& value) {
-    if (!value.empty()) out += pretty_line(2, name, value);
-  };
   for (const Json& device : devices) {
     out += pretty_line(1, text_at(device, "/Path"), text_at(device, "/Class"));
-    add("USB", usb_text(device));
-    add("Other names", device_list_text(device, "/Aliases"));
-    add("Used by", device_list_text(device, "/Tasks"));
+    out += optional_line(2, "USB", usb_text(device));
+    out += optional_line(2, "Other names", list_text(value_at(device, "/Aliases"), ", "));
+    out += optional_line(2, "Used by", list_text(value_at(device, "/Tasks"), ", "));
   }
   return out;
 }
