@@ -8,7 +8,6 @@
 #include "services/cli/client/change.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"
-#include "services/cli/client/network_names.h"
 #include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
