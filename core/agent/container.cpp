@@ -120,7 +120,8 @@ ports::VolumeContent* content_for(const ArchiveTarget& target, ports::ContainerC
         normalized_path(mount.target) != target.path)
       continue;
     ports::VolumeContent& content = config.volume_contents[mount.source];
-    content.removes = target.use == ArchiveUse::kReplace;
+    content.replaces = target.use == ArchiveUse::kReplace;
+    content.serial = target.serial;
     return &content;
   }
   return nullptr;

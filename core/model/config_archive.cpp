@@ -17,7 +17,8 @@ std::string_view target_prefix_of(ArchiveUse use) {
 }  // namespace
 
 std::string config_target_of(const ArchiveTarget& archive, size_t part) {
-  return std::string(target_prefix_of(archive.use)) + std::to_string(part) + archive.path;
+  return std::string(target_prefix_of(archive.use)) + std::to_string(part) +
+         (archive.serial == 0 ? "" : "-" + std::to_string(archive.serial)) + archive.path;
 }
 
 std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target) {
@@ -25,7 +26,9 @@ std::optional<ArchiveTarget> parse_archive_target(std::string_view config_target
     const std::string_view prefix = target_prefix_of(use);
     if (!config_target.starts_with(prefix)) continue;
     if (const size_t slash = config_target.find('/', prefix.size()); slash != config_target.npos)
-      return ArchiveTarget{use, std::string(config_target.substr(slash))};
+      return ArchiveTarget{
+          use, std::string(config_target.substr(slash)),
+          leading_number<uint64_t>(cut_at(config_target.substr(0, slash), '-').second)};
   }
   return std::nullopt;
 }

@@ -5,9 +5,10 @@
 //
 //   /.edgeswarm/mount/PART/PATH    the archive is mounted read-only at /PATH
 //   /.edgeswarm/fill/PART/PATH     it is merged into the volume at /PATH
-//   /.edgeswarm/replace/PART/PATH  the same, and files that it no longer has are set aside
+//   /.edgeswarm/replace/PART/PATH  the same, after the volume's data is set aside
 //
 // The parts are joined in the order of the specification; PART only makes their targets differ.
+// It may continue with a dash and a serial number.
 // A large one is the only layer of an image, which a label of the container names with such a target.
 
 #include <cstddef>
@@ -35,6 +36,8 @@ enum class ArchiveUse : uint8_t { kMount, kFill, kReplace };
 struct ArchiveTarget {
   ArchiveUse use = ArchiveUse::kMount;
   std::string path;  // absolute, in the container
+  // Higher for a later deploy of the source, so that a node can tell a rollback; 0: unknown.
+  uint64_t serial = 0;
 };
 
 // Returns the target of the config with this part, counted from 0.

@@ -42,10 +42,11 @@ struct ContainerFile {
 
 // The files of a stack that are merged into a volume before a container starts (docs/decisions/0064).
 struct VolumeContent {
-  std::string archive;   // see core/model/config_archive.h; empty if `path` has the files
-  std::string path;      // of a file or directory in a mounted image
-  std::string image;     // the pinned reference of that image
-  bool removes = false;  // see ArchiveUse::kReplace
+  std::string archive;    // see core/model/config_archive.h; empty if `path` has the files
+  std::string path;       // of a file or directory in a mounted image
+  std::string image;      // the pinned reference of that image
+  bool replaces = false;  // see ArchiveUse::kReplace
+  uint64_t serial = 0;    // see ArchiveTarget
 };
 
 // Everything that is needed to create one container. Defaults are already filled in.

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include <sys/stat.h>
 #include "core/base/amount.h"
 #include "core/model/label_registry.h"
 #include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/remove_tree.h"
@@ -120,9 +122,9 @@ Result<Volume> find_volume(const loop::Job& job, const CallPtr& call) {
 }
 
 Status send_tree(const loop::Job& job, const api::Call& call, const layers::RootedDir& root,
-                 std::function<Status()> at_end) {
+                 const std::string& data_path, std::function<Status()> at_end) {
   ES_TRY(mirrors::Entries entries, mirrors::scan_tree(root, {}, job.cancellation()));
-  mirrors::VolumeArchive archive(root, std::move(entries), std::move(at_end));
+  mirrors::VolumeArchive archive(root, std::move(entries), std::move(at_end), data_path);
   return send_archive(job, call, {}, archive);
 }
 
@@ -144,7 +146,7 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   const loop::Post& post = context_of(call).post;
   if (mirrors::FrozenTasks none(job, post, transfer.freezer, {volume.name}, {});
       none.pause().ok()) {
-    return send_tree(job, *call, root, [&] {
+    return send_tree(job, *call, root, transfer.data_path, [&] {
       const Status unused = none.resume();
       return unused.ok() ? check_same_volume() : unused;
     });
@@ -156,7 +158,7 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
                              freeze_timeout.value_or(settings.freeze_timeout));
   ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
   ES_CHECK(check_same_volume());
-  return send_tree(job, *call, copy, [] { return Status(); });
+  return send_tree(job, *call, copy, transfer.data_path, [] { return Status(); });
 }
 
 // `volume update` changes the setting in the cluster, not the labels on the node.
@@ -195,7 +197,7 @@ Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirr
     };
     // Before the first byte, the owner can still stand in. The card may also fail while it is read.
     ES_CHECK(check());
-    return send_tree(job, *call, root, check);
+    return send_tree(job, *call, root, hold->data_path, check);
   }
   return Error{Errc::kTimeout, "no pass has reached its mirror"};
 }
@@ -294,6 +296,10 @@ Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir root, scratch.create_data());
   ES_CHECK(mirrors::unpack_volume(archive, root));
+  const std::string record = scratch.path + "/_data/" + mirrors::kMergeRecordMember;
+  if (struct stat info{};
+      lstat(record.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1)
+    ES_CHECK(os::rename_durably(record, scratch.path + volumes::kMergeRecordFile));
   return job.call<void>([&](Done<void> done) {
     runtime::ContainerRuntime* const runtime = context_of(call).runtime();
     if (runtime == nullptr) return done(no_runtime());
@@ -326,9 +332,8 @@ Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
                          api::Call::then<void>(call, [call] { call->reply_empty(201); }));
 }
 
-Result<Json> preview_local(const std::string& directory, layers::ByteSource& body,
-                           bool asks_written) {
-  constexpr size_t kMaxNamedConflicts = 100;
+Result<Json> preview_local(const std::string& directory, layers::ByteSource& body) {
+  constexpr size_t kMaxNamedFiles = 20;
   ES_TRY(const std::string text, layers::read_all(body, layers::kMaxFileListBytes));
   ES_TRY(const layers::FileList project, layers::parse_file_list(text));
   schema::MergePreview out;
@@ -338,15 +343,15 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
   constexpr auto kDirectory = layers::TarEntry::Kind::kDirectory;
   for (const std::string& path : plan.taken) {
     out.changed_files += project.at(path).kind != kDirectory;
-    out.changed_bytes += static_cast<int64_t>(project.at(path).size_bytes);
     out.replaced_files += volume.base().contains(path);
   }
   for (const std::string& path : plan.obsolete)
     out.obsolete_files += volume.base().at(path).kind != kDirectory;
-  out.conflict_count = std::ssize(plan.conflicts);
-  plan.conflicts.resize(std::min(plan.conflicts.size(), kMaxNamedConflicts));
-  out.conflicts = std::move(plan.conflicts);
-  out.is_written = asks_written && volume.is_written();
+  out.left_out_count = std::ssize(plan.left_out);
+  std::ranges::stable_partition(plan.left_out,
+                                [&](const auto& path) { return !project.at(path).is_data; });
+  plan.left_out.resize(std::min(plan.left_out.size(), kMaxNamedFiles));
+  out.left_out = std::move(plan.left_out);
   out.replaced_directory = directory + volumes::kReplacedDirectory;
   return json::write(out);
 }
@@ -355,17 +360,17 @@ Result<Json> preview_local(const std::string& directory, layers::ByteSource& bod
 Result<std::unique_ptr<http::BodySink>> preview_merge(const CallPtr& call) {
   ES_TRY(const Transfer transfer, plan_transfer(call, false));
   const auto response = std::make_shared<Json>();
-  const auto work = [call, response, transfer, asks_written = call->flag("written")](
-                        const loop::Job& job, layers::ByteSource& body) -> Status {
+  const auto work = [call, response, transfer](const loop::Job& job,
+                                               layers::ByteSource& body) -> Status {
     if (transfer.node.empty()) {
       const std::string directory = transfer.data_path.substr(0, transfer.data_path.rfind('/'));
-      ES_TRY(*response, preview_local(directory, body, asks_written));
+      ES_TRY(*response, preview_local(directory, body));
       return {};
     }
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
     ES_CHECK(request.send(*call, transfer.node, wire::BackupAccess{}, "PUT",
-                          "/edgeswarm/v1/volumes/" + transfer.volume + "/merge-preview?node=" +
-                              transfer.node.to_string() + (asks_written ? "&written=1" : ""),
+                          "/edgeswarm/v1/volumes/" + transfer.volume +
+                              "/merge-preview?node=" + transfer.node.to_string(),
                           &body));
     ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
     ES_TRY(*response, json::parse(text));

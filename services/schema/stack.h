@@ -143,23 +143,18 @@ struct Release {
 // directory. The counts include links, but no directories.
 struct MergePreview {
   int64_t changed_files = 0;  // that would be added or replaced
-  int64_t changed_bytes = 0;
   int64_t replaced_files = 0;
   int64_t obsolete_files = 0;  // that only an earlier deploy had, and that no container has changed
-  // Files that stay as a container has left them, although they were edited.
-  int64_t conflict_count = 0;
-  std::vector<std::string> conflicts;  // the paths of the first 100
-  bool is_written = false;  // a container has written to the volume; only looked at with ?written=1
-  std::string replaced_directory;  // where the node keeps the files that it has replaced
+  int64_t left_out_count = 0;  // see volumes::MergePlan
+  std::vector<std::string> left_out;  // the paths of the first 20, data files last
+  std::string replaced_directory;     // where the node keeps the files that it has replaced
 
   static constexpr auto fields() {
     using M = MergePreview;
     return field_list(
-        field(1, "ChangedFiles", &M::changed_files), field(2, "ChangedBytes", &M::changed_bytes),
-        field(3, "ReplacedFiles", &M::replaced_files),
-        field(4, "ObsoleteFiles", &M::obsolete_files),
-        field(5, "ConflictCount", &M::conflict_count), field(6, "Conflicts", &M::conflicts),
-        field(7, "Written", &M::is_written), field(8, "ReplacedDirectory", &M::replaced_directory));
+        field(1, "ChangedFiles", &M::changed_files), field(3, "ReplacedFiles", &M::replaced_files),
+        field(4, "ObsoleteFiles", &M::obsolete_files), field(5, "LeftOutCount", &M::left_out_count),
+        field(6, "LeftOut", &M::left_out), field(8, "ReplacedDirectory", &M::replaced_directory));
   }
 };
 

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include <fnmatch.h>
+#include <algorithm>
 #include "core/base/text.h"
 #include "platform/linux/layers/rooted_dir.h"
 
@@ -13,7 +15,32 @@ Error too_many_files() {
   return over_limit("it has more than " + std::to_string(kMaxListedFiles) + " files");
 }
 
+// The text files of PostgreSQL, MySQL, Redis, LevelDB, RocksDB, MongoDB and Prometheus.
+constexpr std::string_view kDatabaseFiles =
+    "PG_VERSION postmaster.* postgresql.auto.conf backup_label* current_logfiles *.history "
+    "auto.cnf "
+    "db.opt ib_buffer_pool *.index *.aof *.aof.manifest nodes.conf CURRENT LOG LOG.old* IDENTITY "
+    "OPTIONS-* "
+    "WiredTiger* mongod.lock meta.json *.pid *.db *-wal *-shm *-journal";
+// These are no data even if they are binary or empty.
+constexpr std::string_view kProgramFiles =
+    "*.png *.jpg *.jpeg *.gif *.webp *.avif *.ico *.pdf *.mp[34] *.wav *.ogg *.webm *.woff* "
+    "*.[ot]tf "
+    "*.jar *.class *.dll *.wasm *.mo *.py *.pyc *.conf *.yaml *.yml *.txt .*keep .DS_Store";
+
 }  // namespace
+
+bool is_data_file(std::string_view path, std::string_view head) {
+  const auto is_among =
+      [name = std::string(path.substr(path.rfind('/') + 1))](std::string_view patterns) {
+        return std::ranges::any_of(split_nonempty(patterns, ' '), [&](std::string_view one) {
+          return fnmatch(std::string(one).c_str(), name.c_str(), 0) == 0;
+        });
+      };
+  if (is_among(kDatabaseFiles)) return true;
+  const bool is_binary = std::ranges::any_of(head, [](unsigned char c) { return c < '\a'; });
+  return (head.empty() || is_binary) && !head.starts_with("\177ELF") && !is_among(kProgramFiles);
+}
 
 Result<std::string> content_digest(ByteSource& content) {
   HashedSource hashed(content);
@@ -28,22 +55,29 @@ Result<FileList> list_files(SortedWalk walk) {
     if (entry->path.empty() && entry->kind == TarEntry::Kind::kDirectory) continue;
     if (files.size() == kMaxListedFiles) return too_many_files();
     std::unique_ptr<ByteSource> content = std::make_unique<StringSource>(entry->target);
+    bool is_data = false;
     if (entry->kind == TarEntry::Kind::kFile) {
+      ES_TRY(content, walk.open(*entry));
+      ES_TRY(const std::string_view head, content->next());
+      is_data = is_data_file(entry->path, head.substr(0, 8'192));
       ES_TRY(content, walk.open(*entry));
     }
     ES_TRY(std::string digest, content_digest(*content));
     // The modes of links differ between systems, and mean nothing.
     files[entry->path.empty() ? kSingleFilePath : entry->path] = {
-        entry->kind, entry->kind == TarEntry::Kind::kSymlink ? 0 : entry->mode, entry->size,
-        std::move(digest)};
+        entry->kind, entry->kind == TarEntry::Kind::kSymlink ? 0 : entry->mode,
+        entry->size, std::move(digest),
+        0,           is_data};
   }
 }
 
 std::string print_file_list(const FileList& files) {
   std::string text;
   for (const auto& [path, file] : files) {
-    for (const int64_t number : {static_cast<int64_t>(file.kind), int64_t{file.mode},
-                                 static_cast<int64_t>(file.size_bytes), file.modified_ns})
+    text += std::to_string(static_cast<int>(file.kind)) + (file.is_data ? ",1," : ",0,") +
+            std::to_string(file.serial) + " ";
+    for (const int64_t number :
+         {int64_t{file.mode}, static_cast<int64_t>(file.size_bytes), file.modified_ns})
       text.append(std::to_string(number)).push_back(' ');
     text.append(file.digest).append(" ").append(path).push_back('\0');
   }
@@ -63,9 +97,14 @@ Result<FileList> parse_file_list(std::string_view text) {
         "/" + RootedDir::clean(rest).value_or("") != rest)
       return invalid("the list of files is damaged");
     if (files.size() == kMaxListedFiles) return too_many_files();
-    files[std::string(rest)] = {kind, leading_number<uint32_t>(words[1]),
-                                leading_number<uint64_t>(words[2]), std::string(words[4]),
-                                leading_number<int64_t>(words[3])};
+    const auto [is_data, serial] = cut_at(cut_at(words[0], ',').second, ',');
+    files[std::string(rest)] = {kind,
+                                leading_number<uint32_t>(words[1]),
+                                leading_number<uint64_t>(words[2]),
+                                std::string(words[4]),
+                                leading_number<int64_t>(words[3]),
+                                is_data == "1",
+                                leading_number<uint64_t>(serial)};
   }
   return files;
 }

@@ -23,8 +23,14 @@ struct ListedFile {
   uint64_t size_bytes = 0;
   std::string digest;       // see content_digest(); of a link, that of its target
   int64_t modified_ns = 0;  // of a node's copy; 0: unknown
+  bool is_data = false;     // see is_data_file()
+  uint64_t serial = 0;      // in a node's list: of the earliest deploy that had the file
 };
 using FileList = std::map<std::string, ListedFile>;  // by paths such as "/a/b"
+
+// Returns true if the file may be part of a database, because it is no text, program or media file.
+// `head` is the beginning of its content.
+bool is_data_file(std::string_view path, std::string_view head);
 
 // Returns the first 128 bits of SHA-256 in hexadecimal. Errors: those of `content`.
 Result<std::string> content_digest(ByteSource& content);
@@ -33,7 +39,7 @@ Result<std::string> content_digest(ByteSource& content);
 // of the walk.
 Result<FileList> list_files(SortedWalk walk);
 
-// The text has "KIND MODE SIZE MODIFIED DIGEST PATH" and a zero byte for each entry.
+// The text has "KIND,DATA,SERIAL MODE SIZE MODIFIED DIGEST PATH" and a zero byte for each entry.
 std::string print_file_list(const FileList& files);
 // Errors: kInvalid, kLimit.
 Result<FileList> parse_file_list(std::string_view text);

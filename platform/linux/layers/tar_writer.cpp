@@ -94,4 +94,13 @@ Result<std::string_view> TarWriter::next() {
   return std::string_view(between_);
 }
 
+TarWriter::Member TarWriter::text_member(std::string path, std::string text) {
+  TarEntry entry;
+  entry.kind = TarEntry::Kind::kFile;
+  entry.path = std::move(path);
+  entry.mode = 0644;
+  entry.size = text.size();
+  return {std::move(entry), std::make_unique<StringSource>(std::move(text))};
+}
+
 }  // namespace es::layers

@@ -21,6 +21,8 @@ class TarWriter : public ByteSource {
     // The records of an extended header. With any, the member has the format of POSIX instead.
     std::map<std::string, std::string> pax = {};
   };
+  // Returns a regular file with the mode 0644.
+  static Member text_member(std::string path, std::string text);
   // Returns nothing at the end.
   virtual Result<std::optional<Member>> next_member() = 0;
 

@@ -8,6 +8,7 @@
 //   pending/           the journal that a pass is writing
 //   journal/1, 2...  a committed journal, as far as it has not been applied: one file per barrier
 //   journal/mirror   the state after it
+//   merged           see volumes::VolumeMerge
 //   overwritten/     see UnexplainedChanges
 //   ../<id>.commit   the last transaction that this mirror has decided; it outlasts a promotion
 

@@ -15,11 +15,13 @@
 #include "platform/linux/mirrors/record_stream.h"
 #include "platform/linux/mirrors/tree_differ.h"
 #include "platform/linux/mirrors/tree_writer.h"
+#include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 #include "platform/linux/volumes/host_paths.h"
+#include "platform/linux/volumes/volume_merge.h"
 
 namespace es::mirrors {
 
@@ -68,6 +70,7 @@ class PassReceiver {
             : Stamp();
     if (state_.origin.data_born_at != hello.origin.data_born_at) stamp.settled_before = {};
     ES_CHECK(stream_.send({.kind = Record::kHello,
+                           .target = volumes::merge_record_version(mirror_.path()),
                            .offset = incarnation,
                            .data = state_.generation,
                            .stamp = stamp}));
@@ -89,6 +92,8 @@ class PassReceiver {
         ES_CHECK(send_index(hello.key));
       else if (record.kind == Record::kOwnerIndex)
         ES_CHECK(receive_owner_index(hello.key));
+      else if (record.kind == Record::kMergeRecord)
+        ES_CHECK(add_to_merge_record(record.data));
       else
         ES_CHECK(take(record));
       if (record.kind == Record::kSync) ES_CHECK(stream_.send({.kind = Record::kDone}));
@@ -118,6 +123,13 @@ class PassReceiver {
     result_.owner_index->key = key;
     ES_TRY(result_.owner_index->entries, receive_entries([this] { return stream_.receive(); }));
     return {};
+  }
+
+  Status add_to_merge_record(const std::string& part) {
+    merge_record_ = std::move(merge_record_).value_or("") + part;
+    return merge_record_->size() <= layers::kMaxFileListBytes
+               ? Status()
+               : invalid("the list of merged files is too long");
   }
 
   Status take(Record& change) {
@@ -208,6 +220,9 @@ class PassReceiver {
       ES_CHECK(mirror_.checkpoint());
       ES_CHECK(mirror_.save(next));
     }
+    if (const std::string path = mirror_.path() + volumes::kMergeRecordFile; merge_record_)
+      ES_CHECK(merge_record_->empty() ? os::remove_file(path)
+                                      : os::write_file_atomically(path, *merge_record_, 0600));
     ES_CHECK(stream_.send({.kind = Record::kDone, .data = next.generation}));
     ES_CHECK(stream_.flush());
     return result_;
@@ -227,6 +242,7 @@ class PassReceiver {
   std::vector<Record> logged_;  // all changes, as long as they fit into the log
   size_t logged_bytes_ = 0;
   std::string differing_path_;
+  std::optional<std::string> merge_record_;  // not set: the mirror has that of the owner
   DiskSpace::Need replay_need_;
   bool has_changes_ = false;
   bool is_dirty_ = false;

@@ -10,6 +10,7 @@
 #include "platform/linux/mirrors/hello.h"
 #include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_stream.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/volumes/volume_store.h"
 
 namespace es::mirrors {
@@ -53,6 +54,7 @@ class PassSender {
     index_.receiver = greeting_.offset;
     if (has_stamp() && own < greeting_.stamp.number)
       return report_damage(disk_fault_text(DiskFault::kLostWrites));
+    if (has_stamp()) ES_CHECK(send_merge_record());
     if (is_complete()) before_.emplace(index_.generation, index_.entries);
     const auto sink = [this](Record record) -> Status {
       held_bytes_ += record.data.size() + record.path.size() + sizeof record;
@@ -122,6 +124,17 @@ class PassSender {
  private:
   // A receiver of feature level 10 keeps none.
   bool has_stamp() const { return !source_.directory.empty() && greeting_.offset != 0; }
+
+  // The record is read before the files, so it is never newer than they are.
+  Status send_merge_record() {
+    if (greeting_.target == volumes::merge_record_version(source_.directory)) return {};
+    const std::string text =
+        os::read_file(source_.directory + volumes::kMergeRecordFile, layers::kMaxFileListBytes)
+            .value_or("");
+    for (size_t at = 0; at <= text.size(); at += kMaxWriteBytes)
+      ES_CHECK(send({.kind = Record::kMergeRecord, .data = text.substr(at, kMaxWriteBytes)}));
+    return {};
+  }
 
   // The mirror gets only a stamp that this disk has confirmed.
   void advance_stamp() {

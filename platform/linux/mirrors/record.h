@@ -76,7 +76,8 @@ struct Record {
     kDamage = 18,     // the mirror must be set aside; `data` says why
     kPrepare =
         19,  // like kCommit, but it takes effect when mirror `path` commits the transaction `data`
-    kOwnerIndex = 20,  // the sender's index follows, for an export
+    kOwnerIndex = 20,   // the sender's index follows, for an export
+    kMergeRecord = 21,  // `data` is the next part of the volume's volumes::kMergeRecordFile
   };
 
   uint32_t kind = 0;

@@ -8,7 +8,9 @@
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/tree_writer.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/volumes/volume_merge.h"
 
 namespace es::mirrors {
 
@@ -99,6 +101,15 @@ class TreeBuilder {
 
 }  // namespace
 
+VolumeArchive::VolumeArchive(const layers::RootedDir& root, Entries entries,
+                             std::function<Status()> at_end, const std::string& data_path)
+    : root_(root), entries_(std::move(entries)), at_end_(std::move(at_end)) {
+  if (data_path.ends_with("/_data"))
+    merge_record_ =
+        os::read_file(data_path + "/.." + volumes::kMergeRecordFile, layers::kMaxFileListBytes)
+            .value_or("");
+}
+
 Result<std::optional<VolumeArchive::Member>> VolumeArchive::next_member() {
   while (!entries_.empty()) {
     const auto next = entries_.extract(entries_.begin());
@@ -106,6 +117,8 @@ Result<std::optional<VolumeArchive::Member>> VolumeArchive::next_member() {
     if (!member.ok()) return about_file(next.key(), member.error());
     if (member->entry.kind != TarEntry::Kind::kOther) return std::optional(*std::move(member));
   }
+  if (!merge_record_.empty())
+    return std::optional(text_member(kMergeRecordMember, std::exchange(merge_record_, {})));
   ES_CHECK(at_end_());
   return std::optional<Member>();
 }

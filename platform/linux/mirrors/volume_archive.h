@@ -7,13 +7,17 @@
 
 namespace es::mirrors {
 
+// The last member of the archive of a project's directory is its volumes::kMergeRecordFile.
+constexpr const char* kMergeRecordMember = "./.edgeswarm-merged";
+
 // Leaves out sockets, for which tar has no type.
 class VolumeArchive final : public layers::TarWriter {
  public:
   // `root` outlives this object, and `entries` are from scan_tree(). `at_end` is called before the
   // archive is completed, and fails if the tree may have changed.
-  VolumeArchive(const layers::RootedDir& root, Entries entries, std::function<Status()> at_end)
-      : root_(root), entries_(std::move(entries)), at_end_(std::move(at_end)) {}
+  // `data_path`: that of the volume, beside which its merge record is; empty: it has none.
+  VolumeArchive(const layers::RootedDir& root, Entries entries, std::function<Status()> at_end,
+                const std::string& data_path = {});
 
  private:
   Result<std::optional<Member>> next_member() override;
@@ -22,6 +26,7 @@ class VolumeArchive final : public layers::TarWriter {
   const layers::RootedDir& root_;
   Entries entries_;  // that remain
   const std::function<Status()> at_end_;
+  std::string merge_record_;  // empty: there is none, or it was written
 };
 
 // Unpacks an archive, which may be compressed, into the empty directory `root`, and syncs it. Reads

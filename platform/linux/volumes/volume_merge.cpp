@@ -6,6 +6,9 @@
 
 #include <cstdio>
 
+#include <algorithm>
+#include <ranges>
+#include <set>
 #include "core/base/text.h"
 #include "core/model/config_archive.h"
 #include "platform/linux/layers/layer_store.h"
@@ -23,10 +26,15 @@ namespace {
 using layers::ListedFile;
 using FileKind = layers::TarEntry::Kind;
 
+// In the base, this ListedFile::modified_ns marks a version that the volume has not got.
+constexpr int64_t kLeftOut = -1;
+
 std::string version_of(const ports::VolumeContent& content) {
-  return (content.image.empty() ? layers::digest_of(content.archive) : content.image) +
-         (content.removes ? " replace" : " fill");
+  return " " + std::to_string(content.serial) + " " +
+         (content.image.empty() ? layers::digest_of(content.archive) : content.image);
 }
+
+std::string parent_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 int64_t modified_ns_of(const struct stat& info) {
   return int64_t{info.st_mtim.tv_sec} * 1'000'000'000 + info.st_mtim.tv_nsec;
@@ -75,6 +83,10 @@ Status stage(const std::string& from, const std::string& to, std::optional<FileO
 }
 
 }  // namespace
+
+std::string merge_record_version(const std::string& directory) {
+  return os::read_small_file(directory + kMergeRecordFile, 256).value_or("");
+}
 
 // A damaged record is like none: that changes no file.
 Result<VolumeMerge> VolumeMerge::open(const std::string& directory) {
@@ -128,41 +140,92 @@ bool VolumeMerge::matches(const std::string& path, const ListedFile& file) const
 
 MergePlan VolumeMerge::plan(const layers::FileList& project) const {
   MergePlan plan;
+  std::vector<std::string> changed_data;
   for (const auto& [path, file] : project) {
     const auto base = base_.find(path);
     const bool is_new = base == base_.end();
-    if (!is_new && is_same_version(base->second, file)) continue;
+    const bool is_same = !is_new && is_same_version(base->second, file);
+    if (is_same && base->second.modified_ns != kLeftOut) continue;
     const bool is_directory = file.kind == FileKind::kDirectory;
     if (is_new ? has_record_ && is_missing(path)
-               : !is_directory && base->second.kind != FileKind::kDirectory &&
+               : !is_same && !is_directory && base->second.kind != FileKind::kDirectory &&
                      matches(path, base->second))
       plan.taken.push_back(path);
     else if (!matches(path, file) && !(is_directory && is_missing(path)))
-      plan.conflicts.push_back(path);
+      plan.left_out.push_back(path);
+    else
+      continue;
+    if (file.is_data && !is_same) changed_data.push_back(path);
   }
   for (const auto& [path, file] : base_) {
     if (!project.contains(path) && matches(path, file)) plan.obsolete.push_back(path);
   }
+  if (!touches_written_directory(changed_data)) return plan;
+
+  // A database may not tolerate a new directory without its data files.
+  std::set<std::string> data_directories;
+  for (const std::string& path : changed_data) {
+    for (std::string up = parent_of(path); !up.empty() && is_missing(up); up = parent_of(up))
+      data_directories.insert(up);
+  }
+  for (std::string& path : std::exchange(plan.taken, {})) {
+    if (!data_directories.contains(path))
+      (project.at(path).is_data ? plan.left_out : plan.taken).push_back(std::move(path));
+  }
+  std::ranges::sort(plan.left_out);
   return plan;
 }
 
-bool VolumeMerge::is_written() const {
-  layers::TreeArchive tree(os::FileHandle(dup(data_.descriptor())), "");
-  size_t count = 0;
+// The result has a directory with a slash at its end. It is one file at the top if there are
+// more than `max_count`, or if the volume cannot be read.
+std::vector<std::string> VolumeMerge::written_paths(size_t max_count) const {
+  std::vector<std::string> paths;
+  layers::TreeArchive tree(os::FileHandle(openat(data_.descriptor(), ".", O_RDONLY | O_CLOEXEC)),
+                           "");
   for (auto member = tree.next_member(); !member.ok() || *member; member = tree.next_member()) {
-    if (!member.ok()) return true;
-    std::string path = (*member)->entry.path;
-    if (path.ends_with('/')) path.pop_back();
-    if (path.empty()) continue;
+    if (!member.ok() || paths.size() == max_count) return {"/*"};
+    const std::string& found = (*member)->entry.path;
+    const std::string path = found.ends_with('/') ? parent_of(found) : found;
     const auto base = base_.find(path);
-    if (base == base_.end() || !matches(path, base->second)) return true;
-    ++count;
+    if (!path.empty() && (base == base_.end() || !matches(path, base->second)))
+      paths.push_back(found);
   }
-  return count != base_.size();
+  for (const auto& [path, file] : base_) {
+    if (is_missing(path)) paths.push_back(file.kind == FileKind::kDirectory ? path + "/" : path);
+  }
+  return paths;
+}
+
+bool VolumeMerge::touches_written_directory(const std::vector<std::string>& paths) const {
+  if (paths.empty()) return false;
+  std::set<std::string> written;
+  for (const std::string& path : written_paths(layers::kMaxListedFiles / 10))
+    written.insert(parent_of(path));
+  return std::ranges::any_of(paths, [&](std::string path) {
+    while (!path.empty() && !written.contains(path)) path = parent_of(path);
+    return written.contains(path);
+  });
+}
+
+// A rollback takes back what the deploys after the one with `serial` have added.
+void VolumeMerge::remove_later_files(std::vector<std::string> obsolete, uint64_t serial) {
+  std::erase_if(obsolete, [&](const std::string& path) { return base_.at(path).serial <= serial; });
+  std::vector<std::string> data = obsolete;
+  std::erase_if(data, [&](const std::string& path) { return !base_.at(path).is_data; });
+  const bool keeps_data = touches_written_directory(data);
+  for (const std::string& path : obsolete | std::views::reverse) {
+    const bool is_file = base_.at(path).kind != FileKind::kDirectory;
+    if (keeps_data && (!is_file || base_.at(path).is_data)) continue;
+    if (is_file) set_aside(path);
+    // A directory stays if a container has put something into it.
+    if (const auto location = data_.locate(path.substr(1)); location.ok())
+      unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
+    base_.erase(path);
+  }
 }
 
 bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
-  return version_ == version_of(content);
+  return version_.ends_with(version_of(content));
 }
 
 // The project has had the file, so a failure here loses nothing that a container has written.
@@ -205,9 +268,9 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   const MergePlan changes = plan(project);
   struct stat top{};
   const bool is_directory = lstat(source.c_str(), &top) == 0 && S_ISDIR(top.st_mode);
-  if (has_record_ && version_.empty()) {
+  if (has_record_ && version_.find(' ') == version_.npos) {
     // Otherwise, the files of an interrupted first merge would count as those of a container.
-    ES_CHECK(os::write_file_atomically(directory_ + kMergeRecordFile, {"", 1}, 0600));
+    ES_CHECK(os::write_file_atomically(directory_ + kMergeRecordFile, version_ + '\0', 0600));
     if (is_directory) ES_CHECK(set_attributes(directory_ + "/_data", top, owner));
   }
   const auto staged = [&](size_t index) { return scratch + "/" + std::to_string(index); };
@@ -217,24 +280,21 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
     ES_CHECK(pacer.changed(data_.descriptor(), os::WritePacer::Change::kFile));
   }
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + scratch);
+  remove_later_files(changes.obsolete, content.serial);
   for (size_t i = 0; i < changes.taken.size(); ++i)
     ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));
-  for (size_t i = content.removes ? changes.obsolete.size() : 0; i-- > 0;) {
-    const std::string& path = changes.obsolete[i];
-    const bool is_file = base_.at(path).kind != FileKind::kDirectory;
-    if (is_file) set_aside(path);
-    // A directory stays if a container has put something into it.
-    if (const auto location = data_.locate(path.substr(1)); location.ok())
-      unlinkat(location->parent.get(), location->name.c_str(), is_file ? 0 : AT_REMOVEDIR);
-    base_.erase(path);
-  }
+  for (const std::string& path : changes.left_out) project.at(path).modified_ns = kLeftOut;
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
   while (!project.empty()) {
     auto one = project.extract(project.begin());
-    ListedFile& base = base_[one.key()];
-    if (!is_same_version(base, one.mapped())) base = std::move(one.mapped());
+    const auto [base, is_new] = base_.try_emplace(one.key());
+    ListedFile& file = one.mapped();
+    file.serial = is_new ? content.serial : std::min(base->second.serial, content.serial);
+    if (is_same_version(base->second, file) && base->second.modified_ns != kLeftOut)
+      file.modified_ns = base->second.modified_ns;
+    base->second = std::move(file);
   }
-  version_ = version_of(content);
+  version_ = std::to_string(std::max(highest_serial(), content.serial)) + version_of(content);
   return os::write_file_atomically(directory_ + kMergeRecordFile,
                                    version_ + '\0' + layers::print_file_list(base_), 0600);
 }

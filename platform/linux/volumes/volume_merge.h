@@ -2,10 +2,14 @@
 // VolumeMerge: a three-way merge of the files of a stack into a volume (docs/decisions/0064). The
 // base is the record of what earlier merges have brought. What a container has changed always stays.
 //
+// The data files of a project (layers::is_data_file) arrive all or none: none, if one of them would
+// change in or below a directory in which a container has changed a file.
+//
 // Containers may use the volume meanwhile, so no link in it is followed. A merge that is interrupted
 // leaves each file whole, and the next one completes it. All functions block.
 //
-//   <volume>/merged     the version of the last merge, a zero byte, and a FileList
+//   <volume>/merged     the highest serial number so far, the version of the last merge, a zero
+//                       byte, and a FileList
 //   <volume>/replaced/  the last file that a merge has replaced or removed at each path
 
 #include <cstdint>
@@ -13,6 +17,7 @@
 #include <string>
 #include <vector>
 
+#include "core/base/text.h"
 #include "core/ports/runtime.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/rooted_dir.h"
@@ -29,22 +34,27 @@ struct FileOwner {
 
 // Paths of a FileList, in its order.
 struct MergePlan {
-  std::vector<std::string> taken;      // new in the project, or edited only there
-  std::vector<std::string> conflicts;  // changed on both sides
-  std::vector<std::string> obsolete;   // gone from the project, and unchanged in the volume
+  std::vector<std::string> taken;     // new in the project, or edited only there
+  std::vector<std::string> left_out;  // changed on both sides, or data; also by an earlier merge
+  std::vector<std::string> obsolete;  // gone from the project, and unchanged in the volume
 };
+
+// Returns the beginning of the record in `directory`, which changes with each merge; empty if there
+// is no record.
+std::string merge_record_version(const std::string& directory);
 
 class VolumeMerge {
  public:
   // `directory`: that of the volume, with "_data". Errors: kIo.
   static Result<VolumeMerge> open(const std::string& directory);
 
-  // Without a record, as after a move, all differences count as those of a container.
+  // Without a record, all differences count as those of a container.
   MergePlan plan(const layers::FileList& project) const;
   // Returns true if the volume has anything but what merges have brought, or lacks some of that.
-  bool is_written() const;
+  bool is_written() const { return !written_paths(1).empty(); }
   const layers::FileList& base() const { return base_; }
 
+  uint64_t highest_serial() const { return leading_number<uint64_t>(version_); }
   // Returns true if the last merge was that of `content`.
   bool has_merged(const ports::VolumeContent& content) const;
   // `scratch`: an empty directory on the volume's disk. New files belong to `owner` if it is set.
@@ -56,6 +66,9 @@ class VolumeMerge {
   VolumeMerge(std::string directory, layers::RootedDir data)
       : directory_(std::move(directory)), data_(std::move(data)) {}
 
+  std::vector<std::string> written_paths(size_t max_count) const;
+  bool touches_written_directory(const std::vector<std::string>& paths) const;
+  void remove_later_files(std::vector<std::string> obsolete, uint64_t serial);
   bool is_missing(const std::string& path) const;
   bool matches(const std::string& path, const layers::ListedFile& file) const;
   Status install(const std::string& path, const std::string& staged,

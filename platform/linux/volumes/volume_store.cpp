@@ -35,6 +35,7 @@ namespace {
 constexpr const char* kHandedOverFile = "/handed-over";
 constexpr const char* kStampFile = "/stamp";
 constexpr const char* kRestoredFile = "/restored";
+constexpr const char* kSerialFile = "/serial";
 // Each needs an inotify watch while its volume is unwritten.
 constexpr int64_t kMaxUnwrittenDirectories = 256;
 
@@ -67,6 +68,20 @@ Result<os::FileHandle> open_directory(const std::string& path) {
 bool is_empty(int directory) {
   os::DirectoryReader names(os::FileHandle(openat(directory, ".", O_RDONLY | O_CLOEXEC)));
   return names && names.next() == nullptr && errno == 0;
+}
+
+// A name that `to` has already stays in `from`.
+Status move_entries(const std::string& from, const std::string& to) {
+  ES_TRY(const os::FileHandle target, open_directory(to));
+  os::DirectoryReader files(from);
+  while (const dirent* one = files ? files.next() : nullptr) {
+    if (renameat2(files.descriptor(), one->d_name, target.get(), one->d_name, RENAME_NOREPLACE) !=
+            0 &&
+        errno != EEXIST)
+      break;
+  }
+  return errno == 0 && fsync(target.get()) == 0 ? Status()
+                                                : os::os_error("cannot move the files of " + from);
 }
 
 bool holds_volume(const std::string& directory) {
@@ -331,7 +346,7 @@ Status VolumeStore::move_in(const std::string& directory, const Volume& volume) 
     return conflict("this node already has a volume " + volume.name);
   ES_CHECK(check_can_add(volume));
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
-  ES_CHECK(os::remove_file(directory + kMergeRecordFile));  // of the time before it was a mirror
+
   ES_CHECK(save_volume(directory, volume));
   return os::rename_durably(directory, directory_of(volume.name));
 }
@@ -358,6 +373,9 @@ Status VolumeStore::replace(const std::string& name, const std::string& replacem
     return {};
   const std::string record = directory_of(name) + kRestoredFile;
   if (os::read_small_file(record).value_or("") != inode_text(data_path(name)) + replacement) {
+    if (const std::string version = merge_record_version(directory_of(name)); !version.empty())
+      ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile, version, 0600));
+    ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
     ES_CHECK(
         os::write_file_atomically(record, inode_text(data_path(replacement)) + replacement, 0600));
     if (renameat2(AT_FDCWD, data_path(name).c_str(), AT_FDCWD, data_path(replacement).c_str(),
@@ -366,7 +384,8 @@ Status VolumeStore::replace(const std::string& name, const std::string& replacem
   }
   ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
-  ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
+  if (const std::string base = directory_of(replacement) + kMergeRecordFile; os::exists(base))
+    ES_CHECK(os::rename_durably(base, directory_of(name) + kMergeRecordFile));
   return set_aside(replacement, replaced_volume_name(replacement));
 }
 
@@ -497,10 +516,29 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
   if (content == contents.by_volume.end()) return {};
   ES_TRY(VolumeMerge volume, VolumeMerge::open(directory_of(name)));
   if (volume.has_merged(content->second)) return {};
+  // A deploy replaces the data once, and not again after a rollback or a restore.
+  const uint64_t before_restore =
+      leading_number<uint64_t>(os::read_small_file(directory_of(name) + kSerialFile).value_or(""));
+  if (content->second.replaces &&
+      content->second.serial > std::max(volume.highest_serial(), before_restore)) {
+    ES_CHECK(move_data_aside(name, content->second.serial));
+    ES_TRY(volume, VolumeMerge::open(directory_of(name)));
+  }
   ES_TRY(const std::string scratch, empty_scratch());
   const Status merged = volume.merge(content->second, contents.owner, scratch);
   const Status removed = os::remove_tree(scratch);  // the disk may be full
   return merged.ok() ? removed : merged;
+}
+
+// The directory itself stays, because a mirror takes a new one for damage.
+Status VolumeStore::move_data_aside(const std::string& name, uint64_t serial) const {
+  if (os::DirectoryReader(data_path(name)).next() != nullptr) {
+    ES_TRY(const Volume aside,
+           create({name + ".replaced-" + std::to_string(serial), {{kReleasedLabel, name}}, {}}));
+    ES_CHECK(move_entries(data_path(name), data_path(aside.name)));
+  }
+  return os::write_file_atomically(directory_of(name) + kMergeRecordFile,
+                                   std::to_string(serial) + '\0', 0600);
 }
 
 // `source`: a directory of an image, or -1. The copy is made where no task can see it, because
@@ -529,15 +567,7 @@ Status VolumeStore::fill(const std::string& name, int source) const {
 Status VolumeStore::move_seed(const std::string& name) const {
   const std::string seed = directory_of(name) + "/seed";
   if (!os::exists(seed)) return {};
-  ES_TRY(const os::FileHandle data, open_directory(data_path(name)));
-  os::DirectoryReader files(seed);
-  while (const dirent* one = files ? files.next() : nullptr) {
-    if (renameat2(files.descriptor(), one->d_name, data.get(), one->d_name, RENAME_NOREPLACE) !=
-            0 &&
-        errno != EEXIST)
-      break;
-  }
-  if (errno != 0 || fsync(data.get()) != 0) return os::os_error("cannot move the files of " + seed);
+  ES_CHECK(move_entries(seed, data_path(name)));
   return os::remove_tree(seed);
 }
 

@@ -8,6 +8,7 @@
 //   <name>/handed-over  the ID of a move, see VolumeSummary
 //   <name>/stamp     VolumeSummary::stamp, and a time (see mirrors::Stamp), in decimal
 //   <name>/restored  the inode of the _data that the last replace() has brought, and its volume
+//   <name>/serial    merge_record_version() from before the last replace()
 //   <name>/written   exists once a container has written to the files of a project
 //   <name>/merged, <name>/replaced/  see VolumeMerge
 //   .mirrors/<id>/   see mirrors::MirrorDirectory
@@ -98,6 +99,7 @@ class VolumeStore {
   Status check_device_not_released(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status merge(const std::string& name, const StackContents& contents) const;
+  Status move_data_aside(const std::string& name, uint64_t serial) const;
   Status fill(const std::string& name, int source) const;
   Status move_seed(const std::string& name) const;
   Status mount_tmpfs(const Volume& volume, int source) const;

@@ -142,14 +142,17 @@ Status DirectoryCopy::copy_volume(const Volume& volume, const std::string& path)
   const os::Cancellation never;
   const auto entries = mirrors::scan_tree(*root, {}, never);
   if (!entries.ok()) return out_.add_failed_part(part, entries.error().message);
-  mirrors::VolumeArchive archive(*root, *entries, [&]() -> Status {
-    ES_TRY(const mirrors::Entries later, mirrors::scan_tree(*root, {}, never));
-    const auto is_same = [](const auto& a, const auto& b) {
-      return a.first == b.first && a.second.changed_at == b.second.changed_at;
-    };
-    if (std::ranges::equal(later, *entries, is_same)) return {};
-    return conflict("it has changed meanwhile; stop the task that uses it");
-  });
+  mirrors::VolumeArchive archive(
+      *root, *entries,
+      [&]() -> Status {
+        ES_TRY(const mirrors::Entries later, mirrors::scan_tree(*root, {}, never));
+        const auto is_same = [](const auto& a, const auto& b) {
+          return a.first == b.first && a.second.changed_at == b.second.changed_at;
+        };
+        if (std::ranges::equal(later, *entries, is_same)) return {};
+        return conflict("it has changed meanwhile; stop the task that uses it");
+      },
+      path);
   return copy_source(part, archive);
 }
 

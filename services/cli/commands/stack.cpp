@@ -161,8 +161,11 @@ Result<int> stack_deploy(Call& call) {
     ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, ship));
   }
   EngineClient engine(call.endpoint);
-  ES_TRY(wait.request_id, submit_release(call.console, engine, call.endpoint, request));
-  if (!detaches && !request.is_dry_run) ES_CHECK(watch_release(call.console, engine, wait));
+  ES_TRY(Submission submitted, submit_release(call.console, engine, call.endpoint, request));
+  if (detaches || request.is_dry_run) return kExitSuccess;
+  wait.request_id = submitted.request_id;
+  ES_CHECK(watch_release(call.console, engine, wait));
+  for (Merge& merge : submitted.merges) describe_merge(call.console, engine, merge);
   return kExitSuccess;
 }
 

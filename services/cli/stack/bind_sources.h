@@ -30,7 +30,7 @@ constexpr const char* kBindAsFileVolume = "file-volume";
 
 constexpr const char* kReplaceFilesFlag = "--replace-files";
 constexpr const char* kReplaceFilesHelp =
-    "In the directories that the stack binds, remove files that are gone, and allow large changes";
+    "Replace the relative bind mounts as a whole, and set what containers have written aside";
 
 // Must stay below the daemon's limit for a config.
 constexpr size_t kBindPartBytes = 1'000'000;

@@ -90,16 +90,18 @@ Result<schema::ReleaseResponse> post_release(const Console& console, EngineClien
   return response;
 }
 
-Result<std::string> submit_release(const Console& console, EngineClient& engine,
-                                   const std::string& endpoint, schema::ReleaseRequest request) {
+Result<Submission> submit_release(const Console& console, EngineClient& engine,
+                                  const std::string& endpoint, schema::ReleaseRequest request) {
+  std::vector<Merge> merges;
   for (auto& [stack, objects] : request.stacks)
-    ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, objects));
+    ES_CHECK(
+        resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, objects, merges));
   for (std::vector<std::string> missing;;) {
     ES_TRY(schema::ReleaseResponse response,
            post_release(console, engine, "/edgeswarm/v1/releases",
                         json::write(with_digests(request, missing))));
     if (request.is_dry_run && response.lines.empty()) console.out("Nothing would change.\n");
-    if (response.missing.empty()) return std::move(response.request_id);
+    if (response.missing.empty()) return Submission{response.request_id, std::move(merges)};
     if (!missing.empty() && response.missing.size() >= missing.size())
       return conflict("another command has changed " + response.missing.front() + "; deploy again");
     missing = std::move(response.missing);

@@ -4,6 +4,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
+#include "services/cli/stack/merge_preview.h"
 
 namespace es::cli {
 
@@ -21,11 +22,16 @@ ReleaseOrigin origin_of(const std::string& directory);
 Result<schema::ReleaseResponse> post_release(const Console& console, EngineClient& engine,
                                              const std::string& target, const Json& body);
 
-// Resolves the relative bind mounts of the stacks, submits them, and prints what changes. Returns
-// the request ID to watch. `endpoint` is where the images of large bind sources are loaded. Errors:
+struct Submission {
+  std::string request_id;  // to watch
+  std::vector<Merge> merges;
+};
+
+// Resolves the relative bind mounts of the stacks, submits them, and prints what changes.
+// `endpoint` is where the images of large bind sources are loaded. Errors:
 // those of resolve_binds() and post_release().
-Result<std::string> submit_release(const Console& console, EngineClient& engine,
-                                   const std::string& endpoint, schema::ReleaseRequest request);
+Result<Submission> submit_release(const Console& console, EngineClient& engine,
+                                  const std::string& endpoint, schema::ReleaseRequest request);
 
 inline std::string stack_path(const std::string& stack) {
   return "/edgeswarm/v1/stacks/" + path_escape(stack);

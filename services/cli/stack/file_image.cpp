@@ -23,15 +23,6 @@ class FileImageArchive final : public layers::TarWriter {
     layers::ByteSource& from;
   };
 
-  static Member document_member(const char* path, const Json& document) {
-    std::string text = json::print(document);
-    Member member{{}, nullptr};
-    member.entry.path = path;
-    member.entry.size = text.size();
-    member.content = std::make_unique<layers::StringSource>(std::move(text));
-    return member;
-  }
-
   Result<std::optional<Member>> next_member() override {
     Member member{{}, nullptr};
     Json document;
@@ -46,13 +37,13 @@ class FileImageArchive final : public layers::TarWriter {
         document["os"] = "linux";
         document["rootfs"]["type"] = "layers";
         document["rootfs"]["diff_ids"].push_back(layer_.digest());
-        member = document_member("config.json", document);
+        member = text_member("config.json", json::print(document));
         break;
       case 2:
         document[0]["Config"] = "config.json";
         document[0]["RepoTags"].push_back(name_);
         document[0]["Layers"].push_back("layer.tar");
-        member = document_member("manifest.json", document);
+        member = text_member("manifest.json", json::print(document));
         break;
       default:
         return std::optional<Member>();

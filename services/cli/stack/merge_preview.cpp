@@ -12,9 +12,6 @@ namespace es::cli {
 
 namespace {
 
-// Above these, a change looks more like an old copy of a database than like an edit.
-constexpr int64_t kMaxChangedFiles = 100;
-constexpr int64_t kMaxChangedBytes = 10'000'000;
 constexpr int kPreviewTimeoutMs = 600'000;  // the node may have to read every file
 
 std::string files_text(int64_t count) {
@@ -22,45 +19,26 @@ std::string files_text(int64_t count) {
 }
 
 Result<schema::MergePreview> ask_node(EngineClient& engine, const schema::VolumeOverview& copy,
-                                      const std::string& list, bool asks_written) {
+                                      const std::string& list) {
   http::ClientRequest request;
   request.method = "PUT";
-  request.target =
-      "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/merge-preview" +
-      query({{"node", copy.node_id.to_string()}, {"written", asks_written ? "1" : ""}});
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(copy.name) + "/merge-preview" +
+                   query({{"node", copy.node_id.to_string()}});
   request.body = list + '\0';
   request.timeout_ms = kPreviewTimeoutMs;
   ES_TRY(const http::Response response, engine.request(std::move(request)));
   return read_as<schema::MergePreview>(json::parse_response(response.body));
 }
 
-bool could_change_much(const std::string& list) {
-  const layers::FileList files = layers::parse_file_list(list).value_or({});
-  uint64_t bytes = 0;
-  for (const auto& [path, file] : files) bytes += file.size_bytes;
-  return std::ssize(files) > kMaxChangedFiles || bytes > kMaxChangedBytes;
-}
-
-void print_preview(const Console& console, const std::string& name, const std::string& node,
-                   const schema::MergePreview& preview, bool removes) {
+void print_counts(const Console& console, const std::string& name, const std::string& node,
+                  const schema::MergePreview& preview) {
   const auto print = [&](const std::string& text) { console.out("  " + one_line(text) + "\n"); };
   if (preview.changed_files > 0)
     print("updates " + files_text(preview.changed_files) + " on " + node);
-  if (preview.obsolete_files > 0 && removes)
-    print("removes " + files_text(preview.obsolete_files) + " on " + node);
-  if (preview.replaced_files > 0 || (preview.obsolete_files > 0 && removes))
-    print("sets the old ones aside in " + preview.replaced_directory);
-  if (preview.obsolete_files > 0 && !removes)
-    print("keeps " + files_text(preview.obsolete_files) + " that " + name + " no longer has; " +
-          kReplaceFilesFlag + " removes them");
-  for (const std::string& path : preview.conflicts) {
-    console.err(one_line("WARNING: " + name + (path == layers::kSingleFilePath ? "" : path) +
-                         " is not deployed, because a container on " + node +
-                         " has changed it, too; to replace that version, use `edgeswarm cp`") +
-                "\n");
-  }
-  if (const int64_t more = preview.conflict_count - std::ssize(preview.conflicts); more > 0)
-    console.err("WARNING: the same holds for " + files_text(more) + " more\n");
+  if (preview.replaced_files > 0) print("sets the old ones aside in " + preview.replaced_directory);
+  if (preview.obsolete_files > 0)
+    print("keeps " + files_text(preview.obsolete_files) + " that " + name +
+          " no longer has; `stack rollback` or `stack run` can remove them");
 }
 
 }  // namespace
@@ -76,37 +54,30 @@ Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engin
   return copies;
 }
 
-Result<bool> preview_merge(const Console& console, EngineClient& engine,
-                           const compose::StackObject& source,
-                           const std::vector<schema::VolumeOverview>& copies) {
-  const std::string list = from_base64(text_at(source.spec, "/Files")).value_or("");
-  const bool is_allowed = flag_at(source.spec, "/Replaces");
-  const std::string remedy = std::string("; if that is right, add ") + kReplaceFilesFlag;
-  bool removes = false;
-  for (const schema::VolumeOverview& copy : copies) {
-    Result<schema::MergePreview> preview = ask_node(engine, copy, list, false);
-    const bool is_much = preview.ok() && (preview->changed_files > kMaxChangedFiles ||
-                                          preview->changed_bytes > kMaxChangedBytes);
-    if (is_much && !is_allowed) preview = ask_node(engine, copy, list, true);
+void describe_merge(const Console& console, EngineClient& engine, Merge& merge) {
+  const std::string& name = merge.source.name;
+  const auto warn = [&](const std::string& text) {
+    if (merge.warnings.insert(text).second) console.err("WARNING: " + one_line(text) + "\n");
+  };
+  for (const schema::VolumeOverview& copy : merge.copies) {
+    const auto preview =
+        ask_node(engine, copy, from_base64(text_at(merge.source.spec, "/Files")).value_or(""));
     if (!preview.ok()) {
-      const std::string fault = source.location + "cannot compare " + source.name +
-                                " with its volume (" + preview.error().message + ")";
-      if (!is_allowed && could_change_much(list))
-        return precondition(fault + ", so much may change there" + remedy);
-      console.err("WARNING: " + one_line(fault) + "; what a container has changed stays\n");
-      removes = is_allowed;
+      warn(merge.source.location + "cannot compare " + name + " with its volume (" +
+           preview.error().message + "); what a container has changed stays");
       continue;
     }
-    if (preview->is_written) {
-      return precondition(source.location + source.name + " would change " +
-                          files_text(preview->changed_files) + " with " +
-                          human_size(static_cast<uint64_t>(preview->changed_bytes)) + " on " +
-                          copy.node + ", in a directory that a container has written to" + remedy);
-    }
-    print_preview(console, source.name, copy.node, *preview, is_allowed);
-    removes = removes || (is_allowed && preview->obsolete_files > 0);
+    if (!merge.is_described) print_counts(console, name, copy.node, *preview);
+    for (const std::string& path : preview->left_out)
+      warn(name + (path == layers::kSingleFilePath ? "" : path) +
+           " is not deployed, because a container on " + copy.node +
+           " has changed it, or data beside it");
+    if (const int64_t more = preview->left_out_count - std::ssize(preview->left_out); more > 0)
+      warn("the same holds for " + files_text(more) + " more");
+    if (preview->left_out_count > 0)
+      warn("`edgeswarm cp` replaces one file, and " + (kReplaceFilesFlag + (" all of " + name)));
   }
-  return removes;
+  merge.is_described = true;
 }
 
 }  // namespace es::cli

@@ -1,9 +1,9 @@
 #pragma once
-// Asks the nodes what a deploy would do to the volume of a relative bind mount, before anything
-// changes (docs/decisions/0064).
+// Asks the nodes what a deploy does to the volume of a relative bind mount (docs/decisions/0064).
 
 #include <string>
 
+#include <set>
 #include "services/cli/client/engine_client.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
@@ -16,11 +16,17 @@ namespace es::cli {
 Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engine,
                                                              const std::string& prefix);
 
-// Prints which files of `source`, an object of kBindKind, will arrive in the copies, and which will
-// not. Returns true if the merge must remove files. Errors: kPrecondition if it would change too
-// much, or if that cannot be ruled out.
-Result<bool> preview_merge(const Console& console, EngineClient& engine,
-                           const compose::StackObject& source,
-                           const std::vector<schema::VolumeOverview>& copies);
+// A source, which is an object of kBindKind, whose content a deploy changes in its volume.
+struct Merge {
+  compose::StackObject source;
+  std::vector<schema::VolumeOverview> copies;
+  bool is_described = false;
+  std::set<std::string> warnings = {};  // those that were printed
+};
+
+// Prints which files arrive in the copies of the volume, and which do not. The node decides only
+// after the old task has closed its files, so call this again after the release. It then prints only
+// what is new. A node that does not answer causes a warning.
+void describe_merge(const Console& console, EngineClient& engine, Merge& merge);
 
 }  // namespace es::cli

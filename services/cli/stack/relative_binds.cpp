@@ -57,6 +57,7 @@ struct Delivery {
   ArchiveUse use = ArchiveUse::kMount;
   size_t part_count = 0;
   std::string image = {};  // its name, and once it is loaded, its digest
+  uint64_t serial = 0;     // see ArchiveTarget
 };
 
 struct RelativeBind {
@@ -83,8 +84,9 @@ struct RelativeBind {
 
 class BindResolver {
  public:
-  BindResolver(const Console& console, EngineClient& engine, const std::string& stack)
-      : console_(console), engine_(engine), stack_(stack) {}
+  BindResolver(const Console& console, EngineClient& engine, const std::string& stack,
+               std::vector<Merge>& merges)
+      : console_(console), engine_(engine), stack_(stack), merges_(merges) {}
 
   Status run(const std::string& endpoint, std::vector<StackObject>& objects) {
     for (const StackObject& one : objects) {
@@ -125,7 +127,8 @@ class BindResolver {
     return engine_.for_each("/tasks" + filter, [&](const Json& task) {
       if (text_at(task, "/Status/ContainerStatus/ContainerID").empty()) return Status();
       for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts"))
-        opened_.insert(text_at(mount, "/Source"));
+        writers_[text_at(mount, "/Source")] +=
+            text_at(task, "/Status/State") == "running" && !flag_at(mount, "/ReadOnly");
       return Status();
     });
   }
@@ -153,15 +156,14 @@ class BindResolver {
       Delivery found{ArchiveUse::kFill};
       for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
         if (text_at(config, "/ConfigName") != bind.part_name(found.part_count)) continue;
-        found.use = parse_archive_target(text_at(config, "/File/Name"))
-                        .value_or(ArchiveTarget{found.use, {}})
-                        .use;
+        if (const auto target = parse_archive_target(text_at(config, "/File/Name")))
+          found = {target->use, found.part_count, {}, target->serial};
         ++found.part_count;
       }
       for (const Json& label : value_at(spec, "/TaskTemplate/ContainerSpec/Labels")) {
         const std::optional<FileImage> image = parse_file_image(text_of(label));
         if (image && image->reference.starts_with(file_image_repository(stack_, bind.source.name)))
-          found = {image->target.use, 0, image->reference};
+          found = {image->target.use, 0, image->reference, image->target.serial};
       }
       return found;
     }
@@ -187,7 +189,7 @@ class BindResolver {
                      std::ranges::any_of(binds_, [&](const RelativeBind& outer) {
                        return !path_below(outer.path, bind.path).empty();
                      });
-    bind.is_opened = is_deployed && opened_.contains(bind.volume_name());
+    bind.is_opened = is_deployed && writers_.contains(bind.volume_name());
     bind.is_kept = !is_deployed && is_bound_already(bind, objects);
     for (const RelativeBind& outer : binds_) {
       if (is_deployed || bind.is_kept || !bind.is_volume || bind.is_file ||
@@ -229,20 +231,32 @@ class BindResolver {
 
   Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
     const Json& spec = bind.source.spec;
-    const bool replaces = flag_at(spec, "/Replaces");
-    if (bind.deployed && flag_at(spec, "/Missing") && (bind.is_file || !replaces)) {
+    const bool replaces = flag_at(spec, "/Replaces") && !flag_at(spec, "/Missing");
+    if (bind.deployed && flag_at(spec, "/Missing")) {
       bind.delivery = *bind.deployed;
       return {};
     }
     if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
     bind.delivery.image = text_at(spec, "/Image");
-    if (bind.is_volume) {
-      const bool is_same = bind.deployed && has_same_content(bind);
-      bind.delivery.use = is_same ? bind.deployed->use : ArchiveUse::kFill;
-      if (!is_same || replaces) {
-        ES_TRY(const bool removes, preview_merge(console_, engine_, bind.source, bind.copies));
-        if (removes) bind.delivery.use = ArchiveUse::kReplace;
-      }
+    if (bind.is_volume && !replaces && bind.deployed && has_same_content(bind)) {
+      bind.delivery.use = bind.deployed->use;
+      bind.delivery.serial = bind.deployed->serial;
+    } else if (bind.is_volume) {
+      if (replaces && writers_[bind.volume_name()] > 1)
+        return precondition(
+            bind.source.location + "several tasks write to " + bind.source.name +
+            ", and one would go on while it is replaced; run `edgeswarm stack stop " + stack_ +
+            "` first");
+      bind.delivery.use = replaces ? ArchiveUse::kReplace : ArchiveUse::kFill;
+      // The time keeps the number rising after a rollback, and after `stack rm`.
+      bind.delivery.serial =
+          std::max(bind.deployed.value_or(Delivery()).serial + 1,
+                   static_cast<uint64_t>(console_.now().ns / milliseconds(1).ns));
+      if (!replaces)
+        describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
+      else if (!bind.copies.empty())
+        console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
+                     std::to_string(bind.delivery.serial) + "\n");
     }
     add_configs(bind, objects);
     return {};
@@ -302,7 +316,7 @@ class BindResolver {
         volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
       container(spec)["Mounts"].push_back(std::move(volume));
     }
-    const ArchiveTarget archive{bind.delivery.use, target};
+    const ArchiveTarget archive{bind.delivery.use, target, bind.delivery.serial};
     if (!bind.delivery.image.empty()) {
       Json& labels = container(spec)["Labels"];
       size_t index = 0;
@@ -377,27 +391,31 @@ class BindResolver {
              " that travels with the stack" +
              (is_missing ? "; it does not exist, so it is empty" : "");
     return "as volume " + bind.volume_name() +
-           (!bind.copies.empty() ? ", which keeps its data"
-            : bind.is_file       ? ", which stays on its node once it is written to"
-            : is_missing         ? ", which starts empty"
-                                 : ", which starts with the files of the directory");
+           (!bind.copies.empty() && (is_missing || !flag_at(bind.source.spec, "/Replaces"))
+                ? ", which keeps its data"
+            : bind.is_file ? ", which stays on its node once it is written to"
+            : is_missing   ? ", which starts empty"
+                           : ", which starts with the files of the directory");
   }
 
   const Console& console_;
   EngineClient& engine_;
   const std::string& stack_;
+  std::vector<Merge>& merges_;
   std::vector<RelativeBind> binds_;  // by path
   Json deployed_ = Json::object();   // the specifications of the stack's services, by name
   std::vector<schema::VolumeOverview> copies_;  // of the stack's volumes
   std::optional<Labels> configs_;  // the content of its configs, by name; read when it is needed
-  std::set<std::string> opened_;   // the sources that its containers have mounted
+  // The sources that its containers have mounted, with the number of those that can write now.
+  std::map<std::string, size_t> writers_;
 };
 
 }  // namespace
 
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, std::vector<StackObject>& objects) {
-  return BindResolver(console, engine, stack).run(endpoint, objects);
+                     const std::string& stack, std::vector<StackObject>& objects,
+                     std::vector<Merge>& merges) {
+  return BindResolver(console, engine, stack, merges).run(endpoint, objects);
 }
 
 }  // namespace es::cli

@@ -7,14 +7,17 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
+#include "services/cli/stack/merge_preview.h"
 
 namespace es::cli {
 
 // Replaces the objects of kBindKind (bind_sources.h) by configs, and the mounts that refer to them.
 // Prints what each path has become. It changes nothing in the cluster, but loads the images of large
-// paths at `endpoint`, unless that is empty. Errors: kInvalid if a path is needed and cannot travel;
-// kPrecondition if a new volume would hide data; those of preview_merge() and of the daemon.
+// paths at `endpoint`, unless that is empty. Appends to `merges`.
+// Errors: kInvalid if a path is needed and cannot travel;
+// kPrecondition if a new volume would hide data; those of the daemon.
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, std::vector<compose::StackObject>& objects);
+                     const std::string& stack, std::vector<compose::StackObject>& objects,
+                     std::vector<Merge>& merges);
 
 }  // namespace es::cli
