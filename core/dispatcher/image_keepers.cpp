@@ -14,6 +14,7 @@ struct ImageKeepers::Candidate {
   bool is_down = false;
   bool has_task = false;    // of a service that uses the image; then it probably has the image
   bool has_mirror = false;  // of a volume of such a service
+  bool may_keep = false;
   int score = 0;
 
   bool has_image() const { return state && *state != ImageState::kFailed; }
@@ -79,7 +80,8 @@ std::vector<ImageKeepers::Candidate> ImageKeepers::rank(const state::Tables& tab
         one.state || (planned != plan_.end() && planned->second.keeps(use.digest));
     one.has_task = !one.has_image() && has_task_of(tables, id, use);
     one.has_mirror = could_run(*node, use) && has_mirror_for(tables, id, use);
-    for (const bool criterion : {!one.is_down, could_run(*node, use), one.has_mirror,
+    one.may_keep = state::may_keep(tables, *node, use);
+    for (const bool criterion : {!one.is_down, one.may_keep, could_run(*node, use), one.has_mirror,
                                  one.has_image(), one.state == ImageState::kLoaded, was_chosen,
                                  liveness.of(id) == NodeState::kReady, one.has_task})
       one.score = 2 * one.score + criterion;
@@ -103,14 +105,14 @@ void ImageKeepers::choose(const std::vector<Candidate>& ranked, const state::Ima
   for (const Candidate& one : ranked) {
     const bool is_chosen =
         (one.has_mirror || (expected < state::kImageCopies && chosen < kMaxKeepers)) &&
-        !one.is_down && has_source && !use.reference.empty();
+        one.may_keep && !one.is_down && has_source && !use.reference.empty();
     if (is_chosen) {
       ++chosen;
       expected += one.state != ImageState::kFailed;
       complete += one.has_image();
     }
-    const bool is_needed =
-        one.state == ImageState::kLoaded || (one.has_image() && complete < state::kImageCopies);
+    const bool is_needed = one.state == ImageState::kLoaded ||
+                           (one.has_image() && complete < (one.may_keep ? state::kImageCopies : 1));
     if (!is_chosen && !is_needed) continue;
     std::vector<KeptImage>& kept = plan[one.node].kept;
     if (kept.size() < kMaxStoredImages)

@@ -94,7 +94,8 @@ void OwnerCheck::add_expected_tasks(placement::Candidate& candidate) const {
   }
 }
 
-MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy) {
+MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy)
+    : managers_(draft.managers()) {
   const auto mounts_it = [&](const Mount& one) {
     return one.is_volume() && one.source == copy.name;
   };
@@ -103,22 +104,14 @@ MirrorCheck::MirrorCheck(const state::Draft& draft, const VolumeCopy& copy) {
     if (std::ranges::none_of(spec.container.mounts, mounts_it) &&
         std::ranges::count(copy.claims, service->spec.name, &VolumeClaim::service) == 0)
       continue;
-    for (std::string& constraint : placements_.emplace_back(spec.placement).constraints) {
-      std::string plain = lowered(constraint);
-      std::erase(plain, ' ');
-      if (!plain.starts_with("node.id==") && !plain.starts_with("node.hostname==")) continue;
-      const bool is_on_manager = std::ranges::any_of(draft.managers(), [&](const auto& manager) {
-        return state::meets_constraints({constraint}, *manager);
-      });
-      constraint = is_on_manager ? "node.role==manager" : "";
-    }
-    std::erase(placements_.back().constraints, "");
+    placements_.push_back(spec.placement);
   }
 }
 
 bool MirrorCheck::allows(const Node& node) const {
   return std::ranges::all_of(placements_, [&](const Placement& one) {
-    return state::meets_constraints(one.constraints, node) && placement::suits_platform(one, node);
+    return state::may_hold_bytes(one.constraints, node, managers_) &&
+           placement::suits_platform(one, node);
   });
 }
 

@@ -35,9 +35,8 @@ class OwnerCheck {
   std::vector<placement::Request> requests_;  // refer to `tasks_`
 };
 
-// MirrorCheck: decides whether a node may hold a mirror of a volume: it must meet the constraints and
-// the platform of the volume's services. A constraint that names one node says where the volume is,
-// and does not count. But the data of a service that is pinned to a manager stays on managers.
+// MirrorCheck: decides whether a node may hold a mirror of a volume: it must be allowed to hold
+// the bytes of the volume's services, and have their platform.
 class MirrorCheck {
  public:
   MirrorCheck(const state::Draft& draft, const VolumeCopy& copy);
@@ -45,6 +44,7 @@ class MirrorCheck {
   bool allows(const Node& node) const;
 
  private:
+  std::vector<state::Ref<Node>> managers_;
   std::vector<Placement> placements_;
 };
 

@@ -154,4 +154,16 @@ bool meets_constraints(const std::vector<std::string>& expressions, const Node& 
   return true;
 }
 
+bool may_hold_bytes(const std::vector<std::string>& expressions, const Node& node,
+                    const std::vector<std::shared_ptr<const Node>>& managers) {
+  return std::ranges::all_of(expressions, [&](const std::string& expression) {
+    const Constraint one = parse_constraint(expression).value_or({});
+    if (!one.equal || (lowered(one.key) != "node.id" && lowered(one.key) != "node.hostname"))
+      return holds(one, node);
+    return holds({"node.role", true, "manager"}, node) ||
+           std::ranges::none_of(managers,
+                                [&](const auto& manager) { return holds(one, *manager); });
+  });
+}
+
 }  // namespace es::state

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include <memory>
 #include "core/base/result.h"
 #include "core/model/node.h"
 
@@ -36,6 +37,12 @@ bool holds(const Constraint& constraint, const Node& node);
 // True if all constraints hold. An invalid expression (one that was never validated) holds for no
 // node.
 bool meets_constraints(const std::vector<std::string>& expressions, const Node& node);
+
+// Returns true if the node may store the bytes of a service with these constraints: its mirrors, its
+// project's files and its loaded image. A constraint that names one node says where the service is,
+// and does not count. But the bytes of a service that is pinned to a manager stay on managers.
+bool may_hold_bytes(const std::vector<std::string>& expressions, const Node& node,
+                    const std::vector<std::shared_ptr<const Node>>& managers);
 
 // The value for a label descriptor "node.labels.X" or "engine.labels.X"; "" for a missing label or
 // another descriptor.

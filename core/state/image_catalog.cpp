@@ -4,6 +4,8 @@
 #include <tuple>
 
 #include "core/model/config_archive.h"
+#include "core/state/constraint.h"
+#include "core/state/draft.h"
 
 namespace es::state {
 
@@ -108,6 +110,14 @@ std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy&
     }
   }
   return images;
+}
+
+bool may_keep(const Tables& tables, const Node& node, const ImageCatalog::Use& use) {
+  return node.manager || std::ranges::any_of(use.services, [&](const Service* service) {
+           const std::vector<std::string>& constraints = service->spec.task->placement.constraints;
+           return constraints.empty() ||
+                  may_hold_bytes(constraints, node, Draft(tables).managers());
+         });
 }
 
 }  // namespace es::state

@@ -54,6 +54,9 @@ class ImageCatalog {
   std::map<std::string, std::vector<Entry>> entries_;  // a name is never a digest
 };
 
+// Returns true if the leader may have the node keep a copy of the image.
+bool may_keep(const Tables& tables, const Node& node, const ImageCatalog::Use& use);
+
 // Returns the pinned images of the services whose slots use the copy.
 std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy& copy);
 

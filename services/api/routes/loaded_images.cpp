@@ -87,7 +87,11 @@ void show_image_copies(const CallPtr& call) {
       ++count;
       holder = one.node->description.hostname;
     }
-    if (count < wanted) out.errors.push_back(shortage_text(use, holder));
+    const auto allowed = std::ranges::count_if(tables.rows<Node>(), [&](const auto& row) {
+      return state::may_keep(tables, *row.second, use);
+    });
+    if (count < wanted && std::cmp_less(count, allowed))
+      out.errors.push_back(shortage_text(use, holder));
   }
   call->reply(json::write(out));
 }
