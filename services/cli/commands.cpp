@@ -108,7 +108,7 @@ constexpr std::array kCommands{
             service_logs},
     Command{"stack rm", "stack remove,stack down", "[OPTIONS] STACK [STACK...]",
             "Remove stacks, except their volumes", stack_rm},
-    Command{"bundle key", "", "FILE", "Create a key for signing bundles, or show its digest",
+    Command{"bundle key", "", "[FILE]", "Create a key for signing bundles, or show its digest",
             bundle_key, false},
     Command{"bundle create", "", "[OPTIONS] FILE",
             "Create a signed bundle of images, stacks and edgeswarm", bundle_create, false},

@@ -178,10 +178,13 @@ void StackOptions::declare(Syntax& syntax) {
 }
 
 static Status pack_stack(const Console& console, const std::string& name,
-                         const StackOptions& options, std::vector<Content>& contents) {
+                         const StackOptions& options, const std::string& key_file,
+                         std::vector<Content>& contents) {
   ES_TRY(compose::Project project,
          compose::load_project(options.files.at(name), name, options.env_files));
-  ES_TRY(const auto objects, plan_with_warnings(console, project, options.replaces_files));
+  ES_TRY(const auto objects,
+         plan_with_warnings(console, project,
+                            {options.replaces_files, os::read_small_file(key_file).value_or("")}));
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null())
@@ -219,14 +222,15 @@ static Status pack_stack(const Console& console, const std::string& name,
   return {};
 }
 
-Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options) {
+Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options,
+                                         const std::string& key_file) {
   if (!options.platforms.empty() && !options.builds)
     return invalid("--platform applies only to --build");
   if (options.files.empty() && (options.builds || !options.env_files.empty()))
     return invalid("--build and --env-file need a stack; use --stack NAME=FILE");
   std::vector<Content> contents;
   for (const auto& [name, files] : options.files)
-    ES_CHECK(pack_stack(console, name, options, contents));
+    ES_CHECK(pack_stack(console, name, options, key_file, contents));
   return contents;
 }
 

@@ -49,7 +49,9 @@ struct StackOptions {
 
 // Packs the stacks. Resolves variables and reads configs now, so that a board needs no other file.
 // Returns them with an archive for each large bind source and each build. Prints warnings.
-Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options);
+// Refuses a stack that binds the content of `key_file`.
+Result<std::vector<Content>> pack_stacks(const Console& console, const StackOptions& options,
+                                         const std::string& key_file);
 
 // Warns of each image of a service that no archive has. Errors: kInvalid if an archive has it, but
 // not with the digest that the service names.

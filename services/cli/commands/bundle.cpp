@@ -13,12 +13,14 @@
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/installer.h"
 #include "services/cli/bundle/packing.h"
+#include "services/cli/bundle/signing_key.h"
 #include "services/cli/channel/channels.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/format/human.h"
 #include "services/cli/format/inspect.h"
 #include "services/cli/format/table.h"
+#include "services/cli/remote/contexts.h"
 #include "services/cli/remote/run_on_board.h"
 #include "services/cli/stack/bind_sources.h"
 #include "services/config/config_file.h"
@@ -27,13 +29,8 @@ namespace es::cli {
 
 namespace {
 
-Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
-  ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));
-  auto key = crypto::PrivateKey::parse(text);
-  if (key.ok()) return key;
-  return invalid(path +
-                 " is not a private key on the curve P-256; `edgeswarm bundle key` makes one");
-}
+// The key is outside the project, so that neither git nor a build nor a deploy takes it along.
+std::string default_key_file() { return user_config_directory() + "/bundle.key"; }
 
 // Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
 Result<config::Settings> settings_in(const Console& console, const std::string& path) {
@@ -131,13 +128,15 @@ Status read_apply_settings(const Console& console, const std::string& path,
 
 Result<int> bundle_key(Call& call) {
   std::vector<std::string> paths;
-  Syntax syntax(call, {"bundle key field.key >> /media/boot/edgeswarm.conf"});
-  syntax.arguments(paths, 1, 1);
+  Syntax syntax(call, {"bundle key >> /media/boot/edgeswarm.conf"});
+  syntax.arguments(paths, 0, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (paths.empty() && user_config_directory().empty())
+    return syntax.usage_error("missing FILE, and $HOME is not set");
+  if (paths.empty()) paths.push_back(default_key_file());
 
   if (!os::exists(paths[0])) {
-    ES_CHECK(
-        os::write_file_atomically(paths[0], crypto::PrivateKey::generate().to_pem().view(), 0600));
+    ES_CHECK(write_signing_key(paths[0], crypto::PrivateKey::generate()));
     call.console.err("Created " + one_line(paths[0]) +
                      ". Keep it secret; boards need only this line:\n");
   }
@@ -157,9 +156,10 @@ Result<int> bundle_create(Call& call) {
   std::vector<std::string> programs, cruns, systems;
   bundle::StackOptions stacks;
   std::vector<std::string> paths;
-  Syntax syntax(call, {"bundle create -k field.key -i app.tar -s shop=compose.yaml a.bundle",
-                       "bundle create -k field.key -p build/aarch64/edgeswarm b.bundle"});
-  syntax.text(key_file, "k,key", "FILE", "Sign with this key from `edgeswarm bundle key`");
+  Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
+                       "bundle create -p build/aarch64/edgeswarm b.bundle"});
+  syntax.text(key_file, "k,key", "FILE",
+              "Sign with this key (default ~/.config/edgeswarm/bundle.key)");
   syntax.texts(archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.texts(programs, "p,program", "FILE",
@@ -184,7 +184,8 @@ Result<int> bundle_create(Call& call) {
                });
   syntax.arguments(paths, 1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (key_file.empty()) return syntax.usage_error("missing key; use --key FILE");
+  if (key_file.empty() && !os::exists(key_file = default_key_file()))
+    return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
   if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
@@ -192,7 +193,7 @@ Result<int> bundle_create(Call& call) {
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
-  ES_TRY(auto contents, bundle::pack_stacks(call.console, stacks));
+  ES_TRY(auto contents, bundle::pack_stacks(call.console, stacks, key_file));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {

@@ -14,6 +14,7 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/args/values.h"
 #include "services/cli/bundle/packing.h"
+#include "services/cli/bundle/signing_key.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/remote/contexts.h"
@@ -63,7 +64,8 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
   syntax.text(to.key_file, "k,key", "FILE",
               "Key that signs the site's bundles; made if it is missing "
               "(default ~/.config/edgeswarm/SITE.key)");
-  syntax.text(to.directory, "o,output", "DIR", "New directory for the files (default SITE-cards)");
+  syntax.text(to.directory, "o,output", "DIR",
+              "New directory for the files (default ~/.config/edgeswarm/SITE-cards)");
 }
 
 Status read_ssh_keys(SiteRequest& request) {
@@ -84,15 +86,6 @@ Status read_ssh_keys(SiteRequest& request) {
     request.plan.ssh_keys.push_back(key);
   }
   return {};
-}
-
-// A key that exists is never replaced, because boards may trust it.
-Result<crypto::PrivateKey> site_signing_key(const std::string& path) {
-  if (!os::exists(path)) return crypto::PrivateKey::generate();
-  ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));
-  auto key = crypto::PrivateKey::parse(text);
-  if (key.ok()) return key;
-  return invalid(path + " is not a key from `edgeswarm bundle key`");
 }
 
 void warn_of_external_objects(const Console& console, const bundle::Content& stack) {
@@ -124,7 +117,7 @@ void warn_of_other_processors(const Console& console, const bundle::Content& con
 }
 
 Result<std::vector<bundle::Content>> pack_site(const Console& console, const SiteRequest& request) {
-  ES_TRY(auto contents, bundle::pack_stacks(console, request.stacks));
+  ES_TRY(auto contents, bundle::pack_stacks(console, request.stacks, request.key_file));
   for (const std::string& path : request.archives) {
     ES_TRY(contents.emplace_back(), bundle::pack_images(path));
   }
@@ -194,14 +187,17 @@ Status create_site(const Console& console, SiteRequest& request) {
   site::SitePlan& plan = request.plan;
   const std::string own_directory = user_config_directory();
   if (own_directory.empty()) return invalid("cannot store the context, because $HOME is not set");
-  if (request.directory.empty()) request.directory = request.name + "-cards";
+  if (request.directory.empty()) request.directory = own_directory + "/" + request.name + "-cards";
   if (request.key_file.empty()) request.key_file = own_directory + "/" + request.name + ".key";
   ES_CHECK(check_site_is_new(request));
   if (!request.settings_file.empty()) {
     ES_TRY(plan.shared_settings, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
   }
   ES_CHECK(read_ssh_keys(request));
-  ES_TRY(const crypto::PrivateKey key, site_signing_key(request.key_file));
+  // A key that exists is never replaced, because boards may trust it.
+  ES_TRY(const crypto::PrivateKey key, os::exists(request.key_file)
+                                           ? read_signing_key(request.key_file)
+                                           : crypto::PrivateKey::generate());
   plan.bundle_key = bundle::signer_of(key);
   if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
   ES_TRY(const auto settings,
@@ -209,8 +205,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   ES_TRY(const auto contents, pack_site(console, request));
 
   ES_CHECK(os::make_directories(own_directory, 0700));
-  if (!os::exists(request.key_file))
-    ES_CHECK(os::write_file_atomically(request.key_file, key.to_pem().view(), 0600));
+  if (!os::exists(request.key_file)) ES_CHECK(write_signing_key(request.key_file, key));
   if (mkdir(request.directory.c_str(), 0700) != 0)
     return os::os_error("cannot create " + request.directory);
   ES_TRY(const std::string advice, write_site_files(console, request, settings, contents, key));

@@ -151,7 +151,7 @@ Result<int> stack_deploy(Call& call) {
   if (project.name.empty())
     return syntax.usage_error("missing STACK, and the compose file has no key name");
   std::vector<StackObject>& objects = request.stacks[wait.stack = project.name];
-  ES_TRY(objects, plan_with_warnings(call.console, project, replaces_files));
+  ES_TRY(objects, plan_with_warnings(call.console, project, {replaces_files}));
   request.origin = origin_of(project.directory);
   if (with_registry_auth) request.logins = logins_for(call.console, objects);
   if ((ship.builds || ship.sends_images) && request.is_dry_run) {

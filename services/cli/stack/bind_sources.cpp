@@ -10,8 +10,10 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/cli/bundle/signing_key.h"
 #include "services/cli/client/document.h"
 #include "services/cli/stack/file_image.h"
+#include "services/config/settings.h"
 
 namespace es::cli {
 
@@ -104,14 +106,47 @@ Status read_source(const BindSource& source, const std::string& repository, Json
   return {};
 }
 
+// Returns true for a key that signs bundles, and for the settings of a card that grant membership.
+bool is_own_secret(const std::string& text, const BindOptions& options) {
+  const auto has_secret = [](std::string_view line) {
+    constexpr size_t kMinSecretBytes = 64;  // an example in a README is shorter
+    const std::string_view key = trimmed(cut_at(line, '=').first);
+    return (key == config::kSiteSecretKey || key == config::kJoinTokenKey) &&
+           line.size() > kMinSecretBytes;
+  };
+  return text.find(trimmed(kSigningKeyMark)) != text.npos ||
+         (!text.empty() && text == options.signing_key) ||
+         std::ranges::any_of(split_nonempty(text, '\n'), has_secret);
+}
+
+Status check_for_secrets(const std::string& name, const Json& spec, const BindOptions& options,
+                         std::vector<std::string>& warnings) {
+  constexpr size_t kMaxSecretFileBytes = 16 << 10;
+  for (const auto& [listed, file] :
+       layers::parse_file_list(from_base64(text_at(spec, "/Files")).value_or("")).value_or({})) {
+    const std::string path = listed == layers::kSingleFilePath ? "" : listed;
+    const std::string title = name + path;
+    if (title.ends_with("/.env") || title.ends_with("/.git"))
+      warnings.push_back(
+          "WARNING: " + title +
+          " is packed with the stack, and not encrypted; bind only what the service needs");
+    if (file.kind == layers::TarEntry::Kind::kFile && file.size_bytes < kMaxSecretFileBytes &&
+        is_own_secret(os::read_small_file(text_at(spec, "/Path") + path).value_or(""), options))
+      return invalid(title +
+                     " has a secret key of edgeswarm, and would be packed with the stack; move it "
+                     "out of the project, as to ~/.config/edgeswarm");
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string path_below(const std::string& directory, const std::string& path) {
   return path.starts_with(directory + "/") ? path.substr(directory.size()) : "";
 }
 
-void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects,
-                      bool replaces_files) {
+void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
+                      const BindOptions& options) {
   const BindSources sources = find_bind_sources(objects);
   for (const auto& [path, source] : sources) {
     const std::string name = path_from(project.directory, path);
@@ -122,7 +157,7 @@ void add_bind_sources(const compose::Project& project, std::vector<compose::Stac
                   : source.is_missing || S_ISDIR(source.info.st_mode) ? kBindAsDirectory
                   : source.is_written                                 ? kBindAsFileVolume
                                                                       : kBindAsFile;
-    if (replaces_files) spec["Replaces"] = true;
+    if (options.replaces_files) spec["Replaces"] = true;
     for (const auto& [other_path, other] : sources) {
       if (const std::string rest = path_below(path, other_path); other.is_volume && !rest.empty())
         spec["Emptied"].push_back(rest);
@@ -133,6 +168,9 @@ void add_bind_sources(const compose::Project& project, std::vector<compose::Stac
                       "; put it into the image, or copy it to the node and bind its absolute path" +
                       (source.is_volume ? ", or use a named volume and `edgeswarm cp`" : "");
     }
+    if (const Status checked = check_for_secrets(name, spec, options, project.warnings);
+        !checked.ok())
+      spec["Error"] = checked.error().message;
     objects.push_back({kBindKind, name, source.location, std::move(spec)});
   }
 }

@@ -38,8 +38,14 @@ constexpr size_t kBindPartBytes = 1'000'000;
 // Returns the rest of `path` after `directory`, such as "/a/b"; empty if it is not below it.
 std::string path_below(const std::string& directory, const std::string& path);
 
-// Appends an object of kBindKind for each source of the mounts with compose::kRelativeMember.
-void add_bind_sources(const compose::Project& project, std::vector<compose::StackObject>& objects,
-                      bool replaces_files);
+struct BindOptions {
+  bool replaces_files = false;
+  std::string signing_key = {};  // the text of one that may lack kSigningKeyMark
+};
+
+// Appends an object of kBindKind for each source of the mounts with compose::kRelativeMember. A
+// source with one of our own keys gets an Error. Adds to the warnings of the project.
+void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
+                      const BindOptions& options);
 
 }  // namespace es::cli

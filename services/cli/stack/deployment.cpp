@@ -52,9 +52,9 @@ schema::ReleaseRequest with_digests(schema::ReleaseRequest request,
 
 Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
                                                     compose::Project& project,
-                                                    bool replaces_files) {
+                                                    const BindOptions& options) {
   auto objects = compose::plan_stack(project);
-  if (objects.ok()) add_bind_sources(project, *objects, replaces_files);
+  if (objects.ok()) add_bind_sources(project, *objects, options);
   for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
   return objects;
 }

@@ -4,6 +4,7 @@
 #include "services/cli/client/engine_client.h"
 #include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
+#include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/merge_preview.h"
 
 namespace es::cli {
@@ -11,7 +12,7 @@ namespace es::cli {
 // Returns the result of compose::plan_stack() and add_bind_sources(), and prints the project's warnings.
 Result<std::vector<compose::StackObject>> plan_with_warnings(const Console& console,
                                                              compose::Project& project,
-                                                             bool replaces_files = false);
+                                                             const BindOptions& options = {});
 
 // Returns a new request ID, the user of this process, and the git commit of `directory`, if that is
 // not empty and has one.
