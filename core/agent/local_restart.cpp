@@ -18,7 +18,9 @@ bool is_successor(const Task& task) {
 }
 
 bool policy_allows_restart(Instant ended_at, const LocalTask& local) {
-  if (was_restart_requested(local.status)) return true;
+  if (was_restart_requested(local.status) ||
+      (restarts_if_interrupted(local.task) && local.status.reason == TaskReason::kNodePressure))
+    return true;
   const RestartPolicy& policy = local.task.spec->restart;
   if (!condition_allows_restart(policy, local.status.state, is_of_job(local.task))) return false;
   if (policy.max_attempts == 0) return true;

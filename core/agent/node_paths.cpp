@@ -59,4 +59,10 @@ bool NodePaths::ties(const LocalTask& local) const {
          });
 }
 
+bool NodePaths::may_create(const LocalTask& local, const BindSource& source) const {
+  const HostPath* const found = find_path(found_, source.path);
+  return !had_data(local, source) && (found == nullptr || !found->lacks_disk) &&
+         (source.is_written || local.status.container.container_id.empty());
+}
+
 }  // namespace es::agent

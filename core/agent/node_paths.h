@@ -34,8 +34,10 @@ class NodePaths {
   const HostPaths& found() const { return found_; }
   // Returns true if the task's data has been at this source of it, so it must not be created anew.
   bool had_data(const LocalTask& local, const BindSource& source) const;
-  // Returns such a source that is missing now, or a written one that lacks its disk; null if there
-  // is none.
+  // Returns false if an empty directory could hide that, or an absent disk.
+  bool may_create(const LocalTask& local, const BindSource& source) const;
+  // Returns a source that had data and is missing now, or a written one that lacks its disk; null
+  // if there is none.
   const BindSource* lost_source(const LocalTask& local) const;
   // Returns true if the task writes to a path that ties it to this node.
   bool ties(const LocalTask& local) const;

@@ -290,7 +290,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
   }
   local.status.container.has_kept_volumes = has_kept_volumes(local.task, *config);
   for (const BindSource& source : local.bind_sources) {
-    if (!volumes_.paths().had_data(local, source)) continue;
+    if (volumes_.paths().may_create(local, source)) continue;
     std::erase_if(config->settings.created_host_paths,
                   [&](const std::string& one) { return normalized_path(one) == source.path; });
   }

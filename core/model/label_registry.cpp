@@ -51,6 +51,10 @@ Status check_unhealthy_label(std::string_view, std::string_view value) {
   return value == "report" || value == "restart" ? Status() : invalid("use report or restart");
 }
 
+Status check_true(std::string_view, std::string_view value) {
+  return value == "true" ? Status() : invalid("use true, or remove the label");
+}
+
 Status check_address_list(std::string_view, std::string_view value) {
   ES_CHECK(parse_address_list(value));
   return {};
@@ -64,6 +68,8 @@ constexpr KnownLabel kKnownLabels[] = {
     {kFileImageLabelPrefix, LabelPlace::kContainer, check_file_image, since(10)},
     // An older node restarts the task, so the label need not keep tasks from it.
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
+    {kRestartInterruptedLabel, LabelPlace::kContainer, check_true},
+    {kAffinityLabel, LabelPlace::kContainer},
     {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
     {kOneOffLabel, LabelPlace::kContainer, nullptr, since(11)},
@@ -85,6 +91,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleConcurrencyLabel, LabelPlace::kService, check_schedule_label},
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
+    {kInPlaceLabel, LabelPlace::kService},
     {kAddressesLabel, LabelPlace::kService, check_address_list, since(10)},
 
     {kMirrorLabel, LabelPlace::kService, check_mirror_label, since(11)},

@@ -22,9 +22,14 @@ constexpr size_t kMaxCountedRestarts = 1'000;
 
 inline bool is_of_job(const Task& task) { return task.job_iteration.has_value(); }
 
+inline bool restarts_if_interrupted(const Task& task) {
+  return !is_of_job(task) && task.spec->container.labels.contains(kRestartInterruptedLabel);
+}
+
 // Returns true if the task must not start again after a reboot: it may have completed.
 inline bool runs_once(const Task& task) {
-  return is_of_job(task) || task.spec->restart.condition == RestartCondition::kNone;
+  return is_of_job(task) || (task.spec->restart.condition == RestartCondition::kNone &&
+                             !restarts_if_interrupted(task));
 }
 
 // Returns true if the restart condition covers a task that is in `state`.
@@ -51,6 +56,12 @@ inline bool has_failed_in_outage(const TaskStatus& status) {
   using enum TaskReason;
   return status.reason == kAdmission || status.reason == kEvicted ||
          status.reason == kNodeShutdown || status.wait->kind == WaitKind::kRegistry;
+}
+
+// Returns true if the program has not ended by itself.
+inline bool was_interrupted(const TaskStatus& status) {
+  return has_failed_in_outage(status) || !is_terminal(status.state) ||
+         status.state == TaskState::kShutdown || status.state == TaskState::kOrphaned;
 }
 
 // The Restarts::failure_streak of whatever follows a container that ended with `status`. An exit

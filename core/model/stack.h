@@ -13,6 +13,14 @@ constexpr const char* kStackLabel = "com.docker.stack.namespace";
 // that the specifications of its users still have.
 constexpr const char* kFormerNameLabel = "edgeswarm.stack.former-name";
 
+// A container label. The replicated services that have the same value run on one node.
+constexpr const char* kAffinityLabel = "edgeswarm.affinity";
+// A container label. With "true", a task that edgeswarm or a shutdown has stopped starts again,
+// whatever its restart policy says.
+constexpr const char* kRestartInterruptedLabel = "edgeswarm.restart-interrupted";
+// A label of the services of a stack that was deployed with --in-place: "NODE-ID:DIRECTORY".
+constexpr const char* kInPlaceLabel = "edgeswarm.stack.in-place";
+
 // A container label of the service that `stack run` creates for one command. The value is the prefix
 // of the anonymous volumes that it shares with the original; empty if it has its own.
 constexpr const char* kOneOffLabel = "edgeswarm.one-off";

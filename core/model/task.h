@@ -221,6 +221,8 @@ struct Task {
   // The task was shut down because its service was stopped. It gets a successor when the service
   // starts again, whatever its restart policy says.
   bool is_suspended = false;
+  // The missing sources of bind mounts that its node creates, with commas; only for messages.
+  Shared<std::string> created_paths = {};
 
   bool may_resume() const {
     return connectivity == Connectivity::kDisconnected ||
@@ -241,7 +243,8 @@ struct Task {
         field(18, "HomeNodeID", &T::home_node), field(19, "Replaces", &T::replaces),
         field(25, "SpecHasRun", &T::has_spec_run, since(10)),
         field(26, "WaitsFor", &T::waits_for, since(11)),
-        field(27, "Suspended", &T::is_suspended, since(11)));
+        field(27, "Suspended", &T::is_suspended, since(11)),
+        field(28, "CreatedPaths", &T::created_paths, since(11)));
   }
   bool operator==(const Task&) const = default;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/ascii.h"
+#include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
@@ -44,6 +45,14 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
           claim.slot <=
               std::max<uint64_t>(service->spec.mode.replicated->replicas.value_or(1), 1) &&
           std::ranges::count(claims, claim) == 0)
+        claims.push_back(claim);
+    }
+  }
+  for (size_t i = claims.size(); i-- > 0;) {
+    for (const auto& other :
+         state::affinity_group(draft, *draft.service_by_name(claims[i].service)->spec.task)) {
+      const VolumeClaim claim{other->spec.name, 1};
+      if (other->spec.mode.replicated && std::ranges::count(claims, claim) == 0)
         claims.push_back(claim);
     }
   }

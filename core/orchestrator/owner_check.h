@@ -12,7 +12,8 @@ namespace es::orchestrator {
 
 using VolumeCopies = std::vector<state::Ref<VolumeCopy>>;
 
-// Returns the claims on the copies whose slots exist, each claim once.
+// Returns the claims on the copies whose slots exist, each claim once. The services that must be on
+// the same node (core/state/affinity.h) count as if they had one.
 std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopies& copies);
 
 class OwnerCheck {

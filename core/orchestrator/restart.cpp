@@ -156,9 +156,9 @@ bool RestartSupervisor::should_restart(const Round& round, const Service& servic
   const RestartPolicy& policy = task.spec->restart;
   if (is_restart_requested(round, task) || task.is_suspended) return true;
   // A release needs a verdict, and the loss of a node or a registry is none.
-  const TaskState state = task.status.state;
-  if (is_rolling_out(service) && (has_failed_in_outage(task.status) || !is_terminal(state) ||
-                                  state == TaskState::kShutdown || state == TaskState::kOrphaned))
+  if (is_rolling_out(service) && was_interrupted(task.status)) return true;
+  if (restarts_if_interrupted(task) &&
+      (was_interrupted(task.status) || task.status.reason == TaskReason::kNodePressure))
     return true;
   if (!condition_allows(service, task)) return false;
   if (policy.max_attempts == 0 || is_being_moved(round, service, task)) return true;

@@ -6,6 +6,7 @@
 #include "core/base/text.h"
 #include "core/model/host_path.h"
 #include "core/placement/filter.h"
+#include "core/state/affinity.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
@@ -21,7 +22,8 @@ constexpr size_t kMaxGroupServices = 64;
 
 bool may_be_grouped(const Service& service) {
   const auto& replicated = service.spec.mode.replicated;
-  return state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1);
+  return (replicated && state::has_affinity(*service.spec.task)) ||
+         (state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1));
 }
 
 // A volume counts as a written path. The files of the system hold no data.
@@ -49,6 +51,14 @@ bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>
   });
 }
 
+// An affinity ties services together as a volume does. No volume can have this name.
+std::vector<BindSource> ties_of(const TaskSpec& spec) {
+  std::vector<BindSource> all = data_of(spec);
+  if (state::has_affinity(spec))
+    all.push_back({"=" + spec.container.labels.at(kAffinityLabel), true});
+  return all;
+}
+
 // Returns the other services of the group, and adds all their data to `data`.
 std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId own,
                                           std::vector<BindSource>& data) {
@@ -58,7 +68,7 @@ std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId o
       if (other->id == own || group.size() == kMaxGroupServices || !may_be_grouped(*other) ||
           std::ranges::count(group, other) > 0)
         continue;
-      const std::vector<BindSource> theirs = data_of(*other->spec.task);
+      const std::vector<BindSource> theirs = ties_of(*other->spec.task);
       if (!overlap(data, theirs)) continue;
       group.push_back(other);
       data.insert(data.end(), theirs.begin(), theirs.end());
@@ -67,22 +77,26 @@ std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId o
   return group;
 }
 
-bool fits_group(const state::Draft& draft, const Task& own, const std::vector<Ref<Service>>& group,
-                Candidate candidate) {
+// Returns why the node could not run the whole group; empty if it could.
+std::string misfit_of(const state::Draft& draft, const Task& own,
+                      const std::vector<Ref<Service>>& group, Candidate candidate) {
   const auto add = [&](Task task) {
     task.node_id = candidate.node->id;
     task.status.state = TaskState::kAssigned;
     candidate.drafted.add(task);
   };
   add(own);
-  return std::ranges::all_of(group, [&](const Ref<Service>& service) {
+  for (const Ref<Service>& service : group) {
     Task task = state::new_task_of(*service, {}, {});
     task.slot = 1;
     task.desired_state = TaskState::kRunning;
-    if (first_failure(request_for(draft, task), candidate, {Filter::kVolumes})) return false;
+    const Request request = request_for(draft, task);
+    if (const auto failed = first_failure(request, candidate, {Filter::kVolumes}))
+      return candidate.node->description.hostname + " " +
+             why_ineligible(*failed, request, candidate);
     add(task);
-    return true;
-  });
+  }
+  return {};
 }
 
 }  // namespace
@@ -91,10 +105,10 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
                             const Candidates& candidates, std::vector<size_t>& passing) {
   const Ref<Service> service = draft.service(task.service_id);
   if (!service || candidates.all().size() < 2 || !may_be_grouped(*service)) return {};
-  std::vector<BindSource> data = data_of(*task.spec);
+  std::vector<BindSource> data = ties_of(*task.spec);
   const std::vector<Ref<Service>> group =
       data.empty() ? std::vector<Ref<Service>>() : others_in_group(draft, service->id, data);
-  if (group.empty()) return {};
+  if (group.empty() && !state::has_affinity(*task.spec)) return {};
 
   // A node that takes no tasks holds nobody else, or a release would not free a slot.
   std::set<size_t> homes;
@@ -116,13 +130,18 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
         add_home(one->node_id);
     }
   }
+  if (const auto index = candidates.index_of(state::affinity_node(draft, *task.spec)))
+    homes = {*index};
+  std::string misfit;
   std::erase_if(passing, [&](size_t i) {
-    return homes.empty() ? !fits_group(draft, task, group, candidates.all()[i])
+    return homes.empty() ? !(misfit = misfit_of(draft, task, group, candidates.all()[i])).empty()
                          : !homes.contains(i);
   });
   if (!passing.empty()) return {};
-  const std::string shared = "it shares data with " + joined_with(names, ", ");
-  if (homes.empty()) return shared + ", and no node can run them all";
+  const std::string shared =
+      (state::has_affinity(*task.spec) ? "it must share a node with " : "it shares data with ") +
+      joined_with(names, ", ");
+  if (homes.empty()) return shared + ", and no node can run them all: " + misfit;
   const Candidate& home = candidates.all()[*homes.begin()];
   const Request request = request_for(draft, task);
   return shared + " on " + home.node->description.hostname + ", which " +
@@ -131,6 +150,16 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
 
 bool shares_data(const TaskSpec& first, const TaskSpec& second) {
   return overlap(data_of(first), data_of(second));
+}
+
+std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task) {
+  std::vector<BindSource> sources = bind_sources(*task.spec);
+  std::vector<BindSource> data = ties_of(*task.spec);
+  const Ref<Service> service = draft.service(task.service_id);
+  if (data.empty() || !service || !may_be_grouped(*service)) return sources;
+  for (const Ref<Service>& other : others_in_group(draft, service->id, data))
+    std::ranges::move(bind_sources(*other->spec.task), std::back_inserter(sources));
+  return sources;
 }
 
 }  // namespace es::placement

@@ -19,4 +19,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
 // Returns true if one of the two may write to a volume or a host path that the other mounts.
 bool shares_data(const TaskSpec& first, const TaskSpec& second);
 
+// Returns the bind sources of the task and of its group.
+std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task);
+
 }  // namespace es::placement

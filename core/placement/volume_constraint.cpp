@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 
@@ -193,7 +194,9 @@ bool VolumeConstraint::allows(NodeId node) const {
 VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   VolumeConstraint constraint;
   const Ref<Service> service = draft.service(task.service_id);
-  if (!service || !state::may_be_bound(*service)) return constraint;
+  if (!service ||
+      !(state::may_be_bound(*service) || (state::has_affinity(*task.spec) && task.slot != 0)))
+    return constraint;
 
   // Two made-up nodes show which names depend on the node.
   NodeDescription other;
@@ -216,6 +219,11 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
     if (PendingReason why = dispute_reason(draft, name, {service->spec.name, task.slot});
         !why.empty())
       constraint.conflict = std::move(why);
+  }
+  if (const Copies shared = state::affinity_copies(draft, *task.spec);
+      constraint.copies.empty() && !shared.empty()) {
+    constraint.copies = {shared.front()};
+    if (shared.front()->stops_tasks()) exclude_if_in_transit(*shared.front(), constraint);
   }
   return constraint;
 }

@@ -8,6 +8,7 @@
 #include "core/model/task_volumes.h"
 #include "core/placement/filter.h"
 #include "core/scheduler/ranking.h"
+#include "core/state/affinity.h"
 #include "core/state/new_task.h"
 #include "core/state/reservations.h"
 
@@ -37,8 +38,9 @@ bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId s
 }
 
 bool can_move(const Task& task) {
-  return task.desired_state == TaskState::kRunning && is_serving(task.status) && !runs_once(task) &&
-         !is_stateful(task) && !names_devices(*task.spec);
+  return task.desired_state == TaskState::kRunning && is_serving(task.status) && !is_of_job(task) &&
+         task.spec->restart.condition != RestartCondition::kNone &&
+         !state::has_affinity(*task.spec) && !is_stateful(task) && !names_devices(*task.spec);
 }
 
 bool is_updating(const Service& service) {

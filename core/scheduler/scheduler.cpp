@@ -12,7 +12,9 @@
 #include "core/placement/candidate.h"
 #include "core/placement/data_group.h"
 #include "core/placement/filter.h"
+#include "core/placement/source_check.h"
 #include "core/scheduler/ranking.h"
+#include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/device_bindings.h"
 #include "core/state/prefetch.h"
@@ -167,6 +169,9 @@ class Round {
         .container = {},
         .restarts = task.status.restarts};
     note_kept_volumes(assigned);
+    const auto created =
+        placement::SourceCheck(draft_, liveness_, candidates_, task).created_on(assigned.node_id);
+    if (!created.empty()) assigned.created_paths = joined_with(created, ",");
     candidates_.add(assigned);
     const Ref<Service> service = draft_.service(task.service_id);
     if (service && state::may_be_bound(*service))
@@ -242,43 +247,13 @@ class Round {
     }
   }
 
-  // Returns true if a node has yet to say whether it has the task's bind sources.
-  bool awaits_data(const Task& task) const {
-    if (candidates_.all().size() < 2 || !awaits_reports_) return false;
-    return std::ranges::any_of(bind_sources(*task.spec), [&](const BindSource& source) {
-      return std::ranges::any_of(candidates_.all(), [&](const Candidate& one) {
-        return one.is_available() && one.node->feature_level >= kHostPathsFeatureLevel &&
-               find_path(liveness_.paths_of(one.node->id), source.path) == nullptr;
-      });
-    });
-  }
-
-  // Keeps the nodes that have the most of the task's bind sources. A source that only lacks its disk
-  // counts half: it belongs on that node, and would be created on the card of another.
-  void prefer_sources(const Task& task, std::vector<size_t>& passing) const {
-    const std::vector<BindSource> sources = bind_sources(*task.spec);
-    if (sources.empty() || passing.empty()) return;
-    const auto missing_on = [&](size_t i) {
-      int halves = 0;
-      for (const BindSource& source : sources) {
-        const HostPath* const found =
-            find_path(liveness_.paths_of(candidates_.all()[i].node->id), source.path);
-        if (found != nullptr && found->kind == HostPathKind::kMissing)
-          halves += found->lacks_disk ? 1 : 2;
-      }
-      return halves;
-    };
-    const auto fewest = missing_on(*std::ranges::min_element(passing, {}, missing_on));
-    std::erase_if(passing, [&](size_t i) { return missing_on(i) > fewest; });
-  }
-
   // Narrows the choice for a task that no volume or path ties yet.
   void follow_data(const Request& request, FilterResult& found) const {
-    stay_with_kept_volumes(request, found);
+    if (state::affinity_node(draft_, *request.task.spec).empty())
+      stay_with_kept_volumes(request, found);
     if (found.passing.empty()) return;
     found.pending_reason.text =
         placement::keep_with_group(draft_, request.task, candidates_, found.passing);
-    prefer_sources(request.task, found.passing);
   }
 
   // Returns why the node does not get the task.
@@ -404,7 +379,8 @@ class Round {
     }
     const bool is_tied = !request.volumes.copies.empty();
     if (awaits_reports_ && request.devices.awaits_report(candidates_.all())) return found;
-    if (!is_tied && awaits_data(task)) return found;
+    const placement::SourceCheck sources(draft_, liveness_, candidates_, task);
+    if (awaits_reports_ && sources.awaits_report()) return found;
     for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
     if (found.passing.empty()) stay_without_data_path(request, found);
     if (const auto holder = holder_of_devices(request)) {
@@ -418,6 +394,9 @@ class Round {
     const auto last = candidates_.index_of(request.devices.last_node);
     if (last && std::ranges::count(found.passing, *last) > 0) found.passing = {*last};
     if (!is_tied && !found.passing.empty()) follow_data(request, found);
+    if (!found.passing.empty())
+      found.pending_reason.text = sources.forbid_empty_copies(found.passing);
+    if (!is_tied) sources.prefer(found.passing);
     if (!found.passing.empty() || !found.pending_reason.empty()) return found;
     const placement::VolumeConstraint& volumes = request.volumes;
     if (!volumes.conflict.empty() || !volumes.copies.empty()) {

@@ -6,6 +6,7 @@
 #include "core/model/limits.h"
 #include "core/model/task_settings.h"
 #include "core/model/task_volumes.h"
+#include "core/state/affinity.h"
 #include "core/state/bounds.h"
 #include "core/state/reservations.h"
 
@@ -153,6 +154,9 @@ Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node
 }
 
 std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
+  for (const Ref<VolumeCopy>& copy : affinity_copies(draft, *task.spec)) {
+    if (copy->move && copy->node_id == task.node_id) return copy->move->phase;
+  }
   if (!mounts_named_volume(*task.spec)) return std::nullopt;
   const Ref<Node> node = draft.node(task.node_id);
   if (!node) return std::nullopt;

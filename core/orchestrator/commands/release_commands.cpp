@@ -10,8 +10,10 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/state/affinity.h"
 #include "core/state/bounds.h"
 #include "core/state/image_catalog.h"
+#include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
 
 namespace es::orchestrator {
@@ -129,11 +131,43 @@ Status try_services(Draft& trial, const CommandContext& context, const SubmitRel
   return {};
 }
 
+// `trial` has the services of the release.
+Status check_affinity(const Draft& trial, const StackRelease& release) {
+  for (const ServiceSpec& spec : release.services) {
+    const auto copies = state::affinity_copies(trial, *spec.task);
+    for (const Ref<VolumeCopy>& copy : copies) {
+      if (copy->node_id == copies[0]->node_id || release.restored_number != 0) continue;
+      return precondition("the services must run on one node, but " + copies[0]->title() +
+                          " is on " + state::hostname_of(trial, *copies[0]) + ", and " +
+                          copy->title() + " on " + state::hostname_of(trial, *copy) +
+                          "; use `edgeswarm volume move`, or set `x-edgeswarm: {spread: true}`");
+    }
+  }
+  return {};
+}
+
+// A release from elsewhere would start the services on other files than those with their data.
+Status check_same_place(const Draft& draft, const StackRelease& release) {
+  for (const Ref<Service>& service : services_of(draft, release.stack)) {
+    const std::string place = label_value(service->spec.labels, kInPlaceLabel);
+    const std::string next = label_value(release.services[0].labels, kInPlaceLabel);
+    const Ref<Node> node = draft.node(NodeId::parse(cut_at(place, ':').first).value_or(NodeId()));
+    if (place.empty() || place == next || (!node && !next.empty())) continue;
+    return precondition("stack " + release.stack + " runs in place, in " +
+                        std::string(cut_at(place, ':').second) + " on " +
+                        (node ? node->description.hostname : "a node that was removed") +
+                        "; deploy it there with --in-place, or run `edgeswarm stack rm " +
+                        release.stack + "` first");
+  }
+  return {};
+}
+
 // `earlier`: the releases of its stack.
 Result<StackRelease> plan_release(const Draft& draft, const Releases& earlier, StackRelease release,
                                   bool prunes) {
   if (release.stack.empty() || release.services.empty() || release.origin.request_id.empty())
     return invalid("a release needs the name of its stack, a service and a request ID");
+  ES_CHECK(check_same_place(draft, release));
   const Ref<StackRelease> good = last_good_release(earlier);
   release.number = earlier.empty() ? 1 : earlier.back()->number + 1;
   release.phase = ReleasePhase::kPulling;
@@ -201,6 +235,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     if (is_repeated(earlier, origin)) return result;
     ES_TRY(StackRelease release, plan_release(draft, earlier, requested, command.prunes));
     ES_CHECK(try_services(trial, context, command, release, result.warnings));
+    ES_CHECK(check_affinity(trial, release));
     if (!earlier.empty() && earlier.back()->phase == ReleasePhase::kSucceeded &&
         !earlier.back()->plans.empty() && has_same_versions(release, *earlier.back()) &&
         release.pruned.empty() && std::ranges::none_of(release.plans, &ServicePlan::is_changed)) {

@@ -110,9 +110,8 @@ class SlotSurvey {
     const TaskStatus& status = task->status;
     const NodeState node = liveness_.of(task->node_id);
     const bool has_ended = is_terminal(status.state) || is_stopped_as_unhealthy(*task, status);
-    const bool was_disrupted = has_failed_in_outage(status) ||
-                               status.state == TaskState::kShutdown ||
-                               status.state == TaskState::kOrphaned;
+    const bool was_disrupted =
+        has_failed_in_outage(status) || (is_terminal(status.state) && was_interrupted(status));
     out_.started +=
         has_done_its_work(*task) || (container_runs(status) && node == NodeState::kReady);
     if (has_done_its_work(*task) ||
