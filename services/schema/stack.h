@@ -15,9 +15,6 @@ constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as 
 // The member of the specification of a service with the key `build`: the names that its image may
 // have, or none if the file names it.
 constexpr const char* kBuiltImagesMember = "BuiltImages";
-// The member of a specification that has the value for kCreateHostPathsLabel. The daemon decides
-// whether to set the label.
-constexpr const char* kHostPathsMember = "HostPaths";
 
 // An object that a stack needs in the cluster.
 struct StackObject {
@@ -85,13 +82,13 @@ struct ReleaseResponse {
 
 struct ServiceLine {
   ServiceState state = ServiceState::kStarting;
-  std::string text;         // "1/2 running; preparing"
-  bool lacks_room = false;  // it should start first, but its node has no room for two tasks
+  std::string text;                     // "1/2 running; preparing"
+  std::vector<std::string> notes = {};  // sentences that the client prints once, at the end
 
   static constexpr auto fields() {
     using L = ServiceLine;
     return field_list(field(1, "State", &L::state), field(2, "Text", &L::text),
-                      field(3, "LacksRoom", &L::lacks_room));
+                      field(3, "Notes", &L::notes));
   }
   bool operator==(const ServiceLine&) const = default;
 };

@@ -2,10 +2,10 @@
 
 #include <array>
 
-#include <fnmatch.h>
 #include <algorithm>
 #include "core/base/text.h"
 #include "platform/linux/layers/rooted_dir.h"
+#include "platform/linux/os/file.h"
 
 namespace es::layers {
 
@@ -31,15 +31,11 @@ constexpr std::string_view kProgramFiles =
 }  // namespace
 
 bool is_data_file(std::string_view path, std::string_view head) {
-  const auto is_among =
-      [name = std::string(path.substr(path.rfind('/') + 1))](std::string_view patterns) {
-        return std::ranges::any_of(split_nonempty(patterns, ' '), [&](std::string_view one) {
-          return fnmatch(std::string(one).c_str(), name.c_str(), 0) == 0;
-        });
-      };
-  if (is_among(kDatabaseFiles)) return true;
+  const std::string name(path.substr(path.rfind('/') + 1));
+  if (os::matches_any(kDatabaseFiles, name)) return true;
   const bool is_binary = std::ranges::any_of(head, [](unsigned char c) { return c < '\a'; });
-  return (head.empty() || is_binary) && !head.starts_with("\177ELF") && !is_among(kProgramFiles);
+  return (head.empty() || is_binary) && !head.starts_with("\177ELF") &&
+         !os::matches_any(kProgramFiles, name);
 }
 
 Result<std::string> content_digest(ByteSource& content) {

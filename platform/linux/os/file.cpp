@@ -10,6 +10,8 @@
 #include <climits>
 #include <cstdlib>
 
+#include <fnmatch.h>
+#include "core/base/text.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::os {
@@ -114,5 +116,11 @@ FileHandle open_memory_file() {
 }
 
 bool exists(const std::string& path) { return access(path.c_str(), F_OK) == 0; }
+
+bool matches_any(std::string_view patterns, const std::string& name) {
+  return std::ranges::any_of(split_nonempty(patterns, ' '), [&](std::string_view one) {
+    return fnmatch(std::string(one).c_str(), name.c_str(), 0) == 0;
+  });
+}
 
 }  // namespace es::os

@@ -47,4 +47,7 @@ std::string link_target(int directory, const std::string& name);
 // Returns the absolute path without links, as realpath(3) does. Empty if the path leads nowhere.
 std::string resolved_path(const std::string& path);
 
+// Returns true if one of the space-separated patterns matches, as with fnmatch(3) without flags.
+bool matches_any(std::string_view patterns, const std::string& name);
+
 }  // namespace es::os

@@ -6,6 +6,7 @@
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/release_view.h"
 #include "core/orchestrator/updater.h"
+#include "core/state/volume_bindings.h"
 #include "services/api/views.h"
 
 namespace es::api {
@@ -41,7 +42,16 @@ schema::ServiceLine service_line(const state::Draft& draft, const ReleaseView::M
                : is_update                     ? " updated"
                                                : " running") +
               (line.text.empty() ? "" : "; " + line.text);
-  line.lacks_room = one.service->rollout && one.service->rollout->lacks_room;
+  if (!one.service->rollout) return line;
+  if (one.service->rollout->lacks_room)
+    line.notes.push_back("Service " + one.spec.name +
+                         " stopped first, because its node has no room for two tasks");
+  for (const state::Ref<Task>& task : draft.tasks_of_service(one.service->id)) {
+    if (task->spec_version != one.service->spec_version) continue;
+    for (const std::string_view path : split_nonempty(*task->created_paths, ','))
+      line.notes.push_back("Created directory " + std::string(path) + " on " +
+                           state::hostname_of(draft, task->node_id));
+  }
   return line;
 }
 

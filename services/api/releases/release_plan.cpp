@@ -227,15 +227,15 @@ class ReleasePlanner {
 
   Status add_service(const StackObject& one, StackRelease& release) {
     Json body = one.spec;
-    body.erase(schema::kHostPathsMember);
     const Ref<Service> existing = draft_.service_by_name(one.name);
     json::UnknownNames unknown;
     ES_TRY(ServiceSpec spec, read_requested_spec(call_, draft_, body, existing.get(), unknown));
     ContainerSpec& container = spec.task.own().container;
-    // With several nodes, the data may be on another one, and a task must not start without it.
-    if (one.spec.contains(schema::kHostPathsMember) && draft_.count<Node>() == 1)
-      container.labels.emplace(kCreateHostPathsLabel,
-                               json::text_of(one.spec[schema::kHostPathsMember]));
+    if (draft_.count<Node>() > 1 && label_value(container.labels, "traefik.enable") == "true" &&
+        !container.labels.contains(kAffinityLabel))
+      plan_.response.warnings.push_back(
+          one.location + "Traefik's Docker provider sees only its own node; add the label " +
+          kAffinityLabel + " with the name of Traefik's stack");
     const std::string name(cut_at(container.image, '@').first);
     ES_TRY(container.login,
            decode_login(label_value(inputs_.request.logins, name.c_str()), container.image));

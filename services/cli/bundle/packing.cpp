@@ -185,6 +185,7 @@ static Status pack_stack(const Console& console, const std::string& name,
   ES_TRY(const auto objects,
          plan_with_warnings(console, project,
                             {options.replaces_files, os::read_small_file(key_file).value_or("")}));
+  for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
     if (one.kind == "secret" && !one.spec.is_null())

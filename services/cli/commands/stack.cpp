@@ -77,6 +77,16 @@ Labels logins_for(const Console& console, const std::vector<StackObject>& object
   return logins;
 }
 
+void print_decisions(const Console& console, const compose::Project& project, bool is_dry_run) {
+  for (const compose::Value& service : project.document["services"].children) {
+    if (is_dry_run)
+      console.out(one_line("Service " + project.name + "_" + service.key + " follows " +
+                           (project.follows_swarm(service) ? "Swarm" : "Compose")) +
+                  "\n");
+  }
+  for (const std::string& note : project.notes) console.out(one_line(note) + "\n");
+}
+
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
 
 Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services) {
@@ -152,6 +162,7 @@ Result<int> stack_deploy(Call& call) {
     return syntax.usage_error("missing STACK, and the compose file has no key name");
   std::vector<StackObject>& objects = request.stacks[wait.stack = project.name];
   ES_TRY(objects, plan_with_warnings(call.console, project, {replaces_files}));
+  print_decisions(call.console, project, request.is_dry_run);
   request.origin = origin_of(project.directory);
   if (with_registry_auth) request.logins = logins_for(call.console, objects);
   if ((ship.builds || ship.sends_images) && request.is_dry_run) {

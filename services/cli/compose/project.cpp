@@ -93,10 +93,14 @@ std::string override_key(const Value& list, const Value& entry) {
              : entry.text;
 }
 
+bool has_swarm_keys(const Value& service) {
+  return std::ranges::any_of(service["deploy"].children,
+                             [](const Value& one) { return one.key != "resources"; });
+}
+
 bool is_written_for_swarm(const Value& document) {
-  const auto has_deploy = [](const Value& service) { return service.find("deploy") != nullptr; };
   return cut_at(document["version"].text, '.').first == "3" &&
-         std::ranges::any_of(document["services"].children, has_deploy);
+         std::ranges::any_of(document["services"].children, has_swarm_keys);
 }
 
 }  // namespace
@@ -142,7 +146,9 @@ Result<Value> Project::parse(std::string_view text, const std::string& file) {
   }
   if (added.kind != kMapping)
     return added.make_error("a compose file must be a mapping with the key services");
-  std::erase_if(added.children, [](const Value& one) { return one.key.starts_with("x-"); });
+  std::erase_if(added.children, [](const Value& one) {
+    return one.key.starts_with("x-") && one.key != "x-edgeswarm";
+  });
   ES_CHECK(interpolate(added, variables, warnings));
   ES_CHECK(check_section(added, "", warnings));
   for (const Value& section : added.children) {
@@ -172,7 +178,27 @@ Status Project::add_variables(std::vector<std::string> paths) {
   return {};
 }
 
-bool Project::is_for_swarm() const { return is_written_for_swarm(document); }
+void Project::find_swarm_services() {
+  for (const Value& service : document["services"].children) {
+    if (has_swarm_keys(service) || is_written_for_swarm(document))
+      swarm_services.insert(service.key);
+  }
+}
+
+std::vector<std::string> Project::compose_names() const {
+  const auto variable = variables.find("COMPOSE_PROJECT_NAME");
+  std::vector<std::string> names;
+  for (const std::string& text :
+       {name, variable == variables.end() ? "" : variable->second, document["name"].text,
+        directory.substr(directory.rfind('/') + 1)}) {
+    std::string plain;
+    for (const char c : lowered(text)) {
+      if (is_alphanumeric(c) || (!plain.empty() && (c == '-' || c == '_'))) plain += c;
+    }
+    if (!plain.empty() && std::ranges::count(names, plain) == 0) names.push_back(plain);
+  }
+  return names;
+}
 
 std::string Project::absolute(const std::string& path) const {
   const auto home = variables.find("HOME");

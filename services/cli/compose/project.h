@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <set>
 #include "services/cli/compose/interpolation.h"
 
 namespace es::cli::compose {
@@ -15,6 +16,9 @@ struct Project {
   Variables variables;
   Value document;
   std::vector<std::string> warnings;
+  std::vector<std::string> notes = {};  // what a deploy tells about its decisions
+  std::set<std::string> swarm_services = {};
+  std::string in_place_node = {};  // the ID of the node that has `directory`, with --in-place
 
   // Parses a file and merges it into `document`. It overrides scalars and commands, and extends
   // mappings and other lists. `file` is its name in messages. Errors: kInvalid.
@@ -25,14 +29,18 @@ struct Project {
   // Adds the variables that are not set yet from these files; if there are none, from `.env` in
   // `directory`, if it exists. Errors: kInvalid, kNotFound, kIo.
   Status add_variables(std::vector<std::string> paths);
-  // True if the files were written for `docker stack deploy`: they have version 3.x, and a service
-  // with the key deploy. Unlike Compose, Docker's client takes an env_file literally.
-  bool is_for_swarm() const;
+  // Returns true if the service has the defaults of Swarm, and false for those of Compose. This is the
+  // only test for that (docs/decisions/0078). Pre: find_swarm_services() was called.
+  bool follows_swarm(const Value& service) const { return swarm_services.contains(service.key); }
+  // Call this before profiles and jobs change the services.
+  void find_swarm_services();
 
   // Returns `path` as an absolute path without "~", "." and "..".
   std::string absolute(const std::string& path) const;
   // Returns the name in the cluster of an entry below networks, volumes, secrets or configs.
   std::string name_of(const Value& definition) const;
+  // Returns the names that Docker Compose may have given the project, the stack's name first.
+  std::vector<std::string> compose_names() const;
   // Finds the entry `key` in a top-level section such as "networks". Errors: kInvalid, at the
   // location of `user`, the value that refers to it.
   Result<const Value*> find(const char* section, const std::string& key, const Value& user) const;

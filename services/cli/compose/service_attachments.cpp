@@ -7,6 +7,8 @@
 #include "core/base/utf8.h"
 #include "core/model/static_address.h"
 #include "core/model/task_settings.h"
+#include "platform/linux/os/file.h"
+#include "services/cli/client/document.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/service_builder.h"
 #include "services/json/lenient.h"
@@ -162,13 +164,19 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
       flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
       value));
   if (type != "bind") return {};
-  if (source.find_first_of("/~") == 0) {
-    if (options.find(",readonly") == options.npos)
-      note_host_path(value, source.starts_with('/') ? source : project_.absolute(source));
-    return {};
-  }
+  const bool is_relative = source.find_first_of("/~") != 0;
+  ES_TRY(const bool is_created, bool_of(value["bind.create_host_path"]));
+  const bool must_exist = value["bind.create_host_path"] && !is_created;
+  if (is_relative && must_exist && !os::exists(project_.absolute(source)))
+    return value.make_error(source + " does not exist; create it, or remove create_host_path");
+  if (is_relative && !project_.in_place_node.empty())
+    ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
   for (Json& mount : container()["Mounts"]) {
     if (mount["Target"] != target) continue;
+    if (!is_relative || !project_.in_place_node.empty())
+      return !must_exist && (is_created || is_relative || !project_.follows_swarm(service_))
+                 ? allow_creation(value, mount)
+                 : Status();
     const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
     if (!propagation.empty() && !propagation.ends_with("private"))
       return value.make_error("mount propagation needs an absolute path of the node");
@@ -177,22 +185,22 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   return {};
 }
 
-// Compose creates a missing source, and Swarm does not. Keys that Swarm ignores show which of the
-// two a service was written for. In the system's directories, an empty one would hide the fault.
-void ServiceBuilder::note_host_path(const Value& volume, const std::string& path) {
-  const bool is_for_compose =
-      !project_.is_for_swarm() && (service_["container_name"] || service_["restart"] ||
-                                   project_.document["version"].text.starts_with('2'));
-  if (volume.kind == Value::Kind::kScalar
-          ? !is_for_compose
-          : !bool_of(volume["bind.create_host_path"]).value_or(false))
-    return;
-  for (const char* system : {"/dev/", "/etc/", "/lib/", "/proc/", "/run/", "/sys/", "/var/run/"}) {
-    if ((path + "/").starts_with(system)) return;
-  }
-  const std::string earlier = json::text_of(json::member(spec_, kHostPathsMember));
-  const std::string paths = earlier.empty() ? path : earlier + "," + path;
-  if (check_task_setting(kCreateHostPathsLabel, paths).ok()) spec_[kHostPathsMember] = paths;
+// An empty directory in the place of a file, or of a part of the system, would only hide the fault.
+Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
+  constexpr std::string_view kSystem =
+      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /run/* /sbin/* /sys /sys/* "
+      "/usr/bin* /usr/lib* /var/lib/docker /var/lib/docker/* /var/run*";
+  constexpr std::string_view kFiles =
+      "*/timezone */localtime */TZ */machine-id */hostname */hosts */passwd */os-release "
+      "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py *.sh "
+      "*.sock *.sql *.sqlite *.toml *.txt *.xml *.yaml *.yml";
+  const std::string path = normalized_path(text_at(mount, "/Source"));
+  if (path.empty() || path.find(',') != path.npos ||
+      (os::matches_any(kSystem, path) && !path.starts_with("/dev/shm/")) ||
+      (path.starts_with("/etc/") && flag_at(mount, "/ReadOnly")) || os::matches_any(kFiles, path) ||
+      os::matches_any(kFiles, text_at(mount, "/Target")))
+    return {};
+  return add_setting(kCreateHostPathsLabel, path, volume);
 }
 
 Result<std::string> ServiceBuilder::source_fields(const std::string& type,

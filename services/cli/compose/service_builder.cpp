@@ -139,11 +139,8 @@ Result<Json> ServiceBuilder::build() {
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;
   container()["Labels"][kStackLabel] = project_.name;
-  // Compose only labels a container as unhealthy, so its users never learn that a check is too
-  // strict. Without the key healthcheck, the image may have one.
-  if (!service_["deploy"] &&
-      (service_["healthcheck"] || service_["restart"] || service_["container_name"]))
-    container()["Labels"].emplace(kUnhealthyLabel, "report");
+  if (!project_.in_place_node.empty())
+    spec_["Labels"][kInPlaceLabel] = project_.in_place_node + ":" + project_.directory;
   // A release has defaults of its own for these, so it must see whether the file sets them.
   for (const auto& [key, config, member] :
        {std::tuple("deploy.update_config.order", "UpdateConfig", "Order"),

@@ -14,7 +14,7 @@ namespace es::cli::compose {
 
 using json::Json;
 
-using schema::kBuiltImagesMember, schema::kHostPathsMember, schema::kImageLabel;
+using schema::kBuiltImagesMember, schema::kImageLabel;
 
 // Marks a bind mount whose source was a relative path. A deploy replaces such mounts
 // (services/cli/stack/relative_binds.h), so the daemon never sees this member.
@@ -91,7 +91,7 @@ class ServiceBuilder {
   Status read_file_reference(const Value& value, const char* flag);
   Status read_tmpfs(const Value& value, const char* flag);
   Status read_volume(const Value& value, const char* flag);
-  void note_host_path(const Value& volume, const std::string& path);
+  Status allow_creation(const Value& volume, const Json& mount);
   Result<std::string> source_fields(const std::string& type, const std::string& source,
                                     const Value& from) const;
 

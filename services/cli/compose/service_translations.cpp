@@ -27,15 +27,6 @@ constexpr std::pair<std::string_view, const char*> kBalenaMounts[] = {
     {"kernel-modules", "source=/lib/modules,target=/lib/modules"},
     {"sysfs", "source=/sys,target=/sys"}};
 
-// As Compose makes the name of a project from that of its directory.
-std::string as_project_name(std::string_view text) {
-  std::string name;
-  for (const char c : lowered(text)) {
-    if (is_alphanumeric(c) || (!name.empty() && (c == '-' || c == '_'))) name += c;
-  }
-  return name;
-}
-
 // Escapes the templates of other programs, such as "{{ value_json.temperature }}". An action that
 // names one of our objects stays, so that a misspelt placeholder is still an error.
 void escape_foreign_templates(Json& holder, const char* member) {
@@ -132,13 +123,9 @@ Status ServiceBuilder::read_build(const Value& value, const char*) {
   Json names = Json::array();
   spec_[kBuiltImagesMember] = names;
   if (service_["image"]) return {};
-  const auto variable = project_.variables.find("COMPOSE_PROJECT_NAME");
-  const std::string projects[] = {
-      project_.name, variable == project_.variables.end() ? "" : variable->second,
-      project_.document["name"].text, project_.directory.substr(project_.directory.rfind('/') + 1)};
   for (const char* separator : {"-", "_"}) {
-    for (const std::string& project : projects) {
-      const auto name = parse_image(as_project_name(project) + separator + lowered(service_.key));
+    for (const std::string& project : project_.compose_names()) {
+      const auto name = parse_image(project + separator + lowered(service_.key));
       if (name.ok() && std::ranges::count(names, Json(*name)) == 0) names.push_back(*name);
     }
   }
@@ -159,7 +146,7 @@ Status ServiceBuilder::read_variable_file(const Value& value, const char* flag) 
   ES_TRY(const bool is_required, bool_of(value["required"]));
   const std::string file = project_.absolute(path.text);
   if (value["required"] && !is_required && !os::exists(file)) return {};
-  if (std::string_view(flag) == "env" && (format || (is_short && project_.is_for_swarm())))
+  if (std::string_view(flag) == "env" && (format || (is_short && project_.follows_swarm(service_))))
     return read_path(path, "env-file");
   const auto text = os::read_file(file, kMaxFileBytes);
   if (!text.ok()) return value.make_error(text.error().message);

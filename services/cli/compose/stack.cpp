@@ -9,6 +9,7 @@
 #include "core/model/static_address.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/client/document.h"
+#include "services/cli/compose/compose_defaults.h"
 #include "services/cli/compose/jobs.h"
 #include "services/cli/compose/keys.h"
 #include "services/cli/compose/profiles.h"
@@ -123,6 +124,7 @@ bool uses_secret(const std::vector<StackObject>& services, const std::string& na
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
+  project.find_swarm_services();
   ES_CHECK(convert_jobs_to_services(project));
   ES_CHECK(apply_profiles(project));
   const Value& document = project.document;
@@ -138,6 +140,7 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
     services.push_back({"service", name, service.diagnostic(""), std::move(spec)});
   }
   ES_CHECK(apply_start_order(services));
+  ES_CHECK(apply_compose_defaults(project, services));
   std::vector<StackObject> objects;
   ES_CHECK(add_networks(project, services, objects));
   for (const std::string kind : {"secret", "config"}) {

@@ -65,10 +65,7 @@ class ReleaseWatcher {
       if (os::steady_now() - last_response > kReleaseWaitTimeout) return going_on(error.message);
       sleep_for(milliseconds(200));
     }
-    for (const std::string& name : stopped_first_)
-      console_.out(one_line("Service " + name +
-                            " stopped first, because its node has no room for two tasks") +
-                   "\n");
+    for (const std::string& note : notes_) console_.out(one_line(note) + "\n");
     if (progress_.phase == ReleasePhase::kFailed || progress_.phase == ReleasePhase::kRollingBack)
       console_.err("edgeswarm: " + one_line(progress_.cause) + "\n" + output_.value_or(""));
     return *outcome_;
@@ -93,7 +90,7 @@ class ReleaseWatcher {
       lines.push_back(
           {name, service.text, 0, console_.is_terminal && service.state >= ServiceState::kRunning});
       if (seen_.insert(name + " " + service.text).second) last_news_ = os::steady_now();
-      if (service.lacks_room) stopped_first_.insert(name);
+      notes_.insert(service.notes.begin(), service.notes.end());
     }
     if (!options_.request_id.empty())
       lines.push_back({progress_.title, std::string(to_string(progress_.phase))});
@@ -140,7 +137,7 @@ class ReleaseWatcher {
   std::optional<Status> outcome_;
   std::optional<std::string> output_;  // of the task that has failed
   std::set<std::string> seen_;         // the lines of services
-  std::set<std::string> stopped_first_;
+  std::set<std::string> notes_;
   Instant last_news_ = os::steady_now();
   Instant waiting_since_ = kNever;
   Instant faulty_since_ = kNever;
