@@ -16,14 +16,6 @@ namespace es::volumes {
 
 namespace {
 
-// An automount (autofs) is not among them: it often hides a USB disk, and an access mounts that.
-bool is_network_type(std::string_view type) {
-  constexpr std::array<std::string_view, 10> kTypes{
-      "nfs", "nfs4",     "cifs",       "smb3",           "ceph",
-      "9p",  "virtiofs", "fuse.sshfs", "fuse.glusterfs", "fuse.rclone"};
-  return std::ranges::count(kTypes, type) > 0;
-}
-
 // The last mount above a path counts.
 bool is_on_network(const std::vector<os::MountEntry>& mounts, const std::string& path) {
   bool is_network = false;
@@ -93,6 +85,14 @@ Status check_keeps_owners(const std::string& directory) {
   return unsupported(
       "the file system of " + directory +
       " cannot keep owners and modes, as FAT, exFAT and NTFS cannot; format it with ext4");
+}
+
+// An automount (autofs) is not among them: it often hides a USB disk, and an access mounts that.
+bool is_network_type(std::string_view type) {
+  constexpr std::array<std::string_view, 10> kTypes{
+      "nfs", "nfs4",     "cifs",       "smb3",           "ceph",
+      "9p",  "virtiofs", "fuse.sshfs", "fuse.glusterfs", "fuse.rclone"};
+  return std::ranges::count(kTypes, type) > 0;
 }
 
 }  // namespace es::volumes

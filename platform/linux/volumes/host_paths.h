@@ -20,4 +20,7 @@ Status check_has_disk(const std::string& path);
 // Errors: kUnsupported, kIo.
 Status check_keeps_owners(const std::string& directory);
 
+// Returns true for the type of a file system that a server provides.
+bool is_network_type(std::string_view type);
+
 }  // namespace es::volumes

@@ -38,6 +38,18 @@ Result<std::string> reason_to_end(const std::string& bundle,
   return std::string();
 }
 
+// Leaves out those that a later mount hides. An automount that has expired counts as present.
+std::vector<os::MountEntry> mounted_shares() {
+  std::vector<os::MountEntry> shares;
+  for (os::MountEntry& one : os::parse_mountinfo(os::read_mountinfo())) {
+    std::erase_if(shares,
+                  [&](const auto& earlier) { return earlier.mount_point == one.mount_point; });
+    if (one.type == "autofs" || one.type.starts_with("fuse") || volumes::is_network_type(one.type))
+      shares.push_back(std::move(one));
+  }
+  return shares;
+}
+
 }  // namespace
 
 MountMonitor::MountMonitor(loop::Loop& loop, const loop::Post& post, const std::string& data_dir,
@@ -62,7 +74,13 @@ void MountMonitor::add_containers() {
     Container& container = containers_[local->task.id];
     container.pid = pid;
     read_devices(container);
-    if (local->bind_sources.empty()) continue;
+    for (const BindSource& source : local->bind_sources) container.sources.push_back(source.path);
+    for (const Mount& mount : local->task.spec->container.mounts) {
+      if (const Volume volume{{}, {}, mount.volume.driver.options}; volume.is_bind())
+        container.sources.push_back(normalized_path(volume.option("device")));
+    }
+    if (container.sources.empty()) continue;
+    find_new_share(container, mounted_shares(), !local->is_adopted);
     const os::AbsentDisks absent = os::AbsentDisks::read();
     for (const BindSource& source : local->bind_sources) {
       if (container.absent_disk.empty() && !source.is_written)
@@ -80,21 +98,62 @@ bool MountMonitor::Container::has_dead_mount() const {
   return !std::ranges::all_of(devices, os::has_block_device);
 }
 
+// Returns the mount point of a share that only a new container would have; empty if there is none.
+std::string MountMonitor::find_new_share(Container& container,
+                                         const std::vector<os::MountEntry>& shares,
+                                         bool has_just_started) {
+  container.lost_share.clear();
+  for (const auto& [point, device] : container.shares) {
+    if (std::ranges::count(shares, point, &os::MountEntry::mount_point) == 0)
+      container.lost_share = point;
+  }
+  for (const os::MountEntry& share : shares) {
+    const std::string& point = share.mount_point;
+    const bool had_it = container.shares.contains(point);
+    const bool is_above = std::ranges::any_of(
+        container.sources, [&](const auto& one) { return is_within(one, point); });
+    if (share.type == "autofs" || (had_it && container.shares[point] == share.device) ||
+        container.ignored_shares.contains(share.device) ||
+        (!is_above && std::ranges::none_of(container.sources,
+                                           [&](const auto& one) { return is_within(point, one); })))
+      continue;
+    const auto own = os::parse_mountinfo(os::read_mountinfo(std::to_string(container.pid)));
+    if (std::ranges::count(own, share.device, &os::MountEntry::device) > 0)
+      container.shares[point] = share.device;
+    else if (!own.empty() && !has_just_started && (had_it || is_above))
+      return point;
+    else
+      container.ignored_shares.insert(share.device);
+  }
+  return {};
+}
+
 // A mount keeps the number of its device in use, so a disk that returns gets another one.
 void MountMonitor::poll() {
   std::vector<TaskId> affected;  // first, because an eviction may change `containers_`
+  std::map<TaskId, std::string> remounted;
+  std::optional<std::vector<os::MountEntry>> shares;
   for (auto& [task, container] : containers_) {
+    if (!container.sources.empty())
+      remounted[task] =
+          find_new_share(container, shares ? *shares : shares.emplace(mounted_shares()), false);
     if (container.has_dead_mount()) read_devices(container);  // with rslave, it has been unmounted
     if (container.job == 0 && (container.has_dead_mount() || !container.absent_disk.empty()))
       affected.push_back(task);
   }
   for (const TaskId task : affected) examine(task);
+  for (const auto& [task, point] : remounted) {
+    if (!point.empty()) work_.evict(task, "the share at " + point + " was mounted again");
+  }
 }
 
 void MountMonitor::add_readings(wire::NodeReadings& readings) const {
   for (const auto& [task, container] : containers_) {
-    if (container.absent_disk.empty() && !container.has_dead_mount()) continue;
-    const std::string disk = container.absent_disk.empty()
+    if (container.absent_disk.empty() && container.lost_share.empty() &&
+        !container.has_dead_mount())
+      continue;
+    const std::string disk = !container.lost_share.empty() ? "the share at " + container.lost_share
+                             : container.absent_disk.empty()
                                  ? "one of its disks, which has dropped off the bus"
                                  : "the disk of " + container.absent_disk;
     readings.incidents.insert(readings.incidents.begin(),

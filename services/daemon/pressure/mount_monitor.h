@@ -1,7 +1,8 @@
 #pragma once
 // MountMonitor: ends a task whose volume or bind mount is on a disk that has dropped off the bus.
 // Such a mount stays dead when the disk returns, and many programs do not exit because of that.
-// It also ends one that has started without a disk, when that is mounted (docs/decisions/0060).
+// It also ends one that has started without a disk, when that is mounted (docs/decisions/0060),
+// and one whose share was mounted again. A share is a file system of FUSE or of a server.
 
 #include <functional>
 #include <map>
@@ -11,6 +12,7 @@
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/timer.h"
+#include "platform/linux/os/mount_table.h"
 #include "services/daemon/pressure/local_work.h"
 
 namespace es::daemon {
@@ -24,7 +26,7 @@ class MountMonitor {
   MountMonitor(loop::Loop& loop, const loop::Post& post, const std::string& data_dir,
                BundleDirectory bundle_directory, LocalWork& work);
 
-  // Call this every 10 s. It costs nothing for a task whose mounts are all on the system's disks.
+  // Call this every 10 s. It accesses no share, because that may hang.
   void poll();
   // Call this when the task's container has started or ended.
   void container_changed(TaskId task);
@@ -38,12 +40,20 @@ class MountMonitor {
     std::set<uint64_t> devices;  // of its mounts, without `system_devices_`
     uint64_t job = 0;            // that examines its mounts; 0: none
 
+    std::vector<std::string> sources;  // of its bind mounts, and of its volumes with o=bind
+    std::map<std::string, uint64_t>
+        shares;  // the devices of those that it has, by the host's mount point
+    std::set<uint64_t> ignored_shares;  // a new container would not have these either
+    std::string lost_share;             // the mount point of one that the host no longer has
+
     bool has_dead_mount() const;
   };
 
   void add_containers();
   void read_devices(Container& container) const;
   void examine(TaskId task);
+  static std::string find_new_share(Container& container, const std::vector<os::MountEntry>& shares,
+                                    bool has_just_started);
 
   const std::set<uint64_t> system_devices_;  // of `/` and of the data directory
   const BundleDirectory bundle_directory_;
