@@ -169,6 +169,8 @@ struct NodeReadings {
   WallTime time = {};  // by the node's clock; absent below feature level 10
   TimeSource time_source = TimeSource::kNone;
   ClockReadings clock = {};
+  // The names of the volumes of Docker on this board; only with the tasks.
+  std::vector<std::string> docker_volumes = {};
 
   static constexpr auto fields() {
     using R = NodeReadings;
@@ -187,7 +189,7 @@ struct NodeReadings {
         field(16, "DataDisk", &R::data_disk), field(17, "VolumesDisk", &R::volumes_disk),
         field(18, "Incidents", &R::incidents), field(19, "Time", &R::time),
         field(20, "TimeSource", &R::time_source), field(21, "Clock", &R::clock),
-        field(25, "History", &R::history));
+        field(25, "History", &R::history), field(26, "DockerVolumes", &R::docker_volumes));
   }
   bool operator==(const NodeReadings&) const = default;
 };

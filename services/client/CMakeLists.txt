@@ -24,11 +24,11 @@ client_library(platform platform/linux
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
-  os/atomic_file os/blocking_socket os/cancellation os/directory os/file os/open_inside os/wall_clock os/write_pacer)
+  os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/open_inside os/wall_clock os/write_pacer)
 client_library(services services
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/manifest bundle/programs bundle/systems bundle/transfer)
-client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|bug_report|firewall_remedy|cli/shutdown|provision|installer|directory_source|scheduled_run|site_apply")
+client_library(cli services/cli * EXCEPT "cli/channel/.*|cli/doctor/.*_checks|this_board|bug_report|firewall_remedy|cli/shutdown|provision|adoption|installer|directory_source|scheduled_run|site_apply")
 
 add_subdirectory(../version version)
 add_subdirectory(../cli/dashboard dashboard)

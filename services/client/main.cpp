@@ -13,6 +13,7 @@
 #include "services/cli/commands/all.h"
 #include "services/cli/doctor/this_board.h"
 #include "services/cli/shutdown.h"
+#include "services/cli/stack/adoption.h"
 
 namespace es {
 
@@ -37,6 +38,13 @@ std::string os::program_path() {
   char path[PATH_MAX];
   size_t size = sizeof path;
   return uv_exepath(path, &size) == 0 ? std::string(path, size) : "";
+}
+
+Status cli::check_compose_stopped(const compose::Project&) { return needs_board("--in-place"); }
+
+Status cli::adopt_project(const Console&, const std::string&, const compose::Project&,
+                          schema::ReleaseRequest&, StackObjects&) {
+  return needs_board("--adopt");
 }
 
 Result<int> cli::provision(Call&) { return needs_board("provision"); }

@@ -18,11 +18,12 @@ constexpr const char* kBuiltImagesMember = "BuiltImages";
 
 // An object that a stack needs in the cluster.
 struct StackObject {
-  std::string kind;  // "network", "secret", "config" or "service"
+  std::string kind;  // "network", "volume", "secret", "config" or "service"
   std::string name;
   std::string location;  // the prefix for messages: "compose.yaml:7: services.web: "
   // As for Docker's route that creates the object; absent if it is external, and must exist. A secret
-  // or a config may have `Digest`, the SHA-256 of its content, in the place of `Data`.
+  // or a config may have `Digest`, the SHA-256 of its content, in the place of `Data`. A volume has
+  // only `DockerNames`, the names that it may have under Docker Compose.
   json::Json spec;
 
   static constexpr auto fields() {

@@ -108,8 +108,11 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
   inputs->request = std::move(request);
   std::map<std::string, std::vector<Json*>> lookups;  // the specifications, by image
   bool has_mounts = false;
+  bool has_new_volume = false;
   for (auto& [stack, objects] : inputs->request.stacks) {
     for (schema::StackObject& one : objects) {
+      if (one.kind == "volume" && call->cluster.tables()->copies_named(one.name).empty())
+        has_new_volume = true;
       if (one.kind != "service") continue;
       ES_REPLY_TRY(const std::string image, call, choose_image(*call, stack, one, *inputs));
       if (!image.empty()) lookups[image].push_back(&one.spec);
@@ -117,7 +120,8 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
           has_mounts || !json::value_at(one.spec, "/TaskTemplate/ContainerSpec/Mounts").empty();
     }
   }
-  const auto finish_one = [inputs, done, left = std::make_shared<size_t>(lookups.size() + 1)] {
+  const auto finish_one = [inputs, done,
+                           left = std::make_shared<size_t>(lookups.size() + 1 + has_new_volume)] {
     if (--*left == 0) done(inputs);
   };
   for (const auto& lookup : lookups) {
@@ -134,6 +138,18 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
       use_lookup(lookup.first, lookup.second, entry, *inputs);
       finish_one();
     });
+  }
+  if (has_new_volume) {
+    call->cluster.collect_readings(
+        true, seconds(2), [call, inputs, finish_one](Result<wire::ReadingsByNode> others) {
+          wire::ReadingsByNode all = std::move(others).value_or({});
+          all[call->membership.status().node] = call->host.readings(true);
+          for (const auto& [node, readings] : all) {
+            for (const std::string& name : readings.docker_volumes)
+              inputs->docker_volumes[name] = node;
+          }
+          finish_one();
+        });
   }
   if (!has_mounts || call->storage.volumes() == nullptr) return finish_one();
   call->storage.volumes()->list([inputs, finish_one](Result<std::vector<Volume>> volumes) {

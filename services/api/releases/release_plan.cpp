@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/state/volume_bindings.h"
 #include "platform/linux/layers/byte_source.h"
 #include "services/api/documents/changes.h"
 #include "services/api/documents/network_request.h"
@@ -84,6 +85,7 @@ class ReleasePlanner {
       for (const StackObject& one : objects) {
         const Status added = one.kind == "service"   ? add_service(one, release)
                              : one.kind == "network" ? add_network(one, stack)
+                             : one.kind == "volume"  ? check_volume_origin(one)
                                                      : add_file(one);
         if (!added.ok()) return prefixed(one.location, added.error());
       }
@@ -122,6 +124,24 @@ class ReleasePlanner {
     return invalid(one.kind + " " + one.name +
                    " not found; it is external, so create it with `edgeswarm " + one.kind +
                    " create`");
+  }
+
+  // A task creates a missing volume, and would start empty beside its real data.
+  Status check_volume_origin(const StackObject& one) const {
+    if (!draft_.copies_named(one.name).empty() ||
+        std::ranges::count(inputs_.volumes, one.name, &Volume::name) > 0)
+      return {};
+    for (const Json& name :
+         one.spec.is_null() ? Json::array({one.name}) : json::member(one.spec, "DockerNames")) {
+      const auto found = inputs_.docker_volumes.find(json::text_of(name));
+      if (found == inputs_.docker_volumes.end()) continue;
+      return precondition("Docker has volume " + found->first + " on " +
+                          state::hostname_of(draft_, found->second) +
+                          "; to take its data over, deploy there with --adopt; to start empty, run "
+                          "`edgeswarm volume create " +
+                          one.name + "` first");
+    }
+    return one.spec.is_null() ? missing_external(one) : Status();
   }
 
   Status add_network(const StackObject& one, const std::string& stack) {

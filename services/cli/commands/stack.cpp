@@ -17,8 +17,10 @@
 #include "services/cli/format/task_listing.h"
 #include "services/cli/progress/release_watch.h"
 #include "services/cli/progress/wait.h"
+#include "services/cli/stack/adoption.h"
 #include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/deployment.h"
+#include "services/cli/stack/in_place.h"
 #include "services/cli/stack/local_engine.h"
 #include "services/cli/stack/stack_objects.h"
 #include "services/json/json.h"
@@ -87,6 +89,81 @@ void print_decisions(const Console& console, const compose::Project& project, bo
   for (const std::string& note : project.notes) console.out(one_line(note) + "\n");
 }
 
+struct DeployOptions {
+  schema::ReleaseRequest request;
+  ShipOptions ship;
+  BindOptions binds;
+  bool with_registry_auth = false;
+  bool is_in_place = false;
+  bool adopts = false;
+
+  void declare(Syntax& syntax) {
+    syntax.flag(
+        ship.builds, "build",
+        "Have this machine's Docker or Podman build the images for the nodes, and send them");
+    syntax.flag(ship.sends_images, "send-images",
+                "Send the other images from there, too, so that the nodes need no registry");
+    syntax.flag(adopts, "adopt",
+                "Take a stopped project over from this board's Docker Compose; implies --in-place");
+    syntax.flag(
+        is_in_place, "in-place",
+        "Bind the relative paths on this board, instead of copying them; the stack remembers this");
+    syntax.flag(binds.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+    syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
+    syntax.flag(with_registry_auth, "with-registry-auth",
+                "Send registry credentials to the nodes that run the tasks");
+  }
+};
+
+// `adopted` gets the volumes that were copied from Docker.
+Result<Submission> submit_project(const Call& call, EngineClient& engine, compose::Project& project,
+                                  const DeployOptions& options, StackObjects& adopted) {
+  const bool is_on_board = call.endpoint.starts_with('/');
+  const bool wants_place = options.is_in_place || options.adopts;
+
+  EngineClient early(call.endpoint);  // it may be idle for too long during a build
+  const Result<Json> known = is_on_board ? deployed_specs(early, project.name) : Json::object();
+  const Json deployed = known.ok() ? *known : Json::object();
+  if (options.adopts && !deployed.empty())
+    return precondition("stack " + project.name +
+                        " exists; leave out --adopt, or run `edgeswarm stack rm " + project.name +
+                        "` first");
+  if (wants_place) ES_CHECK(check_compose_stopped(project));
+  ES_CHECK(choose_place(early, deployed, wants_place, project));
+  if (options.binds.replaces_files && !project.in_place_node.empty())
+    return invalid(
+        "a stack that runs in place has no copies to replace; leave out --replace-files");
+
+  schema::ReleaseRequest request = options.request;
+  std::vector<StackObject>& objects = request.stacks[project.name];
+  ES_TRY(objects, plan_with_warnings(call.console, project, options.binds));
+  if (!known.ok()) return known.error();  // after the faults of the files
+  for (StackObject& one : objects) {
+    for (const Json& mount :
+         value_at(json::member(deployed, one.name.c_str()), "/TaskTemplate/ContainerSpec/Mounts")) {
+      if (one.kind == "service" &&
+          text_at(mount, "/Source").starts_with(one.name + kAdoptedVolumeInfix))
+        mount_adopted_volume(mount, one.spec);
+    }
+  }
+  if (is_on_board && objects.back().kind == kBindKind)
+    project.notes.emplace_back(
+        "The stack gets copies of the relative paths; --in-place would bind them here");
+  print_decisions(call.console, project, request.is_dry_run);
+  request.origin = origin_of(project.directory);
+  if (options.with_registry_auth) request.logins = logins_for(call.console, objects);
+  const bool ships = options.ship.builds || options.ship.sends_images;
+  if (ships && request.is_dry_run) {
+    call.console.err(
+        "A dry run builds and sends no image, so it shows no change that a new one would make.\n");
+  } else if (ships) {
+    ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, options.ship));
+  }
+  if (options.adopts)
+    ES_CHECK(adopt_project(call.console, call.endpoint, project, request, adopted));
+  return submit_release(call.console, engine, call.endpoint, std::move(request));
+}
+
 Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
 
 Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services) {
@@ -121,25 +198,18 @@ Status remove_stack(const Console& console, EngineClient& engine, const std::str
 Result<int> stack_deploy(Call& call) {
   ProjectOptions source;
   std::vector<std::string> names;
-  schema::ReleaseRequest request;
+  DeployOptions options;
+  schema::ReleaseRequest& request = options.request;
   std::string resolve = "always";
-  bool with_registry_auth = false;
-  ShipOptions ship;
+
   ReleaseWatch wait;
   bool detaches = false;
-  bool replaces_files = false;
+
   Syntax syntax(call,
                 {"stack deploy -c compose.yaml shop", "stack deploy --build -c compose.yaml shop",
                  "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   source.declare(syntax);
-  syntax.flag(ship.builds, "build",
-              "Have this machine's Docker or Podman build the images for the nodes, and send them");
-  syntax.flag(ship.sends_images, "send-images",
-              "Send the other images from there, too, so that the nodes need no registry");
-  syntax.flag(replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
-  syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
-  syntax.flag(with_registry_auth, "with-registry-auth",
-              "Send registry credentials to the nodes that run the tasks");
+  options.declare(syntax);
   syntax.text(resolve, "resolve-image", "WHEN",
               "When to resolve image digests: always, changed or never (default always)");
   syntax.flag(detaches, "d,detach", "Do not wait for the release");
@@ -158,25 +228,27 @@ Result<int> stack_deploy(Call& call) {
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 
   ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
+  if (project.name.empty() && options.adopts && !project.compose_names().empty()) {
+    ES_TRY(project, source.load(project.compose_names().back()));
+  }
   if (project.name.empty())
     return syntax.usage_error("missing STACK, and the compose file has no key name");
-  std::vector<StackObject>& objects = request.stacks[wait.stack = project.name];
-  ES_TRY(objects, plan_with_warnings(call.console, project, {replaces_files}));
-  print_decisions(call.console, project, request.is_dry_run);
-  request.origin = origin_of(project.directory);
-  if (with_registry_auth) request.logins = logins_for(call.console, objects);
-  if ((ship.builds || ship.sends_images) && request.is_dry_run) {
-    call.console.err(
-        "A dry run builds and sends no image, so it shows no change that a new one would make.\n");
-  } else if (ship.builds || ship.sends_images) {
-    ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, ship));
-  }
+  if ((options.is_in_place || options.adopts) && !call.endpoint.starts_with('/'))
+    return syntax.usage_error(
+        "--in-place and --adopt work only on the board that has the project, which must be a "
+        "manager");
   EngineClient engine(call.endpoint);
-  ES_TRY(Submission submitted, submit_release(call.console, engine, call.endpoint, request));
+  StackObjects adopted;
+  Result<Submission> submitted = submit_project(call, engine, project, options, adopted);
+  // The release may have begun if the connection has failed.
+  if (!submitted.ok() && submitted.error().code != Errc::kUnavailable)
+    static_cast<void>(remove_objects(call.console, engine, "volume", adopted));
+  if (!submitted.ok()) return submitted.error();
+  wait.stack = project.name;
   if (detaches || request.is_dry_run) return kExitSuccess;
-  wait.request_id = submitted.request_id;
+  wait.request_id = submitted->request_id;
   ES_CHECK(watch_release(call.console, engine, wait));
-  for (Merge& merge : submitted.merges) describe_merge(call.console, engine, merge);
+  for (Merge& merge : submitted->merges) describe_merge(call.console, engine, merge);
   return kExitSuccess;
 }
 

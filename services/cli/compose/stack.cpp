@@ -112,13 +112,30 @@ Status add_networks(Project& project, const std::vector<StackObject>& services,
   return {};
 }
 
-bool uses_secret(const std::vector<StackObject>& services, const std::string& name) {
-  for (const StackObject& service : services) {
-    for (const Json& one : value_at(service.spec, "/TaskTemplate/ContainerSpec/Secrets")) {
-      if (text_at(one, "/SecretName") == name) return true;
-    }
+// Returns true if an item in the `list` of a service's container has `name` at `pointer`.
+bool is_used(const std::vector<StackObject>& services, const char* list, const char* pointer,
+             const std::string& name) {
+  return std::ranges::any_of(services, [&](const StackObject& service) {
+    return std::ranges::any_of(
+        json::member(value_at(service.spec, "/TaskTemplate/ContainerSpec"), list),
+        [&](const Json& one) { return text_at(one, pointer) == name; });
+  });
+}
+
+// Adds the volumes that a service mounts, unless options say where their data is.
+void add_volumes(const Project& project, const std::vector<StackObject>& services,
+                 std::vector<StackObject>& objects) {
+  for (const Value& volume : project.document["volumes"].children) {
+    const std::string name = project.name_of(volume);
+    if (volume["driver_opts"] || name.find("{{") != name.npos ||
+        !is_used(services, "Mounts", "/Source", name))
+      continue;
+    objects.push_back({"volume", name, volume.diagnostic(""), {}});
+    if (is_external(volume)) continue;
+    for (const std::string& former : project.compose_names())
+      objects.back().spec["DockerNames"].push_back(volume["name"] ? name
+                                                                  : former + "_" + volume.key);
   }
-  return false;
 }
 
 }  // namespace
@@ -143,11 +160,13 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
   ES_CHECK(apply_compose_defaults(project, services));
   std::vector<StackObject> objects;
   ES_CHECK(add_networks(project, services, objects));
+  add_volumes(project, services, objects);
   for (const std::string kind : {"secret", "config"}) {
     for (const Value& file : document[kind + "s"].children) {
       ES_CHECK(check_section(file, kind + "s", project.warnings));
       // Only a build may need it, or a service whose profile is off.
-      if (kind == "secret" && !uses_secret(services, project.name_of(file))) continue;
+      if (kind == "secret" && !is_used(services, "Secrets", "/SecretName", project.name_of(file)))
+        continue;
       ES_TRY(Json spec, file_spec(project, file));
       objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});
     }

@@ -81,6 +81,10 @@ Result<std::vector<WantedImage>> wanted_images(const compose::Project& project,
           *project.document["services"].find(one.name.substr(project.name.size() + 1));
       WantedImage wanted{{}, one.location, {}, compose::platforms_of_service(service)};
       if (wanted.platforms.empty()) wanted.platforms = platforms;
+      if (const auto only =
+              options.platforms.find(text_at(one.spec, "/TaskTemplate/ContainerSpec/Image"));
+          only != options.platforms.end())
+        wanted.platforms = {platform_text(platform_named(only->second))};
       if (takes_built) {
         ES_TRY(wanted.build, compose::build_arguments(project, service["build"]));
       }

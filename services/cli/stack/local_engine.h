@@ -14,6 +14,7 @@ namespace es::cli {
 struct ShipOptions {
   bool builds = false;        // the images of the services with the key `build`
   bool sends_images = false;  // the others, which the engine pulls if it lacks them
+  Labels platforms = {};      // by image, as a service names it: the only platform to take
 };
 
 struct SavedImage {

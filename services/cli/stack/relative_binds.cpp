@@ -18,6 +18,7 @@
 #include "services/cli/spec/flag.h"
 #include "services/cli/stack/bind_sources.h"
 #include "services/cli/stack/file_image.h"
+#include "services/cli/stack/in_place.h"
 #include "services/cli/stack/merge_preview.h"
 
 namespace es::cli {
@@ -58,6 +59,8 @@ struct Delivery {
   size_t part_count = 0;
   std::string image = {};  // its name, and once it is loaded, its digest
   uint64_t serial = 0;     // see ArchiveTarget
+  // Of the deployed parts. After a rollback, their names belong to later versions.
+  std::vector<std::string> config_ids = {};
 };
 
 struct RelativeBind {
@@ -120,10 +123,7 @@ class BindResolver {
   Status read_cluster() {
     ES_TRY(copies_, copies_with_data(engine_, stack_.substr(0, kMaxBindTextBytes)));
     const std::string filter = query({{"filters", filters_document({stack_filter(stack_)})}});
-    ES_CHECK(engine_.for_each("/services" + filter, [&](const Json& service) {
-      deployed_[text_at(service, "/Spec/Name")] = value_at(service, "/Spec");
-      return Status();
-    }));
+    ES_TRY(deployed_, deployed_specs(engine_, stack_));
     return engine_.for_each("/tasks" + filter, [&](const Json& task) {
       if (text_at(task, "/Status/ContainerStatus/ContainerID").empty()) return Status();
       for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts"))
@@ -156,8 +156,11 @@ class BindResolver {
       Delivery found{ArchiveUse::kFill};
       for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
         if (text_at(config, "/ConfigName") != bind.part_name(found.part_count)) continue;
-        if (const auto target = parse_archive_target(text_at(config, "/File/Name")))
-          found = {target->use, found.part_count, {}, target->serial};
+        const ArchiveTarget target = parse_archive_target(text_at(config, "/File/Name"))
+                                         .value_or(ArchiveTarget{found.use, {}});
+        found.use = target.use;
+        found.serial = target.serial;
+        found.config_ids.push_back(text_at(config, "/ConfigID"));
         ++found.part_count;
       }
       for (const Json& label : value_at(spec, "/TaskTemplate/ContainerSpec/Labels")) {
@@ -205,40 +208,41 @@ class BindResolver {
     return {};
   }
 
-  // Pre: bind.deployed is set.
-  bool has_same_content(const RelativeBind& bind) {
-    if (!bind.delivery.image.empty())
-      return bind.deployed->image.starts_with(bind.delivery.image + "@");
-    if (!configs_ && bind.deployed->part_count > 0) {
-      configs_.emplace();
-      std::vector<std::string> names;
+  // Returns the archive in the configs of the deployed service; empty if there is none.
+  Result<std::string> deployed_data(const RelativeBind& bind) {
+    if (!bind.deployed || bind.deployed->config_ids.empty()) return std::string();
+    if (!configs_.contains(bind.deployed->config_ids[0])) {
+      std::vector<std::string> ids;
       for (const RelativeBind& one : binds_) {
-        for (size_t part = find_delivery(one).value_or(Delivery()).part_count; part-- > 0;)
-          names.push_back("names=" + one.part_name(part));
+        for (const std::string& id : find_delivery(one).value_or(Delivery()).config_ids)
+          ids.push_back("id=" + id);
       }
-      static_cast<void>(engine_.for_each("/configs" + query({{"filters", filters_document(names)}}),
-                                         [&](const Json& one) {
-                                           (*configs_)[text_at(one, "/Spec/Name")] =
-                                               from_base64(text_at(one, "/Spec/Data")).value_or("");
-                                           return Status();
-                                         }));
+      ES_CHECK(engine_.for_each(
+          "/configs" + query({{"filters", filters_document(ids)}}), [&](const Json& one) {
+            configs_[text_at(one, "/ID")] = from_base64(text_at(one, "/Spec/Data")).value_or("");
+            return Status();
+          }));
     }
     std::string data;
-    for (size_t part = 0; part < bind.deployed->part_count; ++part)
-      data += (*configs_)[bind.part_name(part)];
-    return data == bind.data();
+    for (const std::string& id : bind.deployed->config_ids) data += configs_[id];
+    return data;
   }
 
   Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
     const Json& spec = bind.source.spec;
     const bool replaces = flag_at(spec, "/Replaces") && !flag_at(spec, "/Missing");
+    ES_TRY(const std::string old_data, deployed_data(bind));
     if (bind.deployed && flag_at(spec, "/Missing")) {
       bind.delivery = *bind.deployed;
+      add_configs(bind, old_data, objects);
       return {};
     }
     if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
     bind.delivery.image = text_at(spec, "/Image");
-    if (bind.is_volume && !replaces && bind.deployed && has_same_content(bind)) {
+    if (bind.is_volume && !replaces && bind.deployed &&
+        (bind.delivery.image.empty()
+             ? old_data == bind.data()
+             : bind.deployed->image.starts_with(bind.delivery.image + "@"))) {
       bind.delivery.use = bind.deployed->use;
       bind.delivery.serial = bind.deployed->serial;
     } else if (bind.is_volume) {
@@ -258,7 +262,7 @@ class BindResolver {
         console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
                      std::to_string(bind.delivery.serial) + "\n");
     }
-    add_configs(bind, objects);
+    add_configs(bind, bind.data(), objects);
     return {};
   }
 
@@ -279,10 +283,10 @@ class BindResolver {
     return {};
   }
 
-  void add_configs(RelativeBind& bind, std::vector<StackObject>& objects) const {
+  void add_configs(RelativeBind& bind, const std::string& data,
+                   std::vector<StackObject>& objects) const {
     const StackObject& source = bind.source;
-    const std::string data = bind.data();
-    for (size_t& part = bind.delivery.part_count; part * kBindPartBytes < data.size(); ++part) {
+    for (size_t& part = bind.delivery.part_count = 0; part * kBindPartBytes < data.size(); ++part) {
       const std::string name = bind.part_name(part);
       Json spec;
       spec["Name"] = name;
@@ -405,7 +409,7 @@ class BindResolver {
   std::vector<RelativeBind> binds_;  // by path
   Json deployed_ = Json::object();   // the specifications of the stack's services, by name
   std::vector<schema::VolumeOverview> copies_;  // of the stack's volumes
-  std::optional<Labels> configs_;  // the content of its configs, by name; read when it is needed
+  Labels configs_;  // the content of its configs, by ID; read when it is needed
   // The sources that its containers have mounted, with the number of those that can write now.
   std::map<std::string, size_t> writers_;
 };

@@ -5,8 +5,13 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/api_mount.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/cgroup/pressure.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "services/json/json.h"
+#include "services/json/lenient.h"
 
 namespace es::daemon {
 
@@ -44,6 +49,26 @@ wire::TaskReadings read_task(const cgroup::Tree& cgroups, TaskId task) {
   return readings;
 }
 
+// Docker need not run. The name of an anonymous volume is 64 hexadecimal digits.
+std::vector<std::string> docker_volume_names(const board::Machine& machine) {
+  constexpr size_t kMaxNamesBytes = 8 << 10;
+  const std::string root = json::text_at(
+      json::parse(machine.text("/etc/docker/daemon.json")).value_or({}), "/data-root");
+  const std::string path = root.empty() ? kDockerVolumesPath : root + "/volumes";
+  std::vector<std::string> names;
+  size_t bytes = 0;
+  os::DirectoryReader directory(path);
+  while (const dirent* one = directory ? directory.next() : nullptr) {
+    const std::string name = one->d_name;
+    const bool is_anonymous =
+        name.size() == 64 && name.find_first_not_of("0123456789abcdef") == name.npos;
+    if (!is_anonymous && os::exists(path + "/" + name + "/_data") &&
+        (bytes += name.size()) < kMaxNamesBytes)
+      names.push_back(name);
+  }
+  return names;
+}
+
 }  // namespace
 
 wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
@@ -72,6 +97,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.mirrors = member->node().agent().volumes().readings(node.loop.now());
   const runtime::ContainerRuntime* const runtime = node.containers.runtime();
   if (!with_tasks || runtime == nullptr) return readings;
+  readings.docker_volumes = docker_volume_names(machine);
   for (const auto& [id, local] : member->node().agent().tasks()) {
     if (container_runs(local.status) && readings.tasks.size() < wire::kMaxTaskReadings)
       readings.tasks.push_back(read_task(runtime->cgroups(), id));
