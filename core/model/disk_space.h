@@ -33,7 +33,8 @@ struct DiskSpace {
     return std::max(rate(available_bytes - bytes, low_bytes()),
                     rate(available_inodes - inodes, low_inodes()));
   }
-  bool operator==(const DiskSpace&) const = default;
+  // Returns true if the inodes are scarcer than the bytes.
+  bool lacks_inodes() const { return room() > DiskSpace{total_bytes, available_bytes}.room(); }
 };
 
 }  // namespace es

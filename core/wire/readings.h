@@ -14,6 +14,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/board.h"
+#include "core/model/disk_space.h"
 #include "core/model/volume_mirror.h"
 #include "core/wire/clock.h"
 
@@ -78,18 +79,21 @@ struct DiskReadings {
   int64_t saturated_ns = 0;  // for how long the device has been busy all the time
   std::string writer;        // the task that has written most in that time; may be empty
   int64_t writer_bytes = 0;
+  int64_t total_inodes = 0;
+  int64_t available_inodes = 0;
+  int64_t holder_inodes = 0;
 
-  // A tenth of the disk, but large disks do not need that much.
-  int64_t low_bytes() const { return std::min<int64_t>(total_bytes / 10, 1'000'000'000); }
-  bool is_low() const { return available_bytes < low_bytes(); }
+  DiskSpace space() const { return {total_bytes, available_bytes, total_inodes, available_inodes}; }
 
   static constexpr auto fields() {
     using D = DiskReadings;
-    return field_list(field(1, "TotalBytes", &D::total_bytes),
-                      field(2, "AvailableBytes", &D::available_bytes),
-                      field(3, "Holder", &D::holder), field(4, "HolderBytes", &D::holder_bytes),
-                      field(5, "SaturatedNanoseconds", &D::saturated_ns),
-                      field(6, "Writer", &D::writer), field(7, "WriterBytes", &D::writer_bytes));
+    return field_list(
+        field(1, "TotalBytes", &D::total_bytes), field(2, "AvailableBytes", &D::available_bytes),
+        field(3, "Holder", &D::holder), field(4, "HolderBytes", &D::holder_bytes),
+        field(5, "SaturatedNanoseconds", &D::saturated_ns), field(6, "Writer", &D::writer),
+        field(7, "WriterBytes", &D::writer_bytes), field(8, "TotalInodes", &D::total_inodes),
+        field(9, "AvailableInodes", &D::available_inodes),
+        field(10, "HolderInodes", &D::holder_inodes));
   }
   bool operator==(const DiskReadings&) const = default;
 };

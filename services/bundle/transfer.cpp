@@ -1,7 +1,6 @@
 #include "services/bundle/transfer.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,6 +10,7 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/write_pacer.h"
@@ -95,14 +95,10 @@ Result<std::string> Transfer::receive_header() const {
 }
 
 Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes) {
-  constexpr uint64_t kReserveBytes = 64 << 20;
-  struct statvfs disk{};
-  if (statvfs(directory.c_str(), &disk) != 0) return os::os_error("cannot examine " + directory);
-  const uint64_t free_bytes = uint64_t{disk.f_bavail} * disk.f_frsize;
-  if (free_bytes >= size_bytes + kReserveBytes) return {};
-  return Error{Errc::kIo, "the download needs " + human_size(size_bytes + kReserveBytes) + " in " +
-                              directory + ", but only " + human_size(free_bytes) +
-                              " are free; see `edgeswarm system df`"};
+  const Status room = os::check_room(os::disk_space(directory), size_bytes, 1);
+  if (room.ok()) return room;
+  return Error{Errc::kIo, "the download needs " + human_size(size_bytes) + " in " + directory +
+                              ", but " + room.error().message};
 }
 
 Status Transfer::write_copy(const Header& header, const std::string& text, const std::string& path,

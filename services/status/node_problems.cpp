@@ -86,13 +86,17 @@ std::string size_text(int64_t bytes) { return human_size(static_cast<uint64_t>(b
 
 // `name`: "its disk", or "the disk of its volumes".
 void check_disk(const wire::DiskReadings& disk, const std::string& name, const Findings& found) {
-  if (disk.is_low())
-    found.warn(
-        "disk-low",
-        "only " + size_text(disk.available_bytes) + " of " + name + " are free" +
-            (disk.holder.empty() ? ""
-                                 : "; " + disk.holder + " holds " + size_text(disk.holder_bytes)),
-        "on {}: edgeswarm system df; edgeswarm image prune");
+  const auto amount = [&](int64_t bytes, int64_t inodes) {
+    return disk.space().lacks_inodes() ? std::to_string(inodes) + " inodes" : size_text(bytes);
+  };
+  if (disk.space().room() != Room::kEnough)
+    found.warn("disk-low",
+               "only " + amount(disk.available_bytes, disk.available_inodes) + " of " + name +
+                   " are free" +
+                   (disk.holder.empty() ? ""
+                                        : "; " + disk.holder + " holds " +
+                                              amount(disk.holder_bytes, disk.holder_inodes)),
+               "on {}: edgeswarm system df; edgeswarm image prune");
   if (disk.saturated_ns >= kMinSaturation.ns)
     found.warn("disk-saturated",
                name + " has been busy all the time for " + age_text(Duration{disk.saturated_ns}) +

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 
@@ -14,6 +13,7 @@
 #include "platform/linux/layers/object_store.h"
 #include "platform/linux/layers/rooted_dir.h"
 #include "platform/linux/layers/tar_reader.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
@@ -26,10 +26,11 @@ constexpr std::string_view kWhiteout = ".wh.";
 constexpr std::string_view kOpaque = ".wh..wh..opq";
 // Free space is checked once per this many bytes, which each check requires in addition to
 // LayerLimits::min_free_bytes.
-constexpr uint64_t kFreeCheckIntervalBytes = 16 << 20;
+constexpr uint64_t kFreeCheckIntervalBytes = 256 << 10;
 constexpr uint64_t kEntryBytes = 4 << 10;  // even an empty directory takes a block
-constexpr uint64_t kMinFreeInodes = 4 * kFreeCheckIntervalBytes / kEntryBytes;  // a file takes two
-constexpr size_t kMaxXattrBytes = 64 * 1024;                                    // XATTR_SIZE_MAX
+constexpr uint64_t kFreeCheckIntervalInodes =
+    2 * kFreeCheckIntervalBytes / kEntryBytes;      // a file takes two
+constexpr size_t kMaxXattrBytes = 64 * 1024;        // XATTR_SIZE_MAX
 constexpr size_t kMaxDirectoryTimeBytes = 4 << 20;  // memory for some 40,000 directories
 
 std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
@@ -339,18 +340,12 @@ Status Unpacker::ensure_free_space(uint64_t bytes) {
   unchecked_bytes_ += bytes;
   if (unchecked_bytes_ < kFreeCheckIntervalBytes) return {};
   unchecked_bytes_ = 0;
-  do {
-    struct statvfs disk{};
-    if (fstatvfs(root_.descriptor(), &disk) != 0)
-      return os::os_error("cannot measure the free space");
-    const bool has_inodes =
-        disk.f_files == 0 || disk.f_favail >= std::min<uint64_t>(kMinFreeInodes, disk.f_files / 16);
-    if (has_inodes &&
-        uint64_t{disk.f_bavail} * disk.f_frsize >= limits_.min_free_bytes + kFreeCheckIntervalBytes)
-      return {};
-  } while (limits_.reclaim_space && limits_.reclaim_space());
-  return over_limit("the disk is almost full: " + std::to_string(limits_.min_free_bytes >> 20) +
-                    " MiB must stay free; remove images or volumes that the node does not need");
+  for (;;) {
+    Status room =
+        os::check_room(os::disk_space(root_.descriptor()),
+                       limits_.min_free_bytes + kFreeCheckIntervalBytes, kFreeCheckIntervalInodes);
+    if (room.ok() || !limits_.reclaim_space || !limits_.reclaim_space()) return room;
+  }
 }
 
 }  // namespace

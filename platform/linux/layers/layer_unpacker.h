@@ -21,7 +21,7 @@ struct LayerLimits {
   // These two stop a hostile layer; they are meant to be above any real one for a board.
   uint64_t max_bytes = uint64_t{8} << 30;
   uint64_t max_entries = 1'000'000;
-  uint64_t min_free_bytes = 64 << 20;  // stays free for the store and the system
+  uint64_t min_free_bytes = 0;  // stays free above Room::kCritical
   // Called when the disk is too full. Returns true if it has removed something.
   std::function<bool()> reclaim_space = {};
   // The object store (object_store.h), on the layer's file system; empty: the layer gets ordinary

@@ -138,7 +138,7 @@ class PassReceiver {
                            (logged_bytes_ += framed.size()) <= kMaxLoggedPassBytes;
     if (is_logged) logged_.push_back(change);
     ES_CHECK(unpack_change(change));
-    const DiskSpace::Need need = DiskSpace::need_of(change);
+    const SpaceBudget::Need need = SpaceBudget::need_of(change);
     result_.written_bytes += framed.size() + change.data.size();
     has_changes_ = true;
     if (!state_.is_complete()) {
@@ -235,7 +235,7 @@ class PassReceiver {
   const os::Cancellation& cancellation_;
   TreeWriter writer_{root_};
   UnexplainedChanges unexplained_{root_, mirror_.path() + "/overwritten"};
-  DiskSpace space_{root_.descriptor()};
+  SpaceBudget space_{root_.descriptor()};
   os::WritePacer pacer_;  // of the journal
   os::FileHandle journal_;
   size_t journal_files_ = 0;
@@ -243,7 +243,7 @@ class PassReceiver {
   size_t logged_bytes_ = 0;
   std::string differing_path_;
   std::optional<std::string> merge_record_;  // not set: the mirror has that of the owner
-  DiskSpace::Need replay_need_;
+  SpaceBudget::Need replay_need_;
   bool has_changes_ = false;
   bool is_dirty_ = false;
   ReceivedPass result_;

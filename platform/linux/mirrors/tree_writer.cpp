@@ -1,7 +1,6 @@
 #include "platform/linux/mirrors/tree_writer.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <sys/xattr.h>
 
 #include <algorithm>
@@ -9,6 +8,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
@@ -129,7 +129,7 @@ Status TreeWriter::set_attributes(const Record& change) {
                     "cannot set its mode and times");
 }
 
-DiskSpace::Need DiskSpace::need_of(const Record& change) {
+SpaceBudget::Need SpaceBudget::need_of(const Record& change) {
   Need need;
   if (change.kind == Record::kCreate) need.files = 1;
   if (change.kind == Record::kRename)
@@ -141,21 +141,13 @@ DiskSpace::Need DiskSpace::need_of(const Record& change) {
   return need;
 }
 
-Status DiskSpace::take(Need need) {
+Status SpaceBudget::take(Need need) {
   // Small, because others write to the disk, too.
   constexpr Need kGrant{256 << 10, 16};
   if (need.bytes > granted_.bytes || need.files > granted_.files) {
-    struct statvfs disk{};
-    if (fstatvfs(directory_, &disk) != 0) return os::os_error("cannot find the free space");
-    granted_ = {need.bytes + kGrant.bytes, need.files + kGrant.files};
-    const uint64_t reserve_bytes =
-        std::min<uint64_t>(uint64_t{disk.f_blocks} * disk.f_frsize / 20, 256 << 20);
-    if ((disk.f_blocks != 0 &&
-         uint64_t{disk.f_bavail} * disk.f_frsize < reserve_bytes + granted_.bytes) ||
-        (disk.f_files != 0 && disk.f_favail < disk.f_files / 100 + granted_.files)) {
-      granted_ = {};
-      return over_limit("the data disk is too full for the copy; free some space on it");
-    }
+    const Need next{need.bytes + kGrant.bytes, need.files + kGrant.files};
+    ES_CHECK(os::check_room(os::disk_space(directory_), next.bytes, next.files));
+    granted_ = next;
   }
   granted_.bytes -= need.bytes;
   granted_.files -= need.files;

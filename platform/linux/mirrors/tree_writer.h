@@ -34,10 +34,10 @@ class TreeWriter {
 };
 
 // Keeps copies from filling a disk: it leaves a twentieth free, but at most 256 MiB.
-class DiskSpace {
+class SpaceBudget {
  public:
   // `directory`: an open one on the disk, which outlives this object.
-  explicit DiskSpace(int directory) : directory_(directory) {}
+  explicit SpaceBudget(int directory) : directory_(directory) {}
 
   // At least what a change takes on the disk.
   struct Need {

@@ -89,14 +89,14 @@ class TreeBuilder {
 
   Status apply(const Record& change) {
     if (!change.is_change()) return {};
-    ES_CHECK(space_.take(DiskSpace::need_of(change)));
+    ES_CHECK(space_.take(SpaceBudget::need_of(change)));
     ES_CHECK(writer_.apply(change));
     return writer_.refused_attribute();
   }
 
  private:
   TreeWriter writer_;
-  DiskSpace space_;
+  SpaceBudget space_;
 };
 
 }  // namespace

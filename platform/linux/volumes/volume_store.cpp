@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +17,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/mount_calls.h"
 #include "platform/linux/os/open_inside.h"
@@ -133,12 +133,6 @@ Status apply_definition(const std::string& directory, const VolumeOptions& wante
   if (owner != stack || volume.labels == wanted.labels || !released_name(volume).empty()) return {};
   volume.labels = wanted.labels;
   return save_volume(directory, volume);
-}
-
-uint64_t free_bytes(const std::string& path) {
-  struct statvfs space{};
-  statvfs(path.c_str(), &space);
-  return uint64_t{space.f_bfree} * space.f_frsize;
 }
 
 // Returns a mount without a path, which ends with its descriptor. `options`: as for mount(8).
@@ -449,7 +443,7 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
   if (!check_volume_name(name).ok()) return uint64_t{0};
   ES_CHECK(index_.remove(name));
   if (!holds_volume(directory_of(name))) return uint64_t{0};
-  const uint64_t before = free_bytes(directory_);
+  const int64_t before = os::disk_space(directory_).available_bytes;
   umount2(data_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);  // a tmpfs
   umount2(nfs_path(name).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   rmdir(nfs_path(name).c_str());
@@ -459,7 +453,8 @@ Result<uint64_t> VolumeStore::remove(const std::string& name) const {
   if (const Status removed = os::remove_tree(trash); !removed.ok())
     return Error{Errc::kIo, "files of volume " + name + " remain in " + trash + ": " +
                                 removed.error().message};
-  return std::max(free_bytes(directory_), before) - before;
+  return static_cast<uint64_t>(std::max(os::disk_space(directory_).available_bytes, before) -
+                               before);
 }
 
 Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,

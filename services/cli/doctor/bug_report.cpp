@@ -1,7 +1,6 @@
 #include "services/cli/doctor/bug_report.h"
 
 #include <fcntl.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -13,6 +12,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/status/overview.h"
@@ -50,11 +50,9 @@ std::string rate_text(size_t bytes, Instant began) {
 // The data is random, because some disks compress.
 Result<std::string> card_speed(const std::string& directory) {
   const os::FileHandle file(open(directory.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600));
-  struct statvfs disk{};
-  if (!file || fstatvfs(file.get(), &disk) != 0)
-    return os::os_error("cannot write to " + directory);
-  if (uint64_t{disk.f_bavail} * disk.f_frsize < 4 * kSpeedChunks * kSpeedChunkBytes)
-    return invalid("the disk is too full");
+  if (!file) return os::os_error("cannot write to " + directory);
+  ES_CHECK(
+      os::check_room(os::disk_space(file.get()), kSpeedChunks * kSpeedChunkBytes, 0, Room::kLow));
   std::string chunk =
       crypto::Aead::make(crypto::Cipher::kChaCha20Poly1305, crypto::random_bytes(32))
           ->seal(std::string(kSpeedChunkBytes - crypto::kSealOverhead, '\0'), "");

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -19,10 +18,10 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/wire/backup_stream.h"
-#include "core/wire/readings.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/message_socket.h"
 #include "platform/linux/os/os_error.h"
@@ -132,18 +131,10 @@ Status BackupDirectory::create(const std::string& data_dir) {
 }
 
 Status BackupDirectory::append(std::string_view bytes) {
-  struct statvfs disk{};
-  // Some file systems of FUSE report no size.
-  if (fstatvfs(file_.get(), &disk) == 0 && disk.f_blocks > 0) {
-    const uint64_t block_bytes = disk.f_frsize;
-    // Volumes or the system may be on this disk, too, so a backup never makes it low.
-    wire::DiskReadings readings;
-    readings.total_bytes = static_cast<int64_t>(disk.f_blocks * block_bytes);
-    const auto spare_bytes = static_cast<uint64_t>(readings.low_bytes());
-    if (disk.f_bavail * block_bytes < spare_bytes + bytes.size())
-      return over_limit("the disk is full, apart from " + human_size(spare_bytes) +
-                        " that stay free; remove files from it, and lower --keep");
-  }
+  // Volumes or the system may be on this disk, too, so a backup never makes it low.
+  if (const Status room = os::check_room(os::disk_space(file_.get()), bytes.size(), 0, Room::kLow);
+      !room.ok())
+    return over_limit(room.error().message + ", and lower --keep");
   return pacer_.write(file_.get(), bytes);
 }
 

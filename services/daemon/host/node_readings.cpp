@@ -1,6 +1,5 @@
 #include "services/daemon/host/node_readings.h"
 
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "core/base/text.h"
@@ -9,6 +8,7 @@
 #include "platform/linux/board/machine.h"
 #include "platform/linux/cgroup/pressure.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
 #include "services/json/json.h"
 #include "services/json/lenient.h"
@@ -81,10 +81,9 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.memory_total_bytes = scaled_number(board::value_of(memory, "MemTotal"), 1'024);
   readings.memory_available_bytes = scaled_number(board::value_of(memory, "MemAvailable"), 1'024);
   readings.uptime_ns = scaled_number(machine.text("/proc/uptime"), seconds(1).ns);
-  struct statvfs disk{};
-  if (statvfs(node.settings.data_dir.c_str(), &disk) == 0 && disk.f_blocks != 0) {
-    readings.disk_total_bytes = static_cast<int64_t>(uint64_t{disk.f_blocks} * disk.f_frsize);
-    readings.disk_available_bytes = static_cast<int64_t>(uint64_t{disk.f_bavail} * disk.f_frsize);
+  if (const DiskSpace disk = os::disk_space(node.settings.data_dir); disk.total_bytes != 0) {
+    readings.disk_total_bytes = disk.total_bytes;
+    readings.disk_available_bytes = disk.available_bytes;
   }
   readings.memory_pressure = cgroup::read_pressure("memory");
   readings.cpu_pressure = cgroup::read_pressure("cpu");

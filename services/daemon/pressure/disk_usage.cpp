@@ -20,6 +20,7 @@ void add_usage(int parent, const char* name, uint64_t device, size_t depth,
   const int64_t links =
       is_directory ? 1 : std::max<int64_t>(static_cast<int64_t>(info.st_nlink), 1);
   sum.bytes += int64_t{info.st_blocks} * 512 / links;
+  sum.inodes += links == 1;
   sum.changed_at = std::max(sum.changed_at, WallTime{} + seconds(info.st_ctime));
   if (!is_directory || depth == os::kMaxDepth || !cancellation.check().ok()) return;
   os::DirectoryReader names(
@@ -39,9 +40,9 @@ std::vector<DirectoryUsage> usage_by_directory(const std::string& parent, const 
     DirectoryUsage usage{entry->d_name, 0, {}};
     add_usage(names.descriptor(), (usage.name + "/" + below).c_str(), device, 0, cancellation,
               usage);
-    if (usage.bytes > 0) all.push_back(std::move(usage));
+    if (usage.bytes > 0 || usage.inodes > 1) all.push_back(std::move(usage));
   }
-  std::ranges::sort(all, std::greater(), &DirectoryUsage::bytes);
+
   return all;
 }
 

@@ -14,9 +14,10 @@ struct DirectoryUsage {
   std::string name;     // in its parent
   int64_t bytes = 0;    // of the blocks that its files take
   WallTime changed_at;  // of its newest file
+  int64_t inodes = 0;
 };
 
-// Returns the usage of PARENT/NAME/`below` for each NAME, the largest first. It stays on the file
+// Returns the usage of PARENT/NAME/`below` for each NAME. It stays on the file
 // system of `device`, follows no link, and leaves out what it cannot read. Blocks.
 std::vector<DirectoryUsage> usage_by_directory(const std::string& parent, const std::string& below,
                                                uint64_t device,

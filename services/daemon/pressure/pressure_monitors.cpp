@@ -50,7 +50,7 @@ BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
   };
   if (std::ranges::any_of(listed.volumes, is_old)) {
     const auto disk = (has_volumes_disk() ? volumes_ : data_).readings();
-    board.lacks_room = disk && disk->is_low();
+    board.lacks_room = disk && disk->space().room() != Room::kEnough;
   }
   return board;
 }

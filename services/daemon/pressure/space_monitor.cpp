@@ -1,11 +1,10 @@
 #include "services/daemon/pressure/space_monitor.h"
 
-#include <sys/stat.h>
-#include <sys/statvfs.h>
-
 #include <algorithm>
 
 #include "core/base/amount.h"
+#include "platform/linux/os/block_device.h"
+#include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/wall_clock.h"
 
 namespace es::daemon {
@@ -14,13 +13,16 @@ namespace {
 
 // The polls are close enough for a disk that is written at this rate.
 constexpr int64_t kFillBytesPerSecond = 50 << 20;
+constexpr int64_t kFillInodesPerSecond = 10'000;
 constexpr Duration kMinSpacePollInterval = milliseconds(250);
 constexpr Duration kMaxSpacePollInterval = seconds(10);
 // A layer that has not changed for this long is not what fills the disk.
 constexpr Duration kIdleLayerDelay = minutes(10);
 
-// A task is ended below this, which is half of what `status` calls low.
-int64_t critical_bytes(const wire::DiskReadings& disk) { return disk.low_bytes() / 2; }
+// Returns the member of DirectoryUsage that counts on this disk.
+auto scarce_amount(const DiskSpace& disk) {
+  return disk.lacks_inodes() ? &DirectoryUsage::inodes : &DirectoryUsage::bytes;
+}
 
 }  // namespace
 
@@ -32,7 +34,7 @@ SpaceMonitor::SpaceMonitor(loop::Loop& loop, const loop::Post& post, std::string
       timer_(loop, [this] { poll(); }),
       rescan_timer_(loop,
                     [this] {
-                      scanned_at_bytes_ = INT64_MAX;
+                      scanned_at_.reset();
                       poll();
                     }),
       jobs_(post, 2) {}
@@ -41,40 +43,46 @@ SpaceMonitor::~SpaceMonitor() {
   for (const uint64_t job : {layers_job_, volumes_job_}) jobs_.cancel(job);
 }
 
-uint64_t SpaceMonitor::device() const {
-  struct stat info{};
-  return stat(directory_.c_str(), &info) == 0 ? info.st_dev : 0;
-}
+uint64_t SpaceMonitor::device() const { return os::device_of(directory_); }
 
 std::optional<wire::DiskReadings> SpaceMonitor::readings() const {
-  struct statvfs info{};
-  if (statvfs(directory_.c_str(), &info) != 0 || info.f_blocks == 0) return std::nullopt;
-  wire::DiskReadings disk;
-  disk.total_bytes = static_cast<int64_t>(uint64_t{info.f_blocks} * info.f_frsize);
-  disk.available_bytes = static_cast<int64_t>(uint64_t{info.f_bavail} * info.f_frsize);
-  const bool is_layer = largest_layer_.bytes > largest_volume_.bytes;
-  disk.holder_bytes = std::max(largest_layer_.bytes, largest_volume_.bytes);
-  if (disk.holder_bytes > 0)
-    disk.holder = is_layer ? "task " + largest_layer_.name : "volume " + largest_volume_.name;
-  return disk;
+  const DiskSpace space = os::disk_space(directory_);
+  if (space.total_bytes == 0) return std::nullopt;
+  const bool is_layer =
+      largest_layer_.*scarce_amount(space) > largest_volume_.*scarce_amount(space);
+  const DirectoryUsage& holder = is_layer ? largest_layer_ : largest_volume_;
+  return wire::DiskReadings{
+      .total_bytes = space.total_bytes,
+      .available_bytes = space.available_bytes,
+      .holder = holder.name.empty() ? "" : (is_layer ? "task " : "volume ") + holder.name,
+      .holder_bytes = holder.bytes,
+      .writer = {},
+      .total_inodes = space.total_inodes,
+      .available_inodes = space.available_inodes,
+      .holder_inodes = holder.inodes};
 }
 
 void SpaceMonitor::poll() {
-  const std::optional<wire::DiskReadings> disk = readings();
-  if (!disk) return;
-  const int64_t available_bytes = disk->available_bytes;
-  if (!disk->is_low()) {
-    scanned_at_bytes_ = INT64_MAX;
+  const DiskSpace disk = os::disk_space(directory_);
+  const auto has_fallen = [&](int64_t DiskSpace::* left) {
+    return !scanned_at_ || disk.*left < *scanned_at_.*left - *scanned_at_.*left / 8;
+  };
+  if (disk.room() == Room::kEnough) {
+    scanned_at_.reset();
     largest_layer_ = largest_volume_ = {};
-  } else if (available_bytes < scanned_at_bytes_ - scanned_at_bytes_ / 8 && layers_job_ == 0) {
-    scanned_at_bytes_ = available_bytes;
+  } else if (layers_job_ == 0 && (has_fallen(&DiskSpace::available_bytes) ||
+                                  has_fallen(&DiskSpace::available_inodes))) {
+    scanned_at_ = disk;
     scan_layers();
     scan_volumes();
   }
-  const int64_t headroom_bytes = std::max<int64_t>(available_bytes - critical_bytes(*disk), 0);
-  const Duration until_critical = milliseconds(headroom_bytes / (kFillBytesPerSecond / 1'000));
-  if (until_critical < kMaxSpacePollInterval && !work_.running().empty())
-    timer_.after(std::max(until_critical, kMinSpacePollInterval));
+  Duration next = kMaxSpacePollInterval;
+  while (next > kMinSpacePollInterval &&
+         disk.room(kFillBytesPerSecond * next.ms() / 1'000,
+                   kFillInodesPerSecond * next.ms() / 1'000) == Room::kCritical)
+    next = next / 2;
+  if (next < kMaxSpacePollInterval && !work_.running().empty())
+    timer_.after(std::max(next, kMinSpacePollInterval));
 }
 
 void SpaceMonitor::scan_layers() {
@@ -88,20 +96,26 @@ void SpaceMonitor::scan_layers() {
       });
 }
 
-// A layer is only worth its task if the free space is no longer critical without it.
-void SpaceMonitor::layers_scanned(const Usage& layers) {
+// A layer is only worth its task if it alone would take a full disk out of the critical range.
+void SpaceMonitor::layers_scanned(Usage layers) {
   largest_layer_ = {};
-  const std::optional<wire::DiskReadings> disk = readings();
+  const DiskSpace disk = os::disk_space(directory_);
+  std::ranges::sort(layers, std::greater(), scarce_amount(disk));
   for (const DirectoryUsage& layer : layers) {
     const std::optional<TaskId> task = TaskId::parse(layer.name);
-    if (!disk || !task || !work_.find_running(*task)) continue;
-    if (disk->available_bytes < critical_bytes(*disk) && layer.bytes >= critical_bytes(*disk) &&
+    if (!task || !work_.find_running(*task)) continue;
+    const DiskSpace freed = disk.lacks_inodes() ? DiskSpace{0, 0, disk.total_inodes, layer.inodes}
+                                                : DiskSpace{disk.total_bytes, layer.bytes};
+    if (disk.room() == Room::kCritical && freed.room() != Room::kCritical &&
         os::wall_now() < layer.changed_at + kIdleLayerDelay) {
       rescan_timer_.after(kMaxSpacePollInterval);
-      return work_.evict(*task, "the disk was almost full, and its writable layer held " +
-                                    human_size(static_cast<uint64_t>(layer.bytes)));
+      return work_.evict(
+          *task, "the disk was almost full, and its writable layer held " +
+                     (disk.lacks_inodes() ? std::to_string(layer.inodes) + " files"
+                                          : human_size(static_cast<uint64_t>(layer.bytes))));
     }
-    if (largest_layer_.bytes == 0) largest_layer_ = {work_.name_of(*task), layer.bytes, {}};
+    if (largest_layer_.name.empty())
+      largest_layer_ = {work_.name_of(*task), layer.bytes, {}, layer.inodes};
   }
 }
 
@@ -113,7 +127,10 @@ void SpaceMonitor::scan_volumes() {
       },
       [this](const Result<Usage>& volumes) {
         volumes_job_ = 0;
-        largest_volume_ = volumes.ok() && !volumes->empty() ? volumes->front() : DirectoryUsage();
+        largest_volume_ =
+            volumes.ok() && !volumes->empty()
+                ? std::ranges::max(*volumes, {}, scarce_amount(os::disk_space(directory_)))
+                : DirectoryUsage();
       });
 }
 

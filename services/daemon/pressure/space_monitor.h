@@ -32,14 +32,14 @@ class SpaceMonitor {
   using Usage = std::vector<DirectoryUsage>;
 
   void scan_layers();
-  void layers_scanned(const Usage& layers);
+  void layers_scanned(Usage layers);
   void scan_volumes();
 
   const std::string directory_;
   const std::string data_dir_;
   LocalWork& work_;
-  int64_t scanned_at_bytes_ = INT64_MAX;  // the free space at the last scan
-  DirectoryUsage largest_layer_;          // its name is that of the task
+  std::optional<DiskSpace> scanned_at_;  // the space at the last scan
+  DirectoryUsage largest_layer_;         // its name is that of the task
   DirectoryUsage largest_volume_;
   // The two scans are separate, because one of volumes can take minutes. 0: it does not run.
   uint64_t layers_job_ = 0;
