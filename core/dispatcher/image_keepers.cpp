@@ -57,6 +57,7 @@ void ImageKeepers::on_event(const state::Event& event) {
     is_dirty_ = is_dirty_ || !copy->object().mirrors.empty();
   is_dirty_ =
       is_dirty_ || std::holds_alternative<state::Altered<Node>>(event) ||
+      std::holds_alternative<state::Altered<StackRelease>>(event) ||
       (service != nullptr && (!service->before || !service->after ||
                               service->before->spec_version != service->after->spec_version));
 }
@@ -141,6 +142,7 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
       }
     }
   }
+  const ImageRetention needs = state::image_needs(tables);
   std::vector<NodeId> changed;
   for (const auto& [id, node] : tables.rows<Node>()) {
     for (const StoredImage& image : node->images) {
@@ -148,9 +150,12 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
       if (catalog.is_outdated({&*node, &image}))
         plan[id].outdated.push_back(image.name + "@" + image.digest);
     }
-    const auto planned = plan.find(id);
-    if (planned == plan.end() ? plan_.contains(id) : planned->second != retention_of(id))
-      changed.push_back(id);
+    ImageRetention& planned = plan[id];
+    planned.needed = needs.needed;
+    planned.released = needs.released;
+    if (needs.needed.empty() && !planned.superseded.empty())
+      planned.needed = {0};  // none, but known
+    if (planned != retention_of(id)) changed.push_back(id);
   }
   plan_ = std::move(plan);
   return changed;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <memory>
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/meta.h"
@@ -126,5 +127,25 @@ struct StackRelease {
 // The name in the place of a service's, for the tasks that only fetch the images of a release. No
 // service can have it.
 constexpr const char* kPullTaskName = "_pull";
+
+using ReleaseRef = std::shared_ptr<const StackRelease>;
+using Releases = std::vector<ReleaseRef>;  // of one stack, the oldest first
+
+// Compares two specifications, apart from the registry login and the counter of forced updates.
+bool is_same_version(ServiceSpec a, const ServiceSpec& b);
+
+// Returns true if the release has this version of the service.
+bool has_version(const StackRelease& release, const ServiceSpec& spec);
+bool has_same_versions(const StackRelease& a, const StackRelease& b);
+
+// Returns the newest release that has succeeded; null if there is none.
+ReleaseRef last_good_release(const Releases& releases);
+
+// Returns true if `release` has succeeded, and a rollback has then returned to an earlier one.
+bool was_rolled_back(const Releases& releases, const StackRelease& release);
+
+// Returns where a rollback without a number leads: to the newest release that has succeeded, was not
+// rolled back, and differs from the one that runs. Null if there is none.
+ReleaseRef rollback_target(const Releases& releases);
 
 }  // namespace es

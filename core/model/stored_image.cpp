@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/hash.h"
 #include "core/model/image_reference.h"
 
 namespace es {
@@ -23,6 +24,12 @@ ImagePin ImagePin::parse(std::string_view reference) {
     path.remove_prefix(8);
   pin.name.append(path).append(":").append(parts->tag.empty() ? "latest" : parts->tag);
   return pin;
+}
+
+uint64_t image_key(std::string_view digest_or_name) {
+  Hash64 hash;
+  hash.add(digest_or_name);
+  return hash.value();
 }
 
 }  // namespace es

@@ -66,17 +66,22 @@ struct KeptImage {
 // What the leader tells a node about its images.
 struct ImageRetention {
   std::vector<KeptImage> kept;          // at most kMaxStoredImages; nothing removes them
-  std::vector<std::string> superseded;  // digests; removed when the disk is almost full
+  std::vector<std::string> superseded;  // digests; removed unless one of the lists below has them
 
   // "app:1@sha256:…": names that a user has since given to another image on another manager
   std::vector<std::string> outdated = {};
+  // Values of image_key(), sorted: of services, their rollbacks, and releases under way. Empty: not known.
+  std::vector<uint64_t> needed = {};
+  std::vector<uint64_t> released = {};  // those of the other kept releases, the oldest first
 
   bool keeps(std::string_view digest) const;
 
   static constexpr auto fields() {
     return field_list(field(1, "Kept", &ImageRetention::kept),
                       field(2, "Superseded", &ImageRetention::superseded),
-                      field(3, "Outdated", &ImageRetention::outdated));
+                      field(3, "Outdated", &ImageRetention::outdated),
+                      field(4, "Needed", &ImageRetention::needed),
+                      field(5, "Released", &ImageRetention::released));
   }
   bool operator==(const ImageRetention&) const = default;
 };
@@ -89,5 +94,12 @@ struct ImagePin {
   // Both parts are empty if `reference` is not valid.
   static ImagePin parse(std::string_view reference);
 };
+
+// Returns a hash of a digest, or of a name that is not pinned. With the digest itself, any node could
+// fetch the image.
+uint64_t image_key(std::string_view digest_or_name);
+inline uint64_t image_key(const ImagePin& pin) {
+  return image_key(pin.digest.empty() ? pin.name : pin.digest);
+}
 
 }  // namespace es

@@ -27,19 +27,21 @@ std::vector<std::string> images_in_use(const Service& service) {
   return all;
 }
 
-void mark_image(state::Draft& draft, const ImagePin& pin) {
+void mark_image(state::Draft& draft, const ImagePin& pin, bool is_superseded) {
   for (const auto& known : draft.nodes()) {
     std::string digest = pin.digest;
     for (const StoredImage& image : known->images) {
       if (digest.empty() && image.name == pin.name) digest = image.digest;
     }
     const auto needs_mark = [&](const StoredImage& image) {
-      return image.digest == digest && image.state == ImageState::kLoaded && !image.is_superseded;
+      return image.digest == digest && image.state == ImageState::kLoaded &&
+             image.is_superseded != is_superseded;
     };
     if (std::ranges::none_of(known->images, needs_mark)) continue;
     Node node = *known;
-    for (StoredImage& image : node.images)
-      image.is_superseded = image.is_superseded || needs_mark(image);
+    for (StoredImage& image : node.images) {
+      if (needs_mark(image)) image.is_superseded = is_superseded;
+    }
     draft.put(std::move(node));
   }
 }
@@ -77,16 +79,28 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
   draft.put(std::move(node));
 }
 
-void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after) {
-  const std::vector<std::string> used = images_in_use(after);
-  for (const std::string& image : images_in_use(before)) {
-    const ImagePin pin = ImagePin::parse(image);
-    // Without a digest, a name that is still in use means a later build by now.
-    if (std::ranges::none_of(used, [&](const std::string& one) {
-          return one == image || (pin.digest.empty() && ImagePin::parse(one).name == pin.name);
-        }))
-      mark_image(draft, pin);
+void mark_superseded_images(state::Draft& draft, std::vector<std::string> old,
+                            const Service& after) {
+  const auto spare = [&](const Service& user) {
+    for (const std::string& one : old.empty() ? old : images_in_use(user)) {
+      // Without a digest, a name that is still in use means a later build by now.
+      std::erase_if(old, [used = ImagePin::parse(one)](const std::string& image) {
+        const ImagePin pin = ImagePin::parse(image);
+        return pin.digest.empty() ? used.name == pin.name : used.digest == pin.digest;
+      });
+    }
+  };
+  spare(after);
+  for (const auto& other : old.empty() ? std::vector<state::Ref<Service>>() : draft.services()) {
+    if (other->id != after.id) spare(*other);
   }
+  for (const std::string& image : old) mark_image(draft, ImagePin::parse(image), true);
+}
+
+void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after) {
+  mark_superseded_images(draft, images_in_use(before), after);
+  for (const std::string& image : images_of(after.spec.task->container))
+    mark_image(draft, ImagePin::parse(image), false);
 }
 
 }  // namespace es::orchestrator

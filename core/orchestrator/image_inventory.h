@@ -12,6 +12,12 @@ void record_images(state::Draft& draft, NodeId node, std::vector<StoredImage> re
                    WallTime wall = {});
 
 // Marks the loaded images that an update leaves neither in use nor as the target of a rollback.
+// The images of `after` lose their mark.
 void mark_superseded_images(state::Draft& draft, const Service& before, const Service& after);
+
+// The same for the images of a release that has failed, or is no longer kept.
+// `after` replaces its service in the draft.
+void mark_superseded_images(state::Draft& draft, std::vector<std::string> old,
+                            const Service& after = {});
 
 }  // namespace es::orchestrator

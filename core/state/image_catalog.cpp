@@ -120,4 +120,38 @@ bool may_keep(const Tables& tables, const Node& node, const ImageCatalog::Use& u
          });
 }
 
+ImageRetention image_needs(const Tables& tables) {
+  ImageRetention needs;
+  std::set<uint64_t> seen;
+  const auto add = [&](const ServiceSpec& spec, std::vector<uint64_t>& to) {
+    for (const std::string& image : images_of(spec.task->container)) {
+      if (const uint64_t key = image_key(ImagePin::parse(image)); seen.insert(key).second)
+        to.push_back(key);
+    }
+  };
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    add(service->spec, needs.needed);
+    if (service->previous_spec) add(*service->previous_spec, needs.needed);
+  }
+  Releases all = Draft(tables).all<StackRelease>();
+  std::ranges::sort(all, {}, [](const ReleaseRef& one) {
+    return std::tuple(one->meta.created_index, one->number, one->id);
+  });
+  std::map<std::string, Releases> by_stack;
+  for (const ReleaseRef& one : all) by_stack[one->stack].push_back(one);
+  for (const auto& [stack, releases] : by_stack) {
+    for (const ReleaseRef& one :
+         {rollback_target(releases), last_good_release(releases),
+          is_under_way(releases.back()->phase) ? releases.back() : nullptr}) {
+      for (size_t i = 0; one && i < one->services.size(); ++i) add(one->services[i], needs.needed);
+    }
+  }
+  for (auto one = all.rbegin(); one != all.rend(); ++one) {
+    for (const ServiceSpec& spec : (*one)->services) add(spec, needs.released);
+  }
+  std::ranges::sort(needs.needed);
+  std::ranges::reverse(needs.released);
+  return needs;
+}
+
 }  // namespace es::state

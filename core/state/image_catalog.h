@@ -60,4 +60,7 @@ bool may_keep(const Tables& tables, const Node& node, const ImageCatalog::Use& u
 // Returns the pinned images of the services whose slots use the copy.
 std::vector<std::string> images_of_users(const Tables& tables, const VolumeCopy& copy);
 
+// Returns a retention with only `needed` and `released`, which are the same for all nodes.
+ImageRetention image_needs(const Tables& tables);
+
 }  // namespace es::state

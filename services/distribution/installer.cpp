@@ -188,7 +188,11 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
   // Nothing is verified yet, so only a size that the manifest explains may cost other images.
   limits.reclaim_space = [&] {
     return source.done_bytes() <= allowed_bytes(blob, kUsualCompressionRatio) &&
-           request.job.call<void>([this](const auto& done) { images_.evict_oldest(done); }).ok();
+           request.job
+               .call<void>([this](const auto& done) {
+                 images_.evict_oldest(images::Reclaim::kCopies, done);
+               })
+               .ok();
   };
   ES_TRY(const layers::UnpackedLayer layer, layers::unpack_blob(source, directory, limits));
   // Other nodes send the tar archive, not the registry's blob.

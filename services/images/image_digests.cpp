@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include <set>
 #include "core/model/image_reference.h"
 
 namespace es::images {
@@ -10,6 +11,22 @@ namespace {
 
 std::string digest_part(const std::string& reference) {
   return reference.substr(reference.find('@') + 1);
+}
+
+// Returns the position of the last of `keys` that stands for the image, from 1; 0 if none does.
+size_t position_in(const std::vector<uint64_t>& keys, const ports::Image& image) {
+  std::set<uint64_t> own{image_key(image.id)};
+  for (const std::string& tag : image.tags) own.insert(image_key(tag));
+  for (const std::string& one : image.digests) own.insert(image_key(digest_part(one)));
+  size_t position = keys.size();
+  while (position > 0 && !own.contains(keys[position - 1])) --position;
+  return position;
+}
+
+// Returns an empty string if the image has no name at all.
+std::string repository_of(const ports::Image& image) {
+  if (!image.tags.empty()) return image.tags[0].substr(0, image.tags[0].rfind(':'));
+  return image.digests.empty() ? "" : image.digests[0].substr(0, image.digests[0].find('@'));
 }
 
 }  // namespace
@@ -71,6 +88,34 @@ bool is_collectable(const ports::Image& image, const ImageRetention& retention) 
   // A platform that has not changed between releases belongs to several indexes.
   return std::ranges::all_of(
       image.digests, [&](const std::string& one) { return is_superseded(digest_part(one)); });
+}
+
+const ports::Image* next_to_remove(const std::vector<ports::Image>& images,
+                                   const ImageRetention& retention, Reclaim limit,
+                                   const std::function<bool(const ports::Image&)>& is_in_use) {
+  const ports::Image* first = nullptr;
+  std::pair best(limit, SIZE_MAX);
+  std::set<std::string> replaced{
+      ""};  // the repositories of which the cluster has used a later image
+  for (auto image = images.rbegin(); image != images.rend(); ++image) {
+    const bool is_needed = position_in(retention.needed, *image) > 0;
+    const size_t release = position_in(retention.released, *image);
+    const bool is_old = image->is_copy ? replaced.contains(repository_of(*image))
+                                       : is_collectable(*image, retention);
+    if (is_needed || release > 0) replaced.insert(repository_of(*image));
+    const bool is_dangling = image->tags.empty() && !image->is_variant && !retention.needed.empty();
+    if (is_kept(*image, retention) || is_in_use(*image) ||
+        (!image->is_copy && (is_needed || !(is_old || is_dangling))))
+      continue;
+    const std::pair rank(is_needed                ? Reclaim::kCopies
+                         : is_old && release == 0 ? Reclaim::kSuperseded
+                                                  : Reclaim::kUnneeded,
+                         release);
+    if (rank > best) continue;
+    best = rank;
+    first = &*image;
+  }
+  return first;
 }
 
 }  // namespace es::images

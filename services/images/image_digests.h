@@ -23,4 +23,16 @@ bool is_kept(const ports::Image& image, const ImageRetention& retention);
 // names.
 bool is_collectable(const ports::Image& image, const ImageRetention& retention);
 
+// How far a node goes to make room. Each includes those before it.
+enum class Reclaim : uint8_t {
+  kSuperseded,  // always: what a later image has replaced, and nothing needs
+  kUnneeded,  // when room is low: also other copies, images without a name, and those of old releases
+  kCopies,    // for a pull that would fail: also the copies for services that do not run here
+};
+
+// Returns the image that should go first; null if there is none. `images`: the oldest first.
+const ports::Image* next_to_remove(const std::vector<ports::Image>& images,
+                                   const ImageRetention& retention, Reclaim limit,
+                                   const std::function<bool(const ports::Image&)>& is_in_use);
+
 }  // namespace es::images

@@ -238,16 +238,20 @@ void LocalImages::watch(std::function<void(std::vector<StoredImage>)> on_change)
   on_change_(stored_images_of(stored_images_));
 }
 
-void LocalImages::evict_oldest(const Done<void>& done) {
-  for (const ports::Image& image : images_) {
-    if (!is_collectable(image, retention_) || count_users(image.id) > 0) continue;
-    options_.log.info("removing an unused image",
-                      {{"image", image.tags.empty() ? image.id : image.tags.front()},
-                       {"reason", "the disk is almost full"}});
-    ++evictions_;
-    return remove(std::string(image.id), true, done);
-  }
-  done(not_found("all images are needed"));
+void LocalImages::evict_oldest(Reclaim limit, const Done<void>& done,
+                               const std::vector<std::string>& spared) {
+  std::set<const ports::Image*> wanted;
+  for (const std::string& reference : spared) wanted.insert(find_image(reference));
+  const ports::Image* const image = next_to_remove(
+      images_, retention_, limit,
+      [&](const ports::Image& one) { return wanted.contains(&one) || count_users(one.id) > 0; });
+  if (image == nullptr) return done(not_found("all images are needed"));
+  options_.log.info(
+      "removing an unused image",
+      {{"image", image->tags.empty() ? image->id : image->tags.front()},
+       {"reason", limit == Reclaim::kSuperseded ? "it is superseded" : "the disk is almost full"}});
+  ++evictions_;
+  remove(std::string(image->id), true, done);
 }
 
 // Follows Docker's rules: removing a name removes only this name if the image has others; removing
@@ -345,6 +349,12 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
       [this, pipe, listener, fail](Result<std::vector<std::string>> loaded) {
         loads_.erase(pipe);
         if (!loaded.ok()) return fail(loaded.error());
+        // The leader will withdraw the mark of an image that a user has loaded again.
+        for (const std::string& name : *loaded) {
+          if (const ports::Image* const image = find_image(name))
+            std::erase_if(retention_.superseded,
+                          [&](const std::string& one) { return is_known_by(*image, one); });
+        }
         listener->complete(std::move(loaded));
       });
 }
@@ -355,7 +365,9 @@ Result<std::vector<std::string>> LocalImages::read_load(
     const std::vector<std::string>& allowed_names) {
   layers::ArchiveLimits limits = options_.limits;
   limits.layer.reclaim_space = [&] {
-    return job.call<void>([this](const Done<void>& done) { evict_oldest(done); }).ok();
+    return job
+        .call<void>([this](const Done<void>& done) { evict_oldest(Reclaim::kUnneeded, done); })
+        .ok();
   };
   ES_TRY(UnpackedArchive archive, unpack_archive(source, library_.layers(), options_.node, limits));
   for (PlannedImage& planned : archive.images) {

@@ -20,6 +20,7 @@
 #include "platform/linux/layers/chunk_pipe.h"
 #include "platform/linux/layers/overlay.h"
 #include "platform/linux/loop/jobs.h"
+#include "services/images/image_digests.h"
 #include "services/images/image_library.h"
 
 namespace es::images {
@@ -84,9 +85,11 @@ class LocalImages final : public ports::Images {
   // Calls `on_change` now, and after each change of the library, before the `done` of that change.
   // Replaces an earlier function.
   void watch(std::function<void(std::vector<StoredImage>)> on_change);
-  // For a disk that is almost full. Removes the oldest image that no task uses and that
-  // is_collectable(). Errors: kNotFound if there is none; kIo.
-  void evict_oldest(const Done<void>& done);
+  // Removes one image that no task uses, and that none of `spared` refers to. Errors: kNotFound if there is none; kIo.
+  void evict_oldest(Reclaim limit, const Done<void>& done,
+                    const std::vector<std::string>& spared = {});
+  // Returns true if the leader has said which images it needs, and no load relies on what is stored.
+  bool may_collect() const { return !retention_.needed.empty() && loads_.empty(); }
   uint64_t evictions() const { return evictions_; }
 
   // Like unmount(from), but if its container has not changed the root file system, the next mount()

@@ -96,7 +96,7 @@ std::string ReleaseWorkload::check() {
       return "release " + std::to_string(one->number) + " has wrongly " +
              std::string(to_string(one->phase)) + ": " + one->cause;
   }
-  const auto good = orchestrator::last_good_release(releases);
+  const auto good = last_good_release(releases);
   if (!good) return "no release has succeeded";
   for (const ServiceSpec& spec : good->services) {
     const size_t count = spec.name == "migrate" ? 0

@@ -7,6 +7,7 @@
 #include "core/model/job_schedule.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/releases/service_changes.h"
@@ -197,6 +198,7 @@ void begin_release(Draft& draft, StackRelease release) {
              (one != rollback_target(earlier) || !has_same_versions(release, *earlier.back()));
     });
     draft.remove<StackRelease>((*oldest)->id);
+    mark_superseded_images(draft, (*oldest)->loaded_images);
   }
   for (const Ref<Service>& service : services_of(draft, release.stack)) {
     if (service->stopped_by == StoppedBy::kUser && !is_one_off(*service->spec.task))

@@ -178,6 +178,7 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
   std::ranges::move(mirror_warnings(service.spec), std::back_inserter(result.warnings));
   apply_mirror_labels(draft, nullptr, service);
+  mark_superseded_images(draft, service, service);
   draft.put(std::move(service));
   return result;
 }

@@ -5,6 +5,7 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
@@ -97,6 +98,7 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
         round.draft.remove(service->id);
     }
     end_release(release, ReleasePhase::kFailed);
+    mark_superseded_images(round.draft, release.loaded_images);
     report += "; " + aftermath_of(round.draft, release);
   }
   Cluster cluster = *round.draft.cluster();

@@ -135,12 +135,12 @@ Result<schema::ReleaseProgress> release_progress(const Backends& backends,
 
 std::vector<schema::Release> release_history(const Backends& backends, const std::string& stack) {
   const state::Draft draft(*backends.cluster.tables());
-  const orchestrator::Releases releases = orchestrator::releases_of(draft, stack);
+  const Releases releases = orchestrator::releases_of(draft, stack);
   std::vector<schema::Release> list;
   for (const state::Ref<StackRelease>& one : releases) {
-    list.push_back({one->number, one->meta.created_at, one->phase,
-                    orchestrator::was_rolled_back(releases, *one), one->restored_number,
-                    one->origin, one->cause, orchestrator::missing_parts(draft, *one)});
+    list.push_back({one->number, one->meta.created_at, one->phase, was_rolled_back(releases, *one),
+                    one->restored_number, one->origin, one->cause,
+                    orchestrator::missing_parts(draft, *one)});
     for (const ServiceSpec& spec : one->services)
       list.back().images[spec.name] = spec.task->container.image;
   }

@@ -10,6 +10,7 @@
 #include "core/membership/lifecycle.h"
 #include "core/model/config_archive.h"
 #include "core/model/platform.h"
+#include "platform/linux/os/disk_space.h"
 #include "services/api/call.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
@@ -247,6 +248,11 @@ void remove_image(const CallPtr& call) {
                 }));
 }
 
+// Images share layers and files, so only the disk knows what a removal has freed.
+int64_t free_bytes_of(const Call& call) {
+  return os::disk_space(call.host.daemon_info().data_directory).available_bytes;
+}
+
 // One after the other. Skips an image that is kept for a service, or that a task has begun to use
 // meanwhile.
 void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json deleted,
@@ -255,10 +261,11 @@ void remove_each(const CallPtr& call, std::vector<ports::Image> images, Json del
     return call->reply({{"ImagesDeleted", deleted}, {"SpaceReclaimed", freed_bytes}});
   const ports::Image image = std::move(images.back());
   images.pop_back();
+  const int64_t before = free_bytes_of(*call);
   call->storage.images().remove(image.id, true, [=](const Status& removed) mutable {
     if (removed.ok()) report_removals(*call, image, std::nullopt, deleted);
     remove_each(call, std::move(images), std::move(deleted),
-                freed_bytes + (removed.ok() ? image.size_bytes : 0));
+                freed_bytes + (removed.ok() ? std::max(free_bytes_of(*call), before) - before : 0));
   });
 }
 

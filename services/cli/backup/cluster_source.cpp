@@ -28,6 +28,8 @@ constexpr size_t kMaxReferencesPerArchive = 32;
 constexpr int kMaxBackupAttempts = 10;
 constexpr Duration kBackupRetryInterval = seconds(1);
 
+using ImageFilter = std::function<bool(const StoredImage&)>;
+
 class ClusterCopy {
  public:
   ClusterCopy(const Console& console, const std::string& endpoint, BackupWriter& out)
@@ -48,7 +50,8 @@ class ClusterCopy {
   bool should_retry(const Part& part, const Error& error);
   // For another node, it allows only the requests of wire::BackupAccess.
   EngineClient engine_of(NodeId node) const;
-  Status copy_images_of(const Node& node, const state::ImageCatalog& catalog);
+  Status copy_images_of(const Node& node, const state::ImageCatalog& catalog,
+                        const ImageFilter& is_wanted);
 
   const Console& console_;
   const std::string& endpoint_;
@@ -136,7 +139,8 @@ EngineClient ClusterCopy::engine_of(NodeId node) const {
   }));
 }
 
-Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& catalog) {
+Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& catalog,
+                                   const ImageFilter& is_wanted) {
   for (auto image = node.images.begin(); image != node.images.end();) {
     std::vector<std::pair<std::string, std::string>> parameters{{"digests", "1"}};
     std::vector<std::string> keys;
@@ -144,7 +148,7 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
     std::vector<std::string> digests;
     for (; image != node.images.end() && parameters.size() <= kMaxReferencesPerArchive; ++image) {
       const bool has_name = owns_name(catalog, *image) && !copied_images_.contains(image->name);
-      if (image->state == ImageState::kFailed ||
+      if (image->state == ImageState::kFailed || !is_wanted(*image) ||
           (!has_name && copied_images_.contains(image_key(*image))))
         continue;
       parameters.emplace_back("names", has_name ? image->name : image->digest);
@@ -174,13 +178,28 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
 // Each image comes from the first node that can send it, beginning with this one.
 Status ClusterCopy::copy_images() {
   const state::ImageCatalog catalog(tables_);
-  if (const auto self = tables_.node(self_)) ES_CHECK(copy_images_of(*self, catalog));
-  for (const auto& [id, node] : tables_.rows<Node>()) {
-    if (id != self_) ES_CHECK(copy_images_of(*node, catalog));
+  const ImageRetention needs = state::image_needs(tables_);
+  const auto is_in = [](const std::vector<uint64_t>& keys, const StoredImage& image) {
+    return std::ranges::count(keys, es::image_key(image.digest)) +
+               std::ranges::count(keys, es::image_key(image.name)) >
+           0;
+  };
+  const ImageFilter is_needed = [&](const StoredImage& one) { return is_in(needs.needed, one); };
+  const ImageFilter is_useful = [&](const StoredImage& one) {
+    return is_needed(one) || is_in(needs.released, one) ||
+           (!one.is_superseded && !one.name.empty());
+  };
+  // An old image may go meanwhile, and then fails its whole archive.
+  for (const ImageFilter& filter : {is_useful, is_needed}) {
+    if (const auto self = tables_.node(self_)) ES_CHECK(copy_images_of(*self, catalog, filter));
+    for (const auto& [id, node] : tables_.rows<Node>()) {
+      if (id != self_) ES_CHECK(copy_images_of(*node, catalog, filter));
+    }
   }
   for (const auto& [id, node] : tables_.rows<Node>()) {
     for (const StoredImage& image : node->images) {
-      if (image.state == ImageState::kFailed || !copied_images_.insert(image_key(image)).second)
+      if (image.state == ImageState::kFailed || !is_needed(image) ||
+          !copied_images_.insert(image_key(image)).second)
         continue;
       const Part part{PartKind::kImages, image.name.empty() ? image.digest : image.name, id,
                       node->description.hostname, console_.now()};

@@ -178,7 +178,8 @@ class Member final : private driver::Host {
        [this](TaskId task, std::string reason) {
          images_.discard(task);
          driver_->handle(node::EvictionRequested{task, std::move(reason)});
-       }},
+       },
+       ports_.images},
       ports_.post,
       ports_.runtime.cgroups(),
       ports_.data_dir,

@@ -1,4 +1,5 @@
 #include "services/daemon/pressure/local_work.h"
+#include "core/model/config_archive.h"
 
 namespace es::daemon {
 
@@ -44,6 +45,16 @@ std::vector<wire::Incident> LocalWork::incidents() const {
     if (age < kIncidentTtl) all.emplace_back(entry.incident).age_ns = age.ns;
   }
   return all;
+}
+
+void LocalWork::remove_image(images::Reclaim limit, const Done<void>& done) {
+  if (!ports_.images.may_collect()) return done(not_found("no image may go now"));
+  std::set<std::string> spared;
+  for (const auto& [id, local] : ports_.tasks()) {
+    if (local.task.desired_state > TaskState::kComplete) continue;
+    for (std::string& one : images_of(local.task.spec->container)) spared.insert(std::move(one));
+  }
+  ports_.images.evict_oldest(limit, done, {spared.begin(), spared.end()});
 }
 
 }  // namespace es::daemon

@@ -11,6 +11,7 @@
 #include "core/agent/node_volumes.h"
 #include "core/wire/readings.h"
 #include "platform/linux/loop/loop.h"
+#include "services/images/local_images.h"
 
 namespace es::daemon {
 
@@ -25,6 +26,7 @@ class LocalWork {
     std::function<const Tasks&()> tasks;
     std::function<const agent::NodeVolumes&()> volumes;
     std::function<void(TaskId, std::string reason)> evict;  // see node::EvictionRequested
+    images::LocalImages& images;
   };
 
   explicit LocalWork(Ports ports) : ports_(std::move(ports)) {}
@@ -39,6 +41,8 @@ class LocalWork {
 
   // `reason` is a sentence about "it", the task.
   void evict(TaskId task, const std::string& reason);
+  // Removes an image that no task here will start with. Errors: kNotFound if none may go; kIo.
+  void remove_image(images::Reclaim limit, const Done<void>& done);
   // Replaces an earlier incident of the same kind and task name.
   void record(wire::IncidentKind kind, TaskId task, const std::string& text);
   // Returns the newest incidents, at most wire::kMaxIncidents.

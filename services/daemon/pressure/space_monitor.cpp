@@ -64,6 +64,15 @@ std::optional<wire::DiskReadings> SpaceMonitor::readings() const {
 
 void SpaceMonitor::poll() {
   const DiskSpace disk = os::disk_space(directory_);
+  if (directory_ == data_dir_ && !std::exchange(*is_removing_image_, true)) {
+    work_.remove_image(
+        disk.room() == Room::kEnough ? images::Reclaim::kSuperseded : images::Reclaim::kUnneeded,
+        [this, monitor = std::weak_ptr(is_removing_image_)](const Status& removed) {
+          if (monitor.expired()) return;
+          *is_removing_image_ = false;
+          if (removed.ok()) rescan_timer_.after({});
+        });
+  }
   const auto has_fallen = [&](int64_t DiskSpace::* left) {
     return !scanned_at_ || disk.*left < *scanned_at_.*left - *scanned_at_.*left / 8;
   };
@@ -106,7 +115,7 @@ void SpaceMonitor::layers_scanned(Usage layers) {
     if (!task || !work_.find_running(*task)) continue;
     const DiskSpace freed = disk.lacks_inodes() ? DiskSpace{0, 0, disk.total_inodes, layer.inodes}
                                                 : DiskSpace{disk.total_bytes, layer.bytes};
-    if (disk.room() == Room::kCritical && freed.room() != Room::kCritical &&
+    if (!*is_removing_image_ && disk.room() == Room::kCritical && freed.room() != Room::kCritical &&
         os::wall_now() < layer.changed_at + kIdleLayerDelay) {
       rescan_timer_.after(kMaxSpacePollInterval);
       return work_.evict(

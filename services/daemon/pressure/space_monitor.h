@@ -1,7 +1,7 @@
 #pragma once
 // SpaceMonitor: finds out what fills a disk, and ends a task whose writable layer does, before the
 // volumes of others run out (docs/decisions/0060). It reads directories only while the free space
-// is low and falling.
+// is low and falling. Old images go before any task does.
 
 #include <optional>
 #include <string>
@@ -44,6 +44,8 @@ class SpaceMonitor {
   // The two scans are separate, because one of volumes can take minutes. 0: it does not run.
   uint64_t layers_job_ = 0;
   uint64_t volumes_job_ = 0;
+  // Shared with the callback of the removal, which may outlive the monitor.
+  std::shared_ptr<bool> is_removing_image_ = std::make_shared<bool>();
   loop::Timer timer_;
   loop::Timer rescan_timer_;  // after an eviction, whose space may be used up again before a poll
   loop::Jobs jobs_;
