@@ -143,10 +143,34 @@ void ProblemTracker::see(const ProblemRecord& problem, const Observation& observ
   sightings_[record.id] = candidate->second;
 }
 
+// Each deploy lets tasks go missing for a moment, and a person is behind each failed release.
+ProblemTracker::Recurrence ProblemTracker::recurrence_of(const ProblemRecord& record) const {
+  if (record.kind == "tasks-missing" || record.object == "stack") return {};
+  Recurrence found;
+  size_t count = 0;
+  WallTime next = record.began_at;
+  for (auto one = history_.records.rbegin(); one != history_.records.rend() && count < 2; ++one) {
+    if (one->name != record.name || one->ended_at <= one->began_at || *one->ended_at > next ||
+        one->kind == "tasks-missing" || record.began_at - *one->ended_at >= kRecurrenceWindow ||
+        key_of(*one) != key_of(record))
+      continue;
+    found = {record.began_at - one->began_at, std::max(found.longest_pause, next - *one->ended_at)};
+    next = one->began_at;
+    ++count;
+  }
+  return count < 2 ? Recurrence() : found;
+}
+
+ProblemRecord ProblemTracker::as_posted(ProblemRecord record) const {
+  if (recurrence_of(record).age.ns > 0) record.cause = "this keeps returning: " + record.cause;
+  return record;
+}
+
 Duration ProblemTracker::hold_down_of(const ProblemRecord& record) const {
   constexpr Duration kMaxHoldDownTime = kHoldDownTime * 256;
   Duration time = kHoldDownTime;
-  if (record.deliveries.empty()) return time;
+  const Duration pause = recurrence_of(record).longest_pause;
+  if (record.deliveries.empty()) return std::max(time, pause * 2);
   for (const ProblemRecord& other : history_.records) {
     // One that was refuted has no length.
     if (other.ended_at > other.began_at && !other.deliveries.empty() &&
@@ -154,7 +178,7 @@ Duration ProblemTracker::hold_down_of(const ProblemRecord& record) const {
         record.began_at - *other.ended_at < kFlapWindow)
       time = std::min(time * 4, kMaxHoldDownTime);
   }
-  return time;
+  return std::max(time, pause * 2);
 }
 
 // When one problem ends, so do those that are about to, and they share a message.
@@ -191,7 +215,9 @@ const ProblemTracker::Sighting* ProblemTracker::sighting_for(const AlertReceiver
 void ProblemTracker::mark_due(const AlertReceiver& receiver, Instant now) {
   const auto first_at = [&](const ProblemRecord& record) {
     const Sighting* const sighting = sighting_for(receiver, record);
-    return sighting == nullptr || delivery_of(record, receiver.id) ? kNever : sighting->first_at;
+    return sighting == nullptr || delivery_of(record, receiver.id)
+               ? kNever
+               : sighting->first_at - recurrence_of(record).age;
   };
   Instant oldest = kNever;
   for (const ProblemRecord& record : history_.records) oldest = earlier(oldest, first_at(record));
@@ -217,8 +243,9 @@ void ProblemTracker::add_event(ProblemRecord event, const AlertSettings& setting
 }
 
 bool ProblemTracker::is_changing() const {
-  return !candidates_.empty() || std::ranges::any_of(sightings_, [](const auto& one) {
-    return one.second.absent_since != kNever;
+  return !candidates_.empty() || std::ranges::any_of(sightings_, [this](const auto& one) {
+    return one.second.absent_since != kNever &&
+           observed_at_ - one.second.absent_since < kMaxObservationGap;
   });
 }
 
@@ -241,7 +268,7 @@ std::vector<ProblemRecord> ProblemTracker::pending(const AlertReceiver& receiver
     // One that is about to end is not announced as new.
     if (record.ended_at ||
         (delivery->state == DeliveryState::kDue && sightings_.at(record.id).absent_since == kNever))
-      records.push_back(record);
+      records.push_back(as_posted(record));
   }
   return records;
 }
@@ -268,7 +295,7 @@ std::vector<ProblemRecord> ProblemTracker::lasting(const AlertReceiver& receiver
     if (record.ended_at || delivery_of(record, receiver.id) == nullptr) continue;
     // A warning that has become an error has two records.
     std::erase_if(records, [&](const ProblemRecord& one) { return key_of(one) == key_of(record); });
-    records.push_back(record);
+    records.push_back(as_posted(record));
     records.back().level = std::min(record.level, sightings_.at(record.id).level);
   }
   return records;

@@ -20,6 +20,9 @@ namespace es::alerting {
 // kFlapWindow makes the time four times as long, up to 43 minutes.
 constexpr Duration kHoldDownTime = seconds(10);
 constexpr Duration kFlapWindow = hours(6);
+// A problem that has ended twice within this time before it begins keeps returning. Its delay counts
+// from the first of these, and it ends only after twice its longest pause.
+constexpr Duration kRecurrenceWindow = hours(3);
 // Problems that begin within this time share a message. A node's tasks fail that much after the node.
 constexpr Duration kGroupWindow = seconds(30);
 
@@ -78,6 +81,12 @@ class ProblemTracker {
            std::map<std::string, Sighting>& candidates);
   void end_absent(const Observation& observation);
   void mark_due(const AlertReceiver& receiver, Instant now);
+  struct Recurrence {
+    Duration age;  // of the first appearance, when the record began; 0: it does not keep returning
+    Duration longest_pause;
+  };
+  Recurrence recurrence_of(const wire::ProblemRecord& record) const;
+  wire::ProblemRecord as_posted(wire::ProblemRecord record) const;
   Duration hold_down_of(const wire::ProblemRecord& record) const;
   // Null if the record has ended, or is not present, or is about the receiver itself.
   const Sighting* sighting_for(const AlertReceiver& receiver,

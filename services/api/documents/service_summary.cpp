@@ -6,9 +6,11 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/job_schedule.h"
+#include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/orchestrator/slot.h"
 #include "core/placement/filter.h"
 #include "core/state/constraint.h"
 #include "services/api/views.h"
@@ -174,6 +176,38 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
   }
 }
 
+// Finds the faults that only the history of a slot shows: a job whose last run has failed while the
+// next one runs, and a task that always runs long enough to end its failure streak.
+static void count_recurring(ServiceOverview& out, const Service& service,
+                            const Backends& backends) {
+  constexpr int64_t kMinCrashes = 3;
+  const WallTime now = backends.system.now();
+  for (const orchestrator::Slot& slot : orchestrator::slots_of(
+           service, state::Draft(*backends.cluster.tables()).tasks_of_service(service.id))) {
+    std::vector<const Task*> failed;
+    for (const auto& task : slot.tasks) {
+      if (task->status.state == TaskState::kComplete) failed.clear();
+      if (has_task_failed(*task) &&
+          (service.job_status
+               ? task->job_iteration != service.job_status->iteration.index
+               : task->spec == service.spec.task && !has_failed_in_outage(task->status) &&
+                     now - task->meta.updated_at < hours(24) &&
+                     (task->status.restarts.failure_streak == 0 ||
+                      task->meta.updated_at - task->meta.created_at >= kStableRunTime)))
+        failed.push_back(task.get());
+    }
+    if (failed.empty() || !is_wanted(*slot.tasks.back())) continue;
+    const std::string error = shortened(failed.back()->status.err, kMaxReasonBytes);
+    if (service.job_status && !out.failed) out.failed = {1, error, {}};
+    if (service.job_status || out.crash_looping || std::ssize(failed) < kMinCrashes) continue;
+    const Duration interval =
+        (failed.back()->meta.updated_at - failed[0]->meta.updated_at) / (std::ssize(failed) - 1);
+    if (now - failed.back()->meta.updated_at < interval * 3)
+      out.crash_looping = {
+          1, "it keeps failing, about every " + age_text(interval) + ": " + error, {}};
+  }
+}
+
 ServiceOverview service_overview(const Backends& backends, const Service& service) {
   const NodeId self = backends.membership.status().node;
   std::vector<Task> tasks;
@@ -198,6 +232,7 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
   out.is_suspended = is_suspended(service);
   count_slots(out, tasks, backends.cluster);
+  count_recurring(out, service, backends);
   if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
     out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());
   out.duplicate_device = duplicate_device(backends.cluster, service);

@@ -31,15 +31,20 @@ class AlertSender {
   struct Channel {
     bool is_busy = false;
     Instant next_at = {};
+    size_t failure_count = 0;
     Backoff backoff{seconds(5), kMaxRetryInterval};
   };
 
-  status::AlertPost heartbeat(const AlertReceiver& receiver, const std::string& versions) const;
+  // The forms of one message, each shorter than the one before it.
+  using Forms = std::vector<Result<status::AlertPost>>;
+
+  Forms heartbeat(const AlertReceiver& receiver, const std::string& versions) const;
   bool has_error(const AlertReceiver& receiver) const;
   // Without `records`, it sends a test.
   void send_alert(const AlertReceiver& receiver, const std::vector<wire::ProblemRecord>& records);
-  // Records the outcome in the history, and calls `done` before it publishes that.
-  void post(const AlertReceiver& receiver, Result<status::AlertPost> request, Done<void> done);
+  // Records the outcome in the history, and calls `done` before it publishes that. `done` gets the
+  // index of the form that the receiver has taken.
+  void post(const AlertReceiver& receiver, Forms forms, Done<size_t> done);
 
   const Resources& node_;
   HistoryReplica& replica_;
