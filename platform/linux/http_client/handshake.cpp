@@ -2,6 +2,8 @@
 
 #include <cstdlib>
 
+#include <algorithm>
+#include <utility>
 #include "core/base/base64.h"
 
 namespace es::http_client {
@@ -32,30 +34,57 @@ Status Handshake::use_client_certificate(const CertificateFiles& files,
       Errc::kInvalid, "cannot use the client certificate " + path + " with " + key_path, code);
 }
 
+static std::string_view view_of(const mbedtls_x509_buf& bytes) {
+  return {reinterpret_cast<const char*>(bytes.p), bytes.len};
+}
+
+std::vector<std::string> Handshake::trusted_with(const mbedtls_x509_buf& bytes) const {
+  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+  std::vector<std::string> found;
+  std::string_view rest = ca_bundle_;
+  for (size_t at = rest.find(kBegin); at != rest.npos; at = rest.find(kBegin)) {
+    rest.remove_prefix(at + kBegin.size());
+    const auto der = from_base64(rest.substr(0, rest.find('-')));
+    if (der && der->find(view_of(bytes)) != der->npos) found.push_back(*der);
+  }
+  return found;
+}
+
 // Parses only the CA certificates that contain the issuer's name: the whole bundle would take more
 // than half a megabyte. Skips those that mbedTLS cannot parse. mbedTLS frees the result.
 int Handshake::find_issuers(void* self, const mbedtls_x509_crt* child,
                             mbedtls_x509_crt** issuers) noexcept {
-  constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
+  Handshake& handshake = *static_cast<Handshake*>(self);
   *issuers = static_cast<mbedtls_x509_crt*>(std::calloc(1, sizeof(mbedtls_x509_crt)));
   if (*issuers == nullptr) return MBEDTLS_ERR_X509_ALLOC_FAILED;
-  const std::string_view name(reinterpret_cast<const char*>(child->issuer_raw.p),
-                              child->issuer_raw.len);
-  std::string_view rest = static_cast<Handshake*>(self)->ca_bundle_;
-  for (size_t at = rest.find(kBegin); at != rest.npos; at = rest.find(kBegin)) {
-    rest.remove_prefix(at + kBegin.size());
-    const auto der = from_base64(rest.substr(0, rest.find('-')));
-    if (der && der->find(name) != der->npos)
-      mbedtls_x509_crt_parse_der(*issuers, reinterpret_cast<const unsigned char*>(der->data()),
-                                 der->size());
+  for (const std::string& der : handshake.trusted_with(child->issuer_raw)) {
+    if (mbedtls_x509_crt_parse_der(*issuers, reinterpret_cast<const unsigned char*>(der.data()),
+                                   der.size()) != 0)
+      handshake.obstacle_ =
+          std::string("has a CA certificate that cannot be read: ") + kUnusableCertificates;
   }
   return 0;
 }
 
-int Handshake::on_verified(void* self, mbedtls_x509_crt*, int /*depth*/, uint32_t* flags) noexcept {
+// mbedTLS calls this for the server's own certificate last. If that one is trusted, its issuer need not be.
+int Handshake::on_verified(void* self, mbedtls_x509_crt* certificate, int depth,
+                           uint32_t* flags) noexcept {
   Handshake& handshake = *static_cast<Handshake*>(self);
-  *flags &= handshake.peer_.skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE};
-  handshake.error_flags_ |= *flags;
+  handshake.error_flags_ |=
+      std::exchange(*flags, 0) &
+      (handshake.peer_.skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE});
+  if (depth > 0) return 0;
+  if (handshake.error_flags_ != 0 &&
+      std::ranges::count(handshake.trusted_with(certificate->raw), view_of(certificate->raw)) > 0)
+    handshake.error_flags_ &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};
+  for (const mbedtls_x509_crt* one = certificate->next; one != nullptr; one = one->next) {
+    for (const mbedtls_x509_crt* later = one->next; later != nullptr; later = later->next) {
+      if (view_of(later->issuer_raw) == view_of(one->subject_raw))
+        handshake.obstacle_ =
+            "comes with a chain that is out of order; each certificate must precede its issuer";
+    }
+  }
+  *flags = handshake.error_flags_;
   return 0;
 }
 
@@ -63,8 +92,10 @@ std::optional<Error> Handshake::verification_error() const {
   if (error_flags_ == 0) return {};
   std::string reason = "has a weak key or signature, or is not meant for a server";
   if ((error_flags_ & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0)
-    reason = "is signed by an unknown authority; put its CA certificate into " +
-             peer_.certificates_dir + "/ca.crt";
+    reason = !obstacle_.empty()
+                 ? obstacle_
+                 : "is signed by an unknown authority; put its CA certificate into " +
+                       peer_.certificates_dir + "/ca.crt";
   else if ((error_flags_ & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0)
     reason = "is for another host";
   else if ((error_flags_ & MBEDTLS_X509_BADCERT_EXPIRED) != 0)

@@ -16,6 +16,11 @@
 
 namespace es::http_client {
 
+// The end of a message about a certificate that curl would take.
+constexpr const char* kUnusableCertificates =
+    "Mbed TLS cannot use Ed25519, P-521 or RSA-PSS keys, or critical name constraints; use RSA, "
+    "P-256 or P-384";
+
 class Handshake {
  public:
   explicit Handshake(Endpoint peer) : peer_(std::move(peer)) {}
@@ -30,6 +35,8 @@ class Handshake {
 
  private:
   Status use_client_certificate(const CertificateFiles& files, mbedtls_ssl_config& config);
+  // Returns the trusted certificates that contain these bytes, in DER.
+  std::vector<std::string> trusted_with(const mbedtls_x509_buf& bytes) const;
   static int find_issuers(void* self, const mbedtls_x509_crt* child,
                           mbedtls_x509_crt** issuers) noexcept;
   static int on_verified(void* self, mbedtls_x509_crt*, int depth, uint32_t* flags) noexcept;
@@ -39,6 +46,7 @@ class Handshake {
   crypto::X509 client_certificate_;
   crypto::Owned<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> client_key_;
   uint32_t error_flags_ = 0;  // MBEDTLS_X509_BADCERT_*, of the whole chain
+  std::string obstacle_;      // why no path to a trusted certificate was found, if one may exist
 };
 
 }  // namespace es::http_client

@@ -23,9 +23,16 @@ std::optional<int> mbedtls_code(const char* message) {
 Error handshake_error(const char* message) {
   const int code = mbedtls_code(message).value_or(0);
   if (code == 0 || code == MBEDTLS_ERR_SSL_CONN_EOF) return connection_closed();
-  return crypto::mbedtls_failure(
+  Error error = crypto::mbedtls_failure(
       code == MBEDTLS_ERR_SSL_ILLEGAL_PARAMETER ? Errc::kUnsupported : Errc::kCorrupt, "TLS failed",
       code);
+  // The codes of the modules X509 and PK lie in this range. A server whose key we do not offer sends an alert.
+  if (code <= -0x2000 && code > -0x4000)
+    error.message =
+        std::string("a certificate of the server cannot be read: ") + kUnusableCertificates;
+  else if (code == MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE)
+    error.message += std::string("; the server's key may be the cause: ") + kUnusableCertificates;
+  return error;
 }
 
 class PinnedTls final : public TlsBackend {
