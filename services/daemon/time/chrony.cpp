@@ -71,6 +71,9 @@ Result<Chrony::Report> Chrony::apply(const TimeRole& role) const {
   }
   ES_CHECK(save(applied));
   ES_CHECK(run(report.commands));
+  // From 4.7 on, an orphan first waits 300 s for another source. Older versions refuse this option.
+  if (change.applied.local_stratum != applied.local_stratum && role.local_stratum != 0)
+    static_cast<void>(run({report.commands.front() + " waitunsynced 0"}));
   ES_CHECK(save(change.applied));
   return report;
 }
