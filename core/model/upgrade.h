@@ -81,13 +81,15 @@ struct Upgrade {
   std::string error;  // why it has failed
   // The roll-out before this one, until a node has completed this one.
   std::optional<EarlierUpgrade> earlier = {};
+  uint32_t retry_count = 0;  // how often the leader has begun this roll-out again
 
   static constexpr auto fields() {
     using U = Upgrade;
     return field_list(field(1, "Order", &U::order), field(2, "Name", &U::name),
                       field(3, "FeatureLevel", &U::feature_level), field(4, "State", &U::state),
                       field(5, "Node", &U::node), field(6, "Source", &U::source),
-                      field(7, "Error", &U::error), field(8, "Earlier", &U::earlier));
+                      field(7, "Error", &U::error), field(8, "Earlier", &U::earlier),
+                      field(9, "Retries", &U::retry_count, since(11)));
   }
   bool operator==(const Upgrade&) const = default;
 };
@@ -104,6 +106,7 @@ struct UpgradeReport {
   // Why the last system from `bundle apply` has failed, in the form of `error`; empty if it has not.
   // That command ends before the reboot, and belongs to no roll-out that could report it.
   std::string apply_error = {};
+  bool is_retryable = false;  // it has failed only because a channel did not answer
 
   static constexpr auto fields() {
     using R = UpgradeReport;
@@ -111,7 +114,8 @@ struct UpgradeReport {
                       field(3, "Error", &R::error), field(4, "Bundle", &R::bundle),
                       field(5, "BundleHasSystem", &R::bundle_has_system, since(10)),
                       field(6, "Rebooting", &R::is_rebooting, since(10)),
-                      field(7, "ApplyError", &R::apply_error, since(10)));
+                      field(7, "ApplyError", &R::apply_error, since(10)),
+                      field(8, "Retryable", &R::is_retryable, since(11)));
   }
   bool operator==(const UpgradeReport&) const = default;
 };

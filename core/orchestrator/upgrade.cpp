@@ -148,6 +148,7 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   // A node whose turn it is keeps it, because the last order may be on its way.
   if (upgrade.state != UpgradeState::kRunning) upgrade.node = {};
   upgrade.order.id = context.prng.next() | 1;
+  upgrade.retry_count = 0;
   upgrade.state = UpgradeState::kRunning;
   upgrade.source = {};
   upgrade.error.clear();
@@ -174,6 +175,27 @@ bool holds_feature_level(const state::Draft& draft, uint32_t level) {
   return cluster->upgrade.order.is_rollback ||
          std::ranges::any_of(draft.nodes(),
                              [&](const auto& one) { return one->feature_level < level; });
+}
+
+std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft) {
+  const auto cluster = draft.cluster();
+  const auto node = draft.node(cluster->upgrade.node);
+  if (cluster->upgrade.state != UpgradeState::kFailed || !node ||
+      !node->description.upgrade.is_retryable ||
+      node->description.upgrade.order != cluster->upgrade.order.id ||
+      cluster->upgrade.retry_count >= kMaxUpgradeRetries)
+    return std::nullopt;
+  const uint32_t count = cluster->upgrade.retry_count;
+  return count == 0 ? minutes(15) : hours(24) * (1 << (count - 1));
+}
+
+void retry_upgrade(state::Draft& draft) {
+  Cluster cluster = *draft.cluster();
+  ++cluster.upgrade.retry_count;
+  cluster.upgrade.order.id += 2;  // it stays odd, and so is never 0
+  cluster.upgrade.state = UpgradeState::kRunning;
+  cluster.upgrade.error.clear();
+  draft.put(std::move(cluster));
 }
 
 }  // namespace es::orchestrator

@@ -31,4 +31,12 @@ void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeI
 // True if the cluster must stay below feature level `level`, so that the roll-out can be undone.
 bool holds_feature_level(const state::Draft& draft, uint32_t level);
 
+// Each retry of a system writes a slot, and reboots a board twice.
+constexpr uint32_t kMaxUpgradeRetries = 5;
+
+// Returns when a roll-out that has failed only for want of a channel begins again: after 15 minutes,
+// and then after whole days, which keep it near its hour. Nothing for any other roll-out.
+std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft);
+void retry_upgrade(state::Draft& draft);
+
 }  // namespace es::orchestrator

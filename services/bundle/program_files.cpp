@@ -136,10 +136,12 @@ void ProgramFiles::note_outcome(uint64_t order, const std::string& error) {
   record_.report.order = order;
   record_.report.state = error.empty() ? UpgradeState::kCompleted : UpgradeState::kFailed;
   record_.report.error = error;
+  record_.report.is_retryable = false;
 }
 
-Status ProgramFiles::set_outcome(uint64_t order, const std::string& error) {
+Status ProgramFiles::set_outcome(uint64_t order, const std::string& error, bool is_retryable) {
   note_outcome(order, error);
+  record_.report.is_retryable = is_retryable;
   return save();
 }
 

@@ -33,7 +33,7 @@ class ProgramFiles {
   Status set_report(const UpgradeReport& report);
 
   // Records that an order has ended; `error` is empty for a success.
-  Status set_outcome(uint64_t order, const std::string& error);
+  Status set_outcome(uint64_t order, const std::string& error, bool is_retryable = false);
 
   // The supervisor of a trial holds this lock. Errors: kUnavailable if it is taken; kNotFound.
   Result<os::FileHandle> lock_trial() const;

@@ -94,8 +94,9 @@ Status SystemSlots::commit() {
 }
 
 // The data partition may be what the new system cannot write.
-Status SystemSlots::give_up(const std::string& reason) {
+Status SystemSlots::give_up(const std::string& reason, bool is_retryable) {
   record_.change->error = reason;
+  record_.change->is_retryable = is_retryable;
   static_cast<void>(save().ok());
   return card_.write_state({card_.idle_slot(), card_.running_slot(), 0});
 }

@@ -18,13 +18,14 @@ struct NetworkReach {
   bool has_address = false;
   bool has_peer = false;
   bool has_leader = false;
-  bool has_ssh = false;  // without it, nobody could ask for a rollback
+  bool has_ssh = false;                    // without it, nobody could ask for a rollback
+  std::vector<std::string> channels = {};  // the names of those whose server answers, sorted
 
   static constexpr auto fields() {
     using N = NetworkReach;
     return field_list(field(1, "Link", &N::has_link), field(2, "Address", &N::has_address),
                       field(3, "Peer", &N::has_peer), field(4, "Leader", &N::has_leader),
-                      field(5, "SSH", &N::has_ssh));
+                      field(5, "SSH", &N::has_ssh), field(6, "Channels", &N::channels));
   }
 };
 
@@ -37,13 +38,14 @@ struct SystemChange {
   std::string series_record;
   std::optional<NetworkReach> before;  // set when the trial is requested
   std::string error;                   // why the new system has given up
+  bool is_retryable = false;           // see UpgradeReport
 
   static constexpr auto fields() {
     using C = SystemChange;
     return field_list(field(1, "Slot", &C::slot), field(2, "Order", &C::order),
                       field(3, "Bundle", &C::bundle), field(4, "Series", &C::series),
                       field(5, "SeriesRecord", &C::series_record), field(6, "Before", &C::before),
-                      field(7, "Error", &C::error));
+                      field(7, "Error", &C::error), field(8, "Retryable", &C::is_retryable));
   }
 };
 
@@ -86,7 +88,7 @@ class SystemSlots {
   Status request_trial(const NetworkReach& before);
   // Both are for the new system. They make it the good one, or have the next boot return to the old.
   Status commit();
-  Status give_up(const std::string& reason);
+  Status give_up(const std::string& reason, bool is_retryable = false);
   // Leaves the running system as the good one. `error`: see SystemRecord.
   Status end_change(const std::string& error);
 

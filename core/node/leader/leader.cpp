@@ -122,7 +122,7 @@ void Leader::update_liveness(Step& step) {
 bool Leader::has_work(Instant now) const {
   return reconciler_.has_work(now) || commands_.has_work() || now >= sessions_.next_deadline() ||
          registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
-         upgrades_.has_work() || now >= gossip_keys_.next_deadline();
+         upgrades_.has_work(now) || now >= gossip_keys_.next_deadline();
 }
 
 void Leader::begin_batch(Step& step) {
@@ -141,7 +141,7 @@ void Leader::begin_batch(Step& step) {
   advance_rotation(draft);
   const auto role_reasons = managers_.process(step.now, draft, completions);
   roles_.appoint_managers(draft);
-  upgrades_.process(draft, liveness_.states(), liveness_.self(), completions);
+  upgrades_.process(step.now, draft, liveness_.states(), liveness_.self(), completions);
   raise_feature_level(draft, replica_.feature_level());
   const auto restarts = reconciler_.run(step, draft, liveness_.states());
 
@@ -159,7 +159,7 @@ Instant Leader::next_deadline() const {
   if (!proposer_.can_begin()) return next;
   return std::min({next, reconciler_.next_deadline(), registrar_.next_deadline(),
                    sessions_.next_deadline(), gossip_keys_.next_deadline(),
-                   managers_.next_deadline()});
+                   managers_.next_deadline(), upgrades_.next_deadline()});
 }
 
 }  // namespace es::node

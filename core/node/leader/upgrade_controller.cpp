@@ -6,17 +6,24 @@
 
 namespace es::node {
 
-void UpgradeController::process(state::Draft& draft, const state::Liveness& liveness, NodeId leader,
-                                Completions& completions) {
-  if (!std::exchange(is_dirty_, false)) return;
+void UpgradeController::process(Instant now, state::Draft& draft, const state::Liveness& liveness,
+                                NodeId leader, Completions& completions) {
+  if (!std::exchange(is_dirty_, false) && now < retry_at_) return;
   const auto before = draft.cluster();
+  if (now >= retry_at_ && orchestrator::upgrade_retry_backoff(draft))
+    orchestrator::retry_upgrade(draft);
   orchestrator::advance_upgrade(draft, liveness, leader);
+  const std::optional<Duration> backoff = orchestrator::upgrade_retry_backoff(draft);
+  retry_at_ = backoff ? earlier(retry_at_, now + *backoff) : kNever;
   const auto after = draft.cluster();
   if (after == before) return;
   const auto done = [this, before, after](Step& step, const Status& written) {
     const Upgrade& upgrade = after->upgrade;
     if (!written.ok())
       is_dirty_ = true;
+    else if (retry_at_ != kNever)
+      step.log("leader").warn("the upgrade will begin again",
+                              {{"delay", retry_at_ - step.now}, {"reason", upgrade.error}});
     else if (upgrade.state == UpgradeState::kFailed)
       step.log("leader").warn("upgrade stopped", {{"reason", upgrade.error}});
     else if (upgrade.state == UpgradeState::kCompleted)

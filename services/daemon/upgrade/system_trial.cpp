@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "core/base/base64.h"
 #include "core/node/leader/write_limit.h"
 #include "core/orchestrator/upgrade.h"
 #include "platform/linux/dataplane/reserved_ports.h"
@@ -15,6 +16,7 @@
 #include "services/bundle/program_files.h"
 #include "services/bundle/systems.h"
 #include "services/daemon/membership/network_address.h"
+#include "services/registry/web_client.h"
 
 namespace es::daemon {
 
@@ -38,6 +40,25 @@ const char* lost_reach(const bundle::NetworkReach& before, const bundle::Network
   if (before.has_peer && !now.has_peer) return "contact with another node";
   if (before.has_ssh && !now.has_ssh) return "SSH server";
   return before.has_leader && !now.has_leader ? "leader" : nullptr;
+}
+
+// Any response of the server shows that a repair could be fetched; one from 500 on may be a proxy's.
+std::vector<std::string> answering_channels(const config::Settings& settings,
+                                            const os::Cancellation& cancellation) {
+  registry::Settings web = settings.registries;
+  web.timeout = seconds(20);
+  registry::WebClient client(web, cancellation);
+  std::vector<std::string> names;
+  for (const auto& [name, text] : settings.bundle_urls) {
+    const auto url = registry::Url::parse(text);
+    if (!url.ok()) continue;
+    const auto response =
+        client.send({*url,
+                     {"Range: bytes=0-0"},
+                     url->user_info.empty() ? "" : "Basic " + base64(url->user_info)});
+    if (response.ok() && (*response)->status() < 500) names.push_back(name);
+  }
+  return names;
 }
 
 bool has_ssh_server() {
@@ -77,7 +98,8 @@ Result<bool> end_system_change(const std::string& data_dir, const bundle::BootCa
   ES_CHECK(cancellation.check());
   if (!is_staged.ok()) error = is_staged.error().message;
   const bool has_program = is_staged.ok() && *is_staged;
-  if (change.order != 0 && !has_program) ES_CHECK(files.set_outcome(change.order, error));
+  if (change.order != 0 && !has_program)
+    ES_CHECK(files.set_outcome(change.order, error, change.is_retryable));
   ES_CHECK(slots.end_change(error));
   return has_program;
 }
@@ -176,7 +198,9 @@ void SystemTrial::request_when_safe() {
         bundle::SystemSlots staged = slots();
         if (!staged.record().change) return not_found("the new system is gone");
         ES_CHECK(bundle::pin_program(os::program_path(), card_.shipped_program()));
-        ES_CHECK(staged.request_trial(before));
+        bundle::NetworkReach all = before;
+        all.channels = answering_channels(ports_.settings, job.cancellation());
+        ES_CHECK(staged.request_trial(all));
         return reboot_board(job.cancellation());
       },
       [this](const Status& requested) {
@@ -212,10 +236,25 @@ void SystemTrial::watch() {
   const Duration limit = period + std::clamp(period * 2, kMinNetworkDelay, kMaxNetworkDelay);
   const Duration elapsed = ports_.loop.now() - began_at_;
   const char* const lost = lost_reach(change_.before.value_or(bundle::NetworkReach()), reach());
-  if (lost == nullptr && elapsed >= period) return end("");
+  if (lost == nullptr && elapsed >= period) return check_channels(elapsed >= limit);
   if (elapsed < limit) return poll_after(kSystemPollInterval, &SystemTrial::watch);
   give_up("the new system had no " + std::string(lost) + " after " +
           std::to_string(limit.ms() / 1'000) + " s");
+}
+
+// Without its channel, a site behind NAT could fetch no repair.
+void SystemTrial::check_channels(bool is_last_attempt) {
+  if (!change_.before || change_.before->channels.empty()) return end("");
+  jobs_.start<std::vector<std::string>>(
+      [this](const loop::Job& job) {
+        return answering_channels(ports_.settings, job.cancellation());
+      },
+      [this, is_last_attempt](const Result<std::vector<std::string>>& names) {
+        if (names.ok() && std::ranges::includes(*names, change_.before->channels)) return end("");
+        if (!is_last_attempt) return poll_after(kSystemPollInterval * 5, &SystemTrial::watch);
+        change_.is_retryable = true;
+        give_up("the new system could not reach the server of its bundles");
+      });
 }
 
 // Even without the boot state, reboots use up the attempts. Without the reboot, the image's follows.
@@ -223,7 +262,7 @@ void SystemTrial::give_up(const std::string& reason) {
   ports_.log.error("going back to the previous system", {{"reason", reason}});
   jobs_.start(
       [this, reason](const loop::Job& job) -> Status {
-        const Status recorded = slots().give_up(reason);
+        const Status recorded = slots().give_up(reason, change_.is_retryable);
         ES_CHECK(reboot_board(job.cancellation()));
         return recorded;
       },

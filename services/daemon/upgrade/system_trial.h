@@ -39,6 +39,7 @@ class SystemTrial {
   void poll_after(Duration delay, void (SystemTrial::*step)());
   void request_when_safe();
   void watch();
+  void check_channels(bool is_last_attempt);
   void give_up(const std::string& reason);
   // An empty `error` commits the running system.
   void end(const std::string& error);
