@@ -175,10 +175,13 @@ Status NodeAddition::run() {
     manager_count_ = static_cast<size_t>(number_at(info, "/Swarm/Managers"));
   }
   ES_TRY(const BoardSystem system, inspect_board(url_));
-  if (system.has_edgeswarm)
-    ES_CHECK(check_membership(EngineClient(board_).get("/info").value_or({})));
-
-  ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, options_.package));
+  ES_TRY(const Membership before,
+         check_membership(system.has_edgeswarm ? EngineClient(board_).get("/info").value_or({})
+                                               : Json()));
+  // A second laptop only needs its context, and so no sudo.
+  ES_TRY(const bool is_healthy, before != Membership::kNone && options_.package.empty()
+                                    ? true
+                                    : prepare_board(call_.console, url_, system, options_.package));
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ES_TRY(const Membership membership, check_membership(info));
   ES_CHECK(enter_cluster(membership, text_at(info, "/Swarm/NodeID")));

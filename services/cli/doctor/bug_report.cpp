@@ -39,8 +39,8 @@ show Processor 'grep -E "^(model name|Features|CPU part|Revision|flags)" /proc/c
 show Memory 'grep -E "^(Mem|Swap|Dirty|Cma)" /proc/meminfo; for p in $(pidof edgeswarm); do grep "^Pss:" /proc/$p/smaps_rollup; done'
 show 'Card interface' 'cat /sys/kernel/debug/mmc*/ios; grep -E " (mmcblk[0-9]|sd[a-z]|nvme[0-9]n1) " /proc/diskstats'
 show 'Failed units' 'systemctl --no-pager --no-legend --failed'
-show 'Log of the daemon' 'journalctl --no-pager --no-hostname -o short-monotonic -n 300 -u edgeswarm'
-show 'Warnings of the kernel' 'dmesg --level=emerg,alert,crit,err,warn | tail -n 100')sh";
+show 'Log of the daemon' 'journalctl --no-pager --no-hostname -o short-monotonic -n 300 -u edgeswarm -t edgeswarm _TRANSPORT=stdout'
+show 'Warnings of the kernel' 'dmesg --level=emerg,alert,crit,err,warn | grep -viE "process|task|comm|oom|\[[0-9]+\]" | tail -n 100')sh";
 
 std::string rate_text(size_t bytes, Instant began) {
   const double taken_s = static_cast<double>((os::steady_now() - began).ns + 1) / 1e9;
@@ -87,18 +87,56 @@ std::string cipher_speed(crypto::Cipher cipher) {
   return speed_of([&](const std::string& block) { aead->seal_with({}, block, ""); });
 }
 
+// Causes, images and volumes quote tasks and their specifications, so only the kinds of the problems stay.
+schema::Overview without_task_texts(schema::Overview overview) {
+  for (schema::Problem& one : *overview.problems) {
+    one.cause = one.kind;
+    one.command.clear();
+    if (one.object == "volume") one.name.clear();
+  }
+  for (schema::ServiceOverview& one : overview.services) one.image.clear();
+  overview.volumes.clear();
+  for (schema::NodeOverview& node : overview.nodes) {
+    if (!node.readings) continue;
+    node.readings->mirrors.clear();
+    node.readings->docker_volumes.clear();
+    for (wire::Incident& one : node.readings->incidents) one.reason.clear();
+    for (auto* disk : {&node.readings->data_disk, &node.readings->volumes_disk}) {
+      if (*disk) (*disk)->holder.clear();
+    }
+  }
+  return overview;
+}
+
 std::string collected_text() {
   FILE* const shell = popen(kCollectScript, "re");
   if (shell == nullptr) return "\n" + os::os_error("cannot run sh").message + "\n";
   const std::string output = os::read_rest(fileno(shell), "sh", 512 << 10).value_or("");
   pclose(shell);
   std::string text;
-  for (const std::string_view line : split_nonempty(output, '\n'))
-    text += (line.starts_with("## ") ? "\n" : "") + one_line(line) + "\n";
+  bool is_log = false;
+  for (const std::string_view line : split_nonempty(output, '\n')) {
+    if (line.starts_with("## ")) is_log = line == "## Log of the daemon";
+    text += (line.starts_with("## ") ? "\n" : "") +
+            one_line(is_log ? without_free_fields(line) : line) + "\n";
+  }
   return text;
 }
 
 }  // namespace
+
+std::string_view without_free_fields(std::string_view line) {
+  const std::string head(cut_at(line, '=').first);
+  if (os::matches_any("*:?raft:* *:?store:* *:?disk:* *:?time:* *:?transport:* *:?session:*", head))
+    return line;
+  for (size_t at = line.find('='); at != line.npos; at = line.find('=', at + 1)) {
+    const size_t key = line.rfind(' ', at) + 1;
+    if (!os::matches_any("node task service slot term cluster version",
+                         std::string(line.substr(key, at - key))))
+      return line.substr(0, key);
+  }
+  return line;
+}
 
 std::string without_secrets(std::string text, const std::vector<std::string>& secrets) {
   for (const std::string& secret : secrets) {
@@ -122,7 +160,8 @@ std::string without_secrets(std::string text, const std::vector<std::string>& se
 std::string bug_report(Report& report, const std::string& checks) {
   BoardDescription board = report.board;
   board.serial.clear();
-  const auto status = fetch_overview(report.engine, false);
+  auto status = fetch_overview(report.engine, false);
+  if (status.ok()) *status = without_task_texts(std::move(*status));
   json::Json readings = json::write(report.readings);
   for (size_t i = 0; status.ok() && i < status->nodes.size(); ++i) {
     const schema::NodeOverview& node = status->nodes[i];

@@ -15,4 +15,7 @@ std::string bug_report(Report& report, const std::string& checks);
 // Replaces join tokens, unlock keys, the credentials in URLs, and each of `secrets` that is not empty.
 std::string without_secrets(std::string text, const std::vector<std::string>& secrets);
 
+// Cuts a line of the daemon's log before the first field that could quote a task. Messages are constants.
+std::string_view without_free_fields(std::string_view line);
+
 }  // namespace es::cli

@@ -104,8 +104,10 @@ Result<int> check_this_board(Call& call, const std::string& path, DoctorMode mod
   check_system(report);
   check_storage(report);
   check_network(report);
-  check_image_copies(report);
-  add_daemon_warnings(report);
+  if (mode != DoctorMode::kReport) {  // these two name images and volumes
+    check_image_copies(report);
+    add_daemon_warnings(report);
+  }
   const bool is_healthy = report.print(console);
   check_floating_address(report);
   check_data_paths(report);  // last, because a fix may have repaired them

@@ -22,6 +22,11 @@ directory=$(mktemp -d "$HOME/.edgeswarm.XXXXXX" 2>/dev/null || mktemp -d -p /var
 cat >"$directory/$1" && [ "$(wc -c <"$directory/$1")" = "$2" ] && echo "$directory/$1" && exit
 rm -rf "$directory"; exit 1)sh";
 
+// sudo needs a terminal for its password, which would mix the prompt into the output. In that case,
+// this prints a file for the output.
+constexpr const char* kOutputFileScript =
+    R"sh(if [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null; then echo none; else mktemp; fi)sh";
+
 constexpr int kExitNoRoot = 77;  // EX_NOPERM of sysexits.h
 
 // Arguments: script, path from kReceiveFileScript or "".
@@ -69,17 +74,27 @@ Result<std::string> query_board(const SshUrl& url, const std::string& script, in
 Result<int> run_as_root(const Console& console, const SshUrl& url, const std::string& script,
                         const std::string& file) {
   // Below, the messages of ssh would be mixed with those of the script.
-  ES_CHECK(query_board(url, "true"));
+  const bool is_redirected =
+      !console.is_terminal && isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
+  ES_TRY(const std::string found,
+         query_board(url, is_redirected ? kOutputFileScript : "echo none"));
+  const std::string output = found.starts_with('/') ? shell_quoted(found) : "";
   ES_TRY(const std::string copy, file.empty() ? std::string() : copy_to_board(url, file));
-  const bool has_terminal = console.is_terminal && isatty(STDIN_FILENO) == 1;
-  const std::string command =
-      sh_command(kAsRootScript) + " " + shell_quoted(script) + " " + shell_quoted(copy);
-  ES_TRY(SshProcess ssh, SshProcess::start(url, command,
-                                           {.input = has_terminal ? STDIN_FILENO : -1,
-                                            .output = STDOUT_FILENO,
-                                            .shows_errors = true,
-                                            .has_terminal = has_terminal}));
+  const bool has_terminal = !output.empty() || (console.is_terminal && isatty(STDIN_FILENO) == 1);
+  const std::string command = sh_command(kAsRootScript + (output.empty() ? "" : " >" + output)) +
+                              " " + shell_quoted(script) + " " + shell_quoted(copy);
+  ES_TRY(SshProcess ssh,
+         SshProcess::start(url, command,
+                           {.input = has_terminal ? STDIN_FILENO : -1,
+                            .output = output.empty() ? STDOUT_FILENO : STDERR_FILENO,
+                            .shows_errors = true,
+                            .has_terminal = has_terminal}));
   const int exit_code = ssh.wait();
+  if (!output.empty()) {
+    ES_TRY(SshProcess cat, SshProcess::start(url, sh_command("cat " + output + " && rm " + output),
+                                             {.output = STDOUT_FILENO}));
+    if (const int code = cat.wait(); code != 0) return cat.failure(code);
+  }
   if (exit_code == kExitSshFailed || exit_code == kExitCommandMissing)
     return ssh.failure(exit_code);
   if (exit_code != kExitNoRoot) return exit_code;
