@@ -8,8 +8,10 @@
 #include <array>
 
 #include "core/base/assert.h"
+#include "core/base/base64.h"
 #include "platform/linux/crypto/calendar.h"
 #include "platform/linux/crypto/mbedtls.h"
+#include "platform/linux/crypto/sha256.h"
 
 namespace es::crypto {
 
@@ -145,6 +147,10 @@ bool belongs_to(const Certificate& certificate, const PrivateKey& key) {
   X509 parsed;
   ES_ASSERT(parsed.add_der(certificate.der()) == 0);
   return with_random(mbedtls_pk_check_pair, &parsed.native.pk, key.native()) == 0;
+}
+
+std::string manager_proof(const std::string& ca_key_pem) {
+  return base64(view(sha256("manager proof\n" + ca_key_pem)));
 }
 
 }  // namespace es::crypto

@@ -41,4 +41,8 @@ class Ca {
 // True if the certificate belongs to this key.
 bool belongs_to(const Certificate& certificate, const PrivateKey& key);
 
+// Returns a text by which clients recognise the managers of a cluster, which alone have the CA's key.
+// It does not reveal that key.
+std::string manager_proof(const std::string& ca_key_pem);
+
 }  // namespace es::crypto

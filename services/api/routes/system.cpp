@@ -1,6 +1,7 @@
 // /_ping, /version, /info
 
 #include "core/base/text.h"
+#include "platform/linux/crypto/ca.h"
 #include "services/api/documents/documents.h"
 #include "services/api/routes/routes.h"
 #include "services/api/views.h"
@@ -23,16 +24,19 @@ void ping(const CallPtr& call) {
   std::vector<std::string> managers;
   for (const ManagerAddress& manager : status.managers)
     managers.push_back(manager.node.to_string());
-  call->responder.send({200,
-                        {{"Content-Type", "text/plain; charset=utf-8"},
-                         {"Cache-Control", "no-cache, no-store, must-revalidate"},
-                         {"Pragma", "no-cache"},
-                         {"Builder-Version", "1"},
-                         {"Swarm", swarm_header(status)},
-                         {"Edgeswarm-Cluster", is_member ? status.cluster.to_string() : ""},
-                         {"Edgeswarm-Node", is_member ? status.node.to_string() : ""},
-                         {"Edgeswarm-Managers", joined_with(managers, ",")}},
-                        "OK"});
+  const auto cluster = call->cluster.tables() ? call->cluster.tables()->cluster() : nullptr;
+  call->responder.send(
+      {200,
+       {{"Content-Type", "text/plain; charset=utf-8"},
+        {"Cache-Control", "no-cache, no-store, must-revalidate"},
+        {"Pragma", "no-cache"},
+        {"Builder-Version", "1"},
+        {"Swarm", swarm_header(status)},
+        {"Edgeswarm-Cluster", is_member ? status.cluster.to_string() : ""},
+        {"Edgeswarm-Node", is_member ? status.node.to_string() : ""},
+        {"Edgeswarm-Manager-Proof", cluster ? crypto::manager_proof(cluster->root_ca.key) : ""},
+        {"Edgeswarm-Managers", joined_with(managers, ",")}},
+       "OK"});
 }
 
 // Docker's clients print it in a line "Go version:".

@@ -8,6 +8,7 @@
 #include <array>
 
 #include "core/base/text.h"
+#include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/blocking_socket.h"
 #include "platform/linux/os/socket_pair.h"
 #include "services/cli/remote/board_selection.h"
@@ -129,12 +130,14 @@ BoardIdentity PendingConnection::identity() const {
     const size_t start = at + name.size() + 4;
     return received_.substr(start, received_.find('\r', start) - start);
   };
+  const std::string proof = header("Edgeswarm-Manager-Proof");
   const std::string managers = header("Edgeswarm-Managers");
   const std::vector<std::string_view> ids = split_nonempty(managers, ',');
   return {header("Swarm") == "active/manager",
           header("Edgeswarm-Cluster"),
           header("Edgeswarm-Node"),
-          {ids.begin(), ids.end()}};
+          {ids.begin(), ids.end()},
+          proof.empty() ? "" : layers::digest_of(proof)};
 }
 
 }  // namespace es::cli

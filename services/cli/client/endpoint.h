@@ -35,6 +35,7 @@ struct BoardIdentity {
   std::string cluster;
   std::string node;
   std::vector<std::string> managers;
+  std::string proof = {};  // the digest of its crypto::manager_proof(); empty if it has sent none
 };
 
 // A connection whose daemon has been sent a ping, and has not yet answered. Nothing here waits for

@@ -43,6 +43,7 @@ Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
   std::erase_if(pin.nodes, [&](const auto& one) {
     return std::ranges::count(contexts.endpoints[name], one.first) == 0;
   });
+  std::erase_if(pin.proven, [&](const std::string& one) { return !pin.nodes.contains(one); });
   if (resets || pin.nodes.empty()) pin = {};
   ES_CHECK(contexts.save());
   call.console.out(name + "\n");

@@ -7,6 +7,7 @@
 #include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/model/floating_address.h"
+#include "platform/linux/crypto/ca.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
@@ -160,11 +161,12 @@ Result<std::string> write_site_files(const Console& console, const SiteRequest& 
          plan.boards[0].name + ":\n\n    " + one_line(path) + "\n";
 }
 
-Status add_site_context(const SiteRequest& request) {
+Status add_site_context(const SiteRequest& request, const config::SiteSecret& secret) {
   ES_TRY(Contexts contexts, Contexts::load());
   for (const site::PlannedBoard& board : request.plan.boards)
     contexts.endpoints[request.name].push_back(board.url());
   contexts.pins[request.name].has_new_boards = true;
+  contexts.pins[request.name].proof = layers::digest_of(crypto::manager_proof(secret.ca_key));
   contexts.current = request.name;
   return contexts.save();
 }
@@ -199,9 +201,9 @@ Status create_site(const Console& console, SiteRequest& request) {
                                            ? read_signing_key(request.key_file)
                                            : crypto::PrivateKey::generate());
   plan.bundle_key = bundle::signer_of(key);
+  const config::SiteSecret secret = config::SiteSecret::generate(console.now());
   if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
-  ES_TRY(const auto settings,
-         site::card_settings(plan, config::SiteSecret::generate(console.now())));
+  ES_TRY(const auto settings, site::card_settings(plan, secret));
   ES_TRY(const auto contents, pack_site(console, request));
 
   ES_CHECK(os::make_directories(own_directory, 0700));
@@ -209,7 +211,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   if (mkdir(request.directory.c_str(), 0700) != 0)
     return os::os_error("cannot create " + request.directory);
   ES_TRY(const std::string advice, write_site_files(console, request, settings, contents, key));
-  ES_CHECK(add_site_context(request));
+  ES_CHECK(add_site_context(request, secret));
   console.out(advice + "\nSwitch the boards on in any order. The current context is now " +
               request.name + ".\nWhen the site runs, delete " + one_line(request.directory) +
               ": it has the key of the CA.\nKeep " + one_line(request.key_file) +

@@ -17,6 +17,10 @@ struct ClusterPin {
   // The context is from `site create`. Its boards make their host keys at their first boot, so ssh
   // takes the key of each at the first contact.
   bool has_new_boards = false;
+  // Every member knows the IDs of the managers, so a board needs this before it first acts as one.
+  std::string proof = {};
+  std::vector<std::string> proven =
+      {};  // the endpoints that have done so; they may bring a new proof
 
   // Takes the answer of a board. Returns true if it may get the commands for the cluster.
   bool admit(const std::string& endpoint, const BoardIdentity& board);

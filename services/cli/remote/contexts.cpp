@@ -31,6 +31,8 @@ Result<Contexts> parse_contexts(const std::string& text) {
     ClusterPin& pin = contexts.pins[name];
     ES_TRY(pin.cluster, json::text_member(*one, "Cluster"));
     ES_TRY(pin.managers, json::texts_member(*one, "Managers"));
+    ES_TRY(pin.proof, json::text_member(*one, "Proof"));
+    ES_TRY(pin.proven, json::texts_member(*one, "Proven"));
     pin.has_new_boards = flag_at(*one, "/NewBoards");
     for (std::string& url : urls) {
       const std::string node = text_of(json::member(json::member(*one, "Nodes"), url.c_str()));
@@ -73,6 +75,8 @@ Status Contexts::save() const {
     for (const std::string& endpoint : all) one["Endpoints"].push_back(endpoint_url(endpoint));
     if (const auto pin = pins.find(name); pin != pins.end()) {
       if (!pin->second.cluster.empty()) one["Cluster"] = pin->second.cluster;
+      if (!pin->second.proof.empty()) one["Proof"] = pin->second.proof;
+      if (!pin->second.proven.empty()) one["Proven"] = pin->second.proven;
       if (pin->second.has_new_boards) one["NewBoards"] = true;
       for (const std::string& id : pin->second.managers) one["Managers"].push_back(id);
       for (const auto& [endpoint, id] : pin->second.nodes)

@@ -32,4 +32,15 @@ TEST_CASE("a context sends commands only to the managers of its cluster") {
   }
 }
 
+TEST_CASE("a board that was off at the first contact must prove that it is a manager") {
+  ClusterPin pin;
+  REQUIRE(pin.admit("m1", {true, "home", "M1", {"M1", "M2"}, "proof"}));
+  CHECK_FALSE(pin.admit("w1", {true, "home", "M1", {"M1"}, ""}));
+  CHECK_FALSE(pin.admit("w2", {false, "home", "M2", {"M1", "M2"}, ""}));
+  CHECK_FALSE(pin.admit("w2", {true, "home", "M2", {"M1", "M2"}, "guess"}));
+  CHECK(pin.admit("m1", {true, "home", "M1", {"M1", "M2"}, "rotated"}));
+  CHECK_FALSE(pin.admit("m2", {true, "home", "M2", {"M1", "M2"}, "proof"}));
+  CHECK(pin.admit("m2", {true, "home", "M2", {"M1", "M2"}, "rotated"}));
+}
+
 }  // namespace es::cli
