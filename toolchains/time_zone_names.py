@@ -1,14 +1,18 @@
 #!/usr/bin/env python3
-"""Prints core/model/time_zone_names.h from the time zone database of this machine (Debian: tzdata)."""
+"""Prints core/model/time_zone_names.h from the tzdata of third_party.list, which `./dev setup` downloads."""
 import collections
 import datetime
 import os
 import pathlib
+import subprocess
+import tempfile
 import textwrap
 import time
 import zoneinfo
 
-DATABASE = pathlib.Path("/usr/share/zoneinfo")
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+FIND_PACKAGE = """source toolchains/dev/common.sh; source toolchains/dev/components.bash
+third_party_directory tzdata "$(third_party_components | awk '$1 == "tzdata" { print $3 }')" """
 CHECKED_DAYS = 3 * 365
 
 
@@ -21,13 +25,17 @@ def follows_rule(name, rule):
                for at in range(now, now + CHECKED_DAYS * 86400, 3 * 86400))
 
 
-def main():
+def main(database):
+    package = subprocess.check_output(["bash", "-c", FIND_PACKAGE], cwd=ROOT, env={**os.environ, "ES_ROOT": str(ROOT)}, text=True)
+    source = pathlib.Path(package, "tzdata.zi")
+    subprocess.run(["/usr/sbin/zic", "-b", "fat", "-d", database, source], check=True)
+    zoneinfo.reset_tzpath([database])
     names = collections.defaultdict(list)
     for name in sorted(zoneinfo.available_timezones() - {"Factory", "localtime"}):
-        rule = (DATABASE / name).read_bytes().split(b"\n")[-2].decode()  # RFC 8536 section 3.3
+        rule = (database / name).read_bytes().split(b"\n")[-2].decode()  # RFC 8536 section 3.3
         if follows_rule(name, rule):
             names[rule].append(name)
-    version = (DATABASE / "tzdata.zi").read_text().split()[2]
+    version = source.read_text().split()[2]
     words = " ".join(f"={rule} {' '.join(names[rule])}" for rule in sorted(names))
     lines = "\n".join(f'    "{line} "' for line in textwrap.wrap(words, 92, break_on_hyphens=False))
     print(f"""#pragma once
@@ -45,4 +53,5 @@ constexpr std::string_view kTimeZoneNames =
 
 
 if __name__ == "__main__":
-    main()
+    with tempfile.TemporaryDirectory() as directory:
+        main(pathlib.Path(directory))

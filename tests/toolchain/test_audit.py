@@ -34,7 +34,7 @@ class Debian:
         for entry in CACHE.iterdir():
             if entry.name != "debian":
                 (directory / "cache" / entry.name).symlink_to(entry)
-        self.env = {**os.environ, "ES_ROOT": str(ROOT), "EDGESWARM_CACHE": str(directory / "cache")}
+        self.env = {**os.environ, "ES_ROOT": str(ROOT), "EDGESWARM_CACHE": str(directory / "cache"), "ES_AUDIT_DATE": "2026-12-01"}
         system = Path(self.shell("debian_system_directory $board_suite armhf $(words_of config/image/packages.list armhf)").strip())
         system.mkdir(parents=True)
         (system / "versions").write_text("libssl3\t3.5.1-1+b1\topenssl\t3.5.1-1\n")
@@ -111,6 +111,12 @@ def test_sid_counts_only_for_what_we_take_from_it(debian):
     assert marked(debian.audit()) == {source for _, source, _, suite, _ in debian.components if suite == "sid"}
 
 
+def test_fails_before_the_support_of_a_library_ends(debian):
+    debian.env["ES_AUDIT_DATE"] = "2027-02-15"
+    result = debian.audit()
+    assert (result.returncode, marked(result)) == (1, set()) and "  mbedtls: 2027-03-31" in result.stdout
+
+
 def test_fails_if_stable_has_dropped_a_package(debian):
     debian.sources["stable"].remove(("openssl", "3.5.1-1"))
     result = debian.audit()
@@ -128,7 +134,7 @@ def test_fails_if_an_index_is_missing(debian, suite):
 
 def test_reads_the_indexes_of_debian():
     result = subprocess.run([ROOT / "dev", "audit"], capture_output=True, text=True)
-    assert result.returncode == (1 if marked(result) else 0), result.stdout + result.stderr
+    assert result.returncode == (1 if marked(result) or "support.list" in result.stdout else 0), result.stdout + result.stderr
     for source in ("glibc", "mbedtls", "crun", r"gcc-\d+"):
         assert re.search(rf"^!?{source} +\d", result.stdout, flags=re.M)
     assert re.search(r"^!?glibc +\S+ +[^- ]\S* +\S+ +[^- ]", result.stdout, flags=re.M), "stable and sid have glibc"

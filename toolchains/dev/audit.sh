@@ -6,7 +6,8 @@
 # what must be updated.
 #
 # The exit status is 1 if stable or stable-security has a newer version, if sid has a newer version of what we take from sid, or
-# if these suites no longer have the package. It is 2 if an index cannot be fetched.
+# if these suites no longer have the package. It is also 1 if the support of a package is about to end (toolchains/support.list),
+# or if the table of time zones is not from the pinned tzdata. It is 2 if an index cannot be fetched.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/components.bash
 case ${1:-} in
@@ -18,6 +19,7 @@ esac
 # Not code names: after Debian's next release, the audit must ask for a move to it.
 suites=(stable stable-security sid)
 declare -A newest # "SUITE SOURCE-PACKAGE" -> version
+declare -A support_ends # suite or source package -> date
 declare -A outdated=() # origin -> lines
 
 cannot_compare() {
@@ -84,6 +86,8 @@ print_row() { # five cells
 remedy_for() { # origin
   case $1 in
     pin) say 'Update toolchains/third_party.list, as toolchains/README.md describes:' ;;
+    support) say 'Move to a version that is supported, and update toolchains/support.list:' ;;
+    data) say 'Run toolchains/time_zone_names.py >core/model/time_zone_names.h:' ;;
     compiler) say 'Build releases on an up-to-date Debian stable, for its compilers:' ;;
     image)
       say "Run ./dev image --update --arch ARCH. If stable is no longer $board_suite, first"
@@ -114,6 +118,15 @@ compare() { # source package, version, suite, origin
   print_row "${finding:+!}$source" "$used" "${cells[@]}"
 }
 
+check_support() { # source package, version, suite
+  local name pattern date end='' owner=$1
+  while read -r name pattern date; do
+    # shellcheck disable=SC2053 # a pattern
+    if [[ ($name == "$1" || $name == "$3") && $2 == $pattern ]]; then end=$date owner=$name; fi
+  done <toolchains/support.list
+  support_ends[$owner]=${end:-unknown}
+}
+
 ./dev setup >&2
 components=$(list_components)
 private_apt=$(mktemp -d)
@@ -131,6 +144,16 @@ for origin in pin compiler image; do
     say "${titles[$origin]}: not compared, because none has been made on this machine."
   fi
 done
+
+say
+while read -ra row; do check_support "${row[@]}"; done <<<"$components"
+for name in $(printf '%s\n' "${!support_ends[@]}" | sort); do
+  end=${support_ends[$name]}
+  say "End of support for $name: $end"
+  [[ $end != unknown && $end > $(date -d "${ES_AUDIT_DATE:-now} + 60 days" +%F) ]] || outdated[support]+="  $name: $end"$'\n'
+done
+zones=$(awk '$1 == "tzdata" && $4 == "pin" { sub(/-.*/, "", $2); print $2 }' <<<"$components")
+grep -q "database $zones," core/model/time_zone_names.h || outdated[data]="  the table is not from $zones"$'\n'
 
 say
 for origin in "${!outdated[@]}"; do
