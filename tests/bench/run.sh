@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|status|store|system [COUNT]
+# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|releases|status|store|system [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -28,6 +28,7 @@
 #   per_byte   processor time of hashing, decompression and encryption, and their instructions for
 #              ARM; builds its own programs, and ignores $EDGESWARM
 #   pull       time and disk writes of a pull, compared with `skopeo copy` and tar
+#   releases   bytes and inodes of the boards, and the size of a backup, after 300 releases
 #   status     time of `edgeswarm status` with COUNT real daemons, also while one of them hangs
 #   store      commits per second through the API, and their bytes on the disk, compared with etcd,
 #              and with the binary in $ES_OTHER if it is set
@@ -38,7 +39,7 @@ root=$(cd "$here/../.." && pwd)
 case ${1:-} in
   memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
   system) exec "$root/dev" qemu system ;;
-  card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | status | store) ;;
+  card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
   *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac

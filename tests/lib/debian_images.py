@@ -31,7 +31,7 @@ IMAGES = {
     "library/redis:7-alpine": (["/usr/bin/redis-server", "/usr/bin/redis-cli"], ["/data"],
                                {"WorkingDir": "/data", "Volumes": {"/data": {}}}),
     "library/postgres:15-alpine": (
-        [*(f"{POSTGRES}/{name}" for name in ("bin/postgres", "bin/initdb", "bin/pg_isready", "bin/pg_dump",
+        [*(f"{POSTGRES}/{name}" for name in ("bin/postgres", "bin/initdb", "bin/pg_isready", "bin/pg_dump", "bin/psql",
                                              "lib/plpgsql.so", "lib/dict_snowball.so", "lib/amcheck.so")),
          f"/usr/share/postgresql/{POSTGRES_VERSION}"],
         ["/var/lib/postgresql/data", "/dumps", "/usr/share/zoneinfo"],

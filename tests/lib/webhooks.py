@@ -29,7 +29,7 @@ class Webhooks:
         subprocess.run(["openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048", "-subj", "/CN=hooks", "-keyout", self._key,
                         "-addext", f"subjectAltName=IP:{SWITCH_ADDRESS}", "-out", self.certificate], check=True, capture_output=True)
         os.symlink(f"{SWITCH_ADDRESS}:{PORT}", os.path.join(lab.directory, f"certs/{SWITCH_ADDRESS}:{NTFY_PORT}"))
-        requests = self.requests
+        requests, hooks = self.requests, self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
@@ -40,8 +40,10 @@ class Webhooks:
                     return
                 self.send_response(302 if self.path.startswith("/moved") else 200)
                 self.send_header("Location", "/elsewhere")
-                self.send_header("Content-Length", "0")
+                text = b"OK (not found)" if self.path.startswith("/deleted") else b""  # as Healthchecks documents
+                self.send_header("Content-Length", len(text))
                 self.end_headers()
+                self.wfile.write(text)
             do_GET = do_POST
 
             def log_message(self, *_):
@@ -52,15 +54,18 @@ class Webhooks:
                 self.socket.bind(self.server_address)
 
             def finish_request(self, request, address):
-                super().finish_request(context.wrap_socket(request, server_side=True), address)
+                super().finish_request(hooks.context.wrap_socket(request, server_side=True), address)
 
             def handle_error(self, *_):  # a board has lost its power
                 pass
 
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(self.certificate, self._key)
+        self.use_certificate(self.certificate, self._key)
         self._server = lab.lan.machine.in_network(lambda: Server((SWITCH_ADDRESS, PORT), Handler))
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
+
+    def use_certificate(self, chain, key):
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        self.context.load_cert_chain(chain, key)
 
     def close(self):
         self._server.shutdown()

@@ -223,6 +223,11 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
     task.container.labels[kDevicesLabel] = list;
   for (const std::string& list : line.options("shared_devices"))
     task.container.labels[kSharedDevicesLabel] = list;
+  for (const auto& [option, label] : {std::pair("affinity", kAffinityLabel),
+                                      {"create", kCreateHostPathsLabel},
+                                      {"restart_interrupted", kRestartInterruptedLabel}}) {
+    for (const std::string& value : line.options(option)) task.container.labels[label] = value;
+  }
   for (const std::string& action : line.options("unhealthy"))
     task.container.labels[kUnhealthyLabel] = action;
   ES_CHECK(take_mode(line, spec.mode));

@@ -61,7 +61,7 @@ fetch_example_programs() {
   local libraries postgresql programs directory
   postgresql=$(apt-cache depends postgresql | awk '/Depends: postgresql-[0-9]/ { print $2 }')
   programs=(haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter redis-tools
-    python3-{importlib-metadata,more-itertools,pkg-resources,psycopg2,sqlparse,tabulate,typing-extensions,yoyo,zipp} yoyo)
+    python3-{importlib-metadata,more-itertools,pkg-resources,plyvel,psycopg2,sqlparse,tabulate,typing-extensions,yoyo,zipp} yoyo)
   mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
     awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
   directory=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
@@ -181,6 +181,8 @@ fetch_e2e_tools() {
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_chrony || warn "cannot fetch chrony"
+  # shellcheck disable=SC2046 # the name of a package
+  fetch_packages "$EDGESWARM_CACHE/bindfs" bindfs $(apt-cache depends bindfs | awk '/Depends: libfuse/ { print $2 }') || warn "cannot fetch bindfs"
   fetch_podman || warn "cannot fetch Podman"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"

@@ -55,6 +55,18 @@ def test_report(lab):
     assert "TKN-1-" not in text and "straw" not in text
 
 
+def test_report_quotes_no_task(lab):
+    board = lab["m1"]
+    board.es("service", "create", "-d", "--name", "leaky", "--no-resolve-image", "--restart-delay", "0s", "--mount", "src=s3cr3t,dst=/v",
+             "--constraint", "node.labels.s3cr3t==s3cr3t", "s3cr3t", "s3cr3t")
+    line = 'agent: restarting a task service=leaky reason="a=b s3cr3t"'
+    journal = lab.write("journal/journalctl", f"#!/bin/sh\necho '{line}'\n")
+    os.chmod(journal, 0o755)
+    text = board.on_board("doctor", "--report", "-", before=("env", f"PATH={os.path.dirname(journal)}:{os.environ['PATH']}")).stdout
+    board.es("service", "rm", "leaky")
+    assert "restarting a task service=leaky" in text and "service leaky" in text and "s3cr3t" not in text
+
+
 def test_duplicate_address(lab):
     """Another machine has the address of this board."""
     other = Machine("rival")

@@ -81,23 +81,61 @@ def test_both_sides_change(lab):
     said, seen = deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *")
     assert seen == ["edited:2", "gone:1", "kept:own", "new:own"] and "./both/kept is not deployed" in said
     assert deploy_and_run(lab, "c", ["./both:/d:ro"], "cd /d; grep . *")[1] == seen
-    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d", "--replace-files")[1] == ["edited", "kept", "new"]
     (volume,) = glob.glob(f"{lab['m1'].data_dir}/volumes/c_both-*")
-    assert sorted(os.listdir(f"{volume}/replaced")) == ["edited", "gone"]
+    assert os.listdir(f"{volume}/replaced") == ["edited"]
+    assert deploy_and_run(lab, "c", ["./both:/d"], "cd /d; grep . *; echo 3 >later", "--replace-files")[1] == ["edited:2", "kept:2"]
+    (aside,) = glob.glob(f"{volume}.replaced-*/_data")
+    assert sorted(os.listdir(aside)) == ["edited", "gone", "kept", "new"]
+    lab.write("both/added", "4")
+    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["added", "edited", "kept", "later"]
+    lab["m1"].es("stack", "rollback", "c")  # to the release that has replaced the files, which it must not do again
+    assert lab["m1"].es("exec", "c_app", "ls", "/d").split() == ["edited", "kept", "later"]
     shutil.rmtree(f"{lab.directory}/both")  # as in a fresh checkout
-    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d")[1] == ["edited", "kept", "new"]
+    assert deploy_and_run(lab, "c", ["./both:/d"], "ls /d", "--replace-files")[1] == ["edited", "kept", "later"]
 
 
 def test_old_copy_of_a_database(lab):
     deploy_and_run(lab, "d", ["./db:/db"], "echo row >/db/table")
     for number in range(101):
-        lab.write(f"db/{number}", "old")
-    lab["m1"].expect_refusal("--replace-files", *deploy_args(lab, "d", "./db:/db"))
-    assert deploy_and_run(lab, "d", ["./db:/db"], "ls /db | wc -l", "--replace-files")[1] == ["102"]
+        lab.write(f"db/{number}", "old\0")
+    said, seen = deploy_and_run(lab, "d", ["./db:/db"], "ls /db")
+    assert seen == ["table"] and "./db/0 is not deployed" in said and "81 files more" in said
+
+
+def test_base_travels(lab):
+    """After a move and after a restore, the node still knows which release has added a file."""
+    board = lab["m1"]
+    lab.board("w2").es("join", board.es("join-token", "-q", "worker"))
+    lab.wait_ready(("m1", "w2"), 1)
+    lab.write("moved/main", "1")
+    deploy_and_run(lab, "t", ["./moved:/d"], "echo own >/d/own")
+    lab.write("moved/added", "2")
+    deploy_and_run(lab, "t", ["./moved:/d"], "true")
+    (volume,) = (name for name in board.es("volume", "ls", "-q").split() if name.startswith("t_moved"))
+    key, backup = ("--key-file", lab.write("key", "correct horse battery")), f"{lab.directory}/backup"
+    board.es("backup", "--volumes", *key, backup)
+    board.es("volume", "move", volume, *{"m1", "w2"} - set(board.placement("t_app")))
+    board.es("stack", "rollback", "t")
+    assert board.es("exec", "t_app", "ls", "-A", "/d").split() == ["main", "own"]
+    board.es("volume", "restore", *key, backup, volume)
+    wait_for("the files", lambda: board.es("exec", "t_app", "ls", "-A", "/d", check=False).split() == ["main", "own"])
+
+
+def test_own_keys(lab):
+    board, args = lab["m1"], deploy_args(lab, "k", "./keys:/d:ro")
+    lab.write("keys/.env", "A=1")
+    lab.write("keys/.git/HEAD", "main")
+    said = board.call(*args, "--dry-run").stderr
+    assert "./keys/.env is packed" in said and "./keys/.git is packed" in said
+    card = lab.write("keys/edgeswarm.conf", f"join-token = {board.es('join-token', '-q', 'manager')}\n")
+    board.expect_refusal("./keys/edgeswarm.conf has a secret key", *args)
+    os.unlink(card)
+    board.on_board("bundle", "key", f"{lab.directory}/keys/any-name")
+    board.expect_refusal("./keys/any-name has a secret key", *args)
 
 
 def test_missing_absolute_path(lab):
-    """On a single node, the directory is created for a service that was written for Compose."""
+    """The directory is created for a service that was written for Compose."""
     path = f"{lab.directory}/absolute/new"
     app = {"image": "busybox", "command": "touch /data/made", "restart": "no", "volumes": [f"{path}:/data"]}
     lab["m1"].es("stack", "deploy", "-d", "-c", lab.write("stack.yaml", json.dumps({"services": {"app": app}})), "a")

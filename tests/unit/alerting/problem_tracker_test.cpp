@@ -72,6 +72,24 @@ struct Site {
   std::string sent() const { return joined_with(messages, "; "); }
 };
 
+TEST_CASE("a fault that keeps returning is posted once, also across a change of the sender") {
+  for (const int64_t pause_s : {30, 170, 3'000}) {
+    CAPTURE(pause_s);
+    Site site;
+    for (size_t i = 0; i < 12; ++i) {
+      site.sender = i / 5;
+      site.run(20, "a");
+      site.run(pause_s, "");
+    }
+    REQUIRE(site.messages.size() == 1);
+    CHECK(site.messages[0].ends_with("+a"));
+    CHECK(site.managers[2].lasting(site.settings.receivers[0]).at(0).cause ==
+          "this keeps returning: down");
+    site.run(2 * pause_s, "");
+    CHECK(site.messages.back().ends_with("-a"));
+  }
+}
+
 TEST_CASE("what is posted, and when") {
   struct Case {
     const char* what;

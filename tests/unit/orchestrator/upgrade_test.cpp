@@ -78,6 +78,23 @@ struct UpgradeRig {
   Prng prng{7};
 };
 
+TEST_CASE("only a roll-out that has failed for want of a channel begins again, a few times") {
+  UpgradeRig rig("A");
+  REQUIRE(rig.start().empty());
+  std::vector<Duration> delays;
+  while (rig.advance() == "AA") {
+    rig.report('A', UpgradeState::kFailed, "no channel");
+    rig.advance();
+    CHECK_FALSE(upgrade_retry_backoff(rig.draft));
+    rig.edit('A', [](Node& node) { node.description.upgrade.is_retryable = true; });
+    if (const auto delay = upgrade_retry_backoff(rig.draft)) {
+      delays.push_back(*delay);
+      retry_upgrade(rig.draft);
+    }
+  }
+  CHECK(delays == std::vector{minutes(15), hours(24), hours(48), hours(96), hours(192)});
+}
+
 TEST_CASE("an upgrade takes the followers, the leader and the workers, and keeps the quorum") {
   struct Case {
     const char* nodes;

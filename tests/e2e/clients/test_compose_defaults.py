@@ -1,0 +1,82 @@
+"""What a service that follows Compose does on two boards."""
+import json
+import os
+import subprocess
+
+import pytest
+
+from lib.lab import CACHE
+from lib.status import wait_problem
+from lib.waiting import expect_unchanged, wait_for
+
+RESOURCES, REPLICAS = {"deploy": {"resources": {"limits": {"memory": "64M"}}}}, {"deploy": {"replicas": 1}}
+
+
+@pytest.fixture(scope="module")
+def board(lab):
+    manager = lab.form(("m1",), ("w1",))
+    os.mkdir(f"{lab.directory}/srv")
+    for one in lab.boards.values():
+        one.machine.run("mount", "-t", "tmpfs", "none", f"{lab.directory}/srv")
+    return manager
+
+
+def deploy(board, name, services, *flags, **top):
+    services = {key: {"image": "busybox", "command": "sleep 1d", "stop_grace_period": "0s", **one} for key, one in services.items()}
+    result = board.call("stack", "deploy", *flags, "-c", board.lab.write("c.yaml", json.dumps({"services": services, **top})), name)
+    return result.returncode, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("version, first, expected", [("3.8", RESOURCES, "Compose Compose"), ("3.8", REPLICAS, "Swarm Swarm"),
+                                                      ("2.4", REPLICAS, "Swarm Compose")])
+def test_rule(board, version, first, expected):
+    _, said = deploy(board, "r", {"a": first, "b": {}}, "--dry-run", version=version)
+    assert [line.split()[-1] for line in said.splitlines() if " follows " in line] == expected.split()
+
+
+@pytest.mark.parametrize("sign", [{"network_mode": "host"}, {"pid": "host"}, {"ipc": "host"}, {"volumes": ["/var/run/docker.sock:/s"]}])
+def test_signs_of_one_host(board, sign):
+    assert "on one node" in deploy(board, "s", {"a": sign, "b": {}}, "--dry-run")[1]
+    assert "on one node" not in deploy(board, "s", {"a": sign, "b": {}}, "--dry-run", **{"x-edgeswarm": {"spread": True}})[1]
+
+
+def test_group_goes_to_its_directory(lab, board):
+    lab["w1"].machine.run("mkdir", f"{lab.directory}/srv/old")
+    code, said = deploy(board, "g", {"a": {"pid": "host", "volumes": [f"{lab.directory}/srv/new:/new:ro"]}, "b": {},
+                                     "c": {"volumes": [f"{lab.directory}/srv/old:/old"]}, "d": {"command": "true"}})
+    assert code == 0 and f"Created directory {lab.directory}/srv/new on w1" in said, said
+    assert [list(board.placement(f"g_{name}")) for name in "abc"] == 3 * [["w1"]]
+    assert [task["Status"]["State"] for task in board.tasks("g_d")] == ["complete"]
+
+
+@pytest.mark.parametrize("source, bind", [("app.conf", {}), ("timezone", {}), ("data", {"create_host_path": False})])
+def test_not_created(lab, board, source, bind):
+    path = f"{lab.directory}/srv/{source}"
+    code, said = deploy(board, source[:3], {"a": {"volumes": [{"type": "bind", "source": path, "target": "/x", "bind": bind}]}})
+    assert code == 1 and f"does not exist: {path}" in said
+    board.es("stack", "rm", source[:3])
+
+
+def test_files_stay_on_managers(lab, board):
+    lab.write("private/blob", os.urandom(2 << 20))
+    lab.write("private/passwords", "door-4711")
+    assert deploy(board, "p", {"a": {"volumes": ["./private:/p"], "deploy": {"placement": {"constraints": ["node.role==manager"]}}}})[0] == 0
+    expect_unchanged("the worker's images", lambda: lab["w1"].es("image", "ls", "-q"), 3)
+    assert not lab["w1"].files_with("door-4711")
+
+
+def test_share_is_mounted_again(lab, board):
+    share, export = f"{lab.directory}/srv/share", os.path.dirname(lab.write("export/film", ""))
+
+    def mount():
+        board.machine.start("env", f"LD_LIBRARY_PATH={CACHE}/bindfs/lib/{os.uname().machine}-linux-gnu", f"{CACHE}/bindfs/usr/bin/bindfs",
+                            "-f", export, share, output=subprocess.DEVNULL)
+        wait_for("the share", lambda: board.machine.run("ls", share).stdout)
+
+    board.machine.run("mkdir", share)
+    mount()
+    assert deploy(board, "f", {"a": {"restart": "no", "volumes": [f"{share}:/media"]}})[0] == 0
+    board.machine.run("umount", "-fl", share)
+    assert "the share at" in wait_problem(board, "disk-missing", "m1")["Cause"]
+    mount()
+    wait_for("the file", lambda: board.es("exec", "f_a", "ls", "/media", check=False) == "film", 45, 0.5)

@@ -1,0 +1,20 @@
+"""Old releases leave nothing behind, and a card can run out of inodes. `./dev bench releases` has the long form."""
+from lib.many_releases import ManyReleases
+from lib.status import status
+from lib.waiting import wait_for
+
+
+def test_nothing_grows(lab):
+    releases = ManyReleases(lab)
+    releases.ship(7)
+    early = releases.sizes()
+    releases.ship(7)
+    assert all(size <= 1.2 * early[name] for name, size in releases.sizes().items())
+    lab["m1"].es("stack", "rollback", "shop", "10")
+
+
+def test_no_inodes(lab):
+    volumes = f"{lab['m1'].data_dir}/volumes"
+    lab["m1"].machine.run("sh", "-ec", f"mount -t tmpfs -o nr_inodes=1000 none {volumes}; mkdir -p {volumes}/logs/_data; "
+                                       f"cd {volumes}/logs/_data; touch $(seq 950)")
+    wait_for("the problem", lambda: "volume logs holds 951 inodes" in str(status(lab["m1"])["Problems"]), 30, 1)
