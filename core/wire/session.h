@@ -393,12 +393,15 @@ struct SessionState {
   bool reports_missing = false;  // not all reports up to report_sequence arrived
   // A probe: gossip reports the node dead, so it must send a SessionCheck at once.
   bool check_requested = false;
+  // When the next check should come at the latest, so that those of all nodes wake the leader once; 0: any time.
+  Duration check_delay = {};
 
   static constexpr auto fields() {
     return field_list(field(1, "Session", &SessionState::session),
                       field(2, "AssignmentSequence", &SessionState::assignment_sequence),
                       field(3, "ReportsMissing", &SessionState::reports_missing),
-                      field(4, "CheckRequested", &SessionState::check_requested));
+                      field(4, "CheckRequested", &SessionState::check_requested),
+                      field(5, "CheckDelay", &SessionState::check_delay));
   }
 };
 

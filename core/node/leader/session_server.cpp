@@ -6,6 +6,7 @@
 #include "core/base/hash.h"
 #include "core/model/floating_address.h"
 #include "core/model/limits.h"
+#include "core/node/session/leader_link.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/enforcer.h"
 #include "core/orchestrator/image_inventory.h"
@@ -177,7 +178,13 @@ bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCh
     liveness_.record_contact(step.now, from);
     dispatcher_.acknowledged(step.now, from, check.assignment_sequence);
   }
-  step.send(from, {}, current ? dispatcher_.state(step.now, from, check) : wire::SessionState{});
+  wire::SessionState state =
+      current ? dispatcher_.state(step.now, from, check) : wire::SessionState{};
+  // This costs each node a wake-up of its own, which only a large cluster is worth.
+  constexpr size_t kMinAlignedNodes = 16;
+  if (replica_.tables().rows<Node>().size() >= kMinAlignedNodes)
+    state.check_delay = kSessionCheckInterval - Duration{step.now.ns % kSessionCheckInterval.ns};
+  step.send(from, {}, state);
   if (!current) return false;
   // A session info may be lost. For a node below level 10, only the role of its certificate shows that.
   wire::SessionInfo info = session_info(from, check.session);

@@ -18,9 +18,9 @@ namespace {
 bool has_unidentified_voter(const Replica& replica) {
   const raft::Configuration& config = replica.raft().config();
   return std::any_of(config.voters.begin(), config.voters.end(), [&](uint64_t id) {
-    const auto& nodes = replica.tables().rows<es::Node>();
-    return std::none_of(nodes.begin(), nodes.end(), [&](const auto& row) {
-      return row.second->manager && row.second->manager->raft_id == id;
+    return std::ranges::none_of(replica.tables().managers(), [&](NodeId one) {
+      const auto node = replica.tables().node(one);
+      return node->manager && node->manager->raft_id == id;
     });
   });
 }

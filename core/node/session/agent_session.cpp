@@ -56,6 +56,7 @@ void AgentSession::receive(Step& step, NodeId from, const wire::Assignments& ass
 void AgentSession::receive(Step& step, NodeId from, const wire::SessionState& state) {
   if (!link_.follows(from) || !is_open()) return;  // it is already being opened again
   link_.reply_received();
+  if (state.check_delay.ns > 0) link_.align_check(step.now + state.check_delay);
   if (state.check_requested) link_.check_now(step.now);
   // After a broken connection, the leader sends nothing until it has an acknowledgement.
   ack_pending_ = ack_pending_ || late_ack_bytes_ > 0;

@@ -41,7 +41,8 @@ bool LeaderLink::opened(Instant now, uint64_t session, const wire::ManagerAddres
 }
 
 bool LeaderLink::check_due(Instant now) {
-  if (session_ == 0 || now + kTimerSlack < next_check_) return false;
+  if (session_ == 0 || now + (is_aligned_ ? Duration() : kTimerSlack) < next_check_) return false;
+  is_aligned_ = false;
   next_check_ = now + kSessionCheckInterval;
   reply_deadline_ = earlier(reply_deadline_, now + kSessionReplyTimeout);
   return true;

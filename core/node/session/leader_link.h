@@ -78,6 +78,11 @@ class LeaderLink {
 
   // Schedules a session check at once, because the session may be broken.
   void check_now(Instant now) { next_check_ = earlier(next_check_, now); }
+  // Schedules the next check for `time` at the latest, without kTimerSlack.
+  void align_check(Instant time) {
+    check_now(time);
+    is_aligned_ = true;
+  }
   // Like check_now(), but the reply is due within kLeaderProbeTimeout. Pre: a session is open.
   void probe(Instant now) {
     check_now(now);
@@ -126,6 +131,7 @@ class LeaderLink {
   Instant next_ask_{0};
   Backoff backoff_{kMinRegisterBackoff, kMaxRegisterBackoff};
   Instant next_check_ = kNever;
+  bool is_aligned_ = false;  // of the next check
   Instant reply_deadline_ = kNever;
   std::map<NodeId, Duration> extra_timeouts_;  // only of slow members
 };
