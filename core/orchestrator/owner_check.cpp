@@ -61,7 +61,10 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
 
 OwnerCheck::OwnerCheck(const state::Draft& draft, const state::Liveness& liveness,
                        const VolumeCopies& copies)
-    : draft_(draft), candidates_(draft, liveness), claims_(live_claims(draft, copies)) {
+    : draft_(draft),
+      liveness_(liveness),
+      candidates_(draft, liveness),
+      claims_(live_claims(draft, copies)) {
   for (const VolumeClaim& claim : claims_)
     requests_.push_back(
         placement::request_for(draft, tasks_.emplace_back(next_task_of(draft, claim))));
@@ -77,6 +80,12 @@ std::string OwnerCheck::why_ineligible(NodeId node) const {
   for (const placement::Request& request : requests_) {
     if (const auto failed = try_to_place(request, candidate))
       return placement::why_ineligible(*failed, request, candidate);
+    for (const BindSource& source : bind_sources(*request.task.spec)) {
+      const HostPath* const found = find_path(liveness_.paths_of(node), source.path);
+      if (!source.is_written && found != nullptr && found->kind == HostPathKind::kMissing &&
+          !found->lacks_disk)
+        return "lacks " + source.path + " for service " + request.task.service_name;
+    }
   }
   return {};
 }

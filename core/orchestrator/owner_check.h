@@ -18,7 +18,7 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
 
 class OwnerCheck {
  public:
-  // `draft` must outlive the check, and must not change meanwhile.
+  // `draft` and `liveness` must outlive the check, and must not change meanwhile.
   OwnerCheck(const state::Draft& draft, const state::Liveness& liveness,
              const VolumeCopies& copies);
 
@@ -30,6 +30,7 @@ class OwnerCheck {
   void add_expected_tasks(placement::Candidate& candidate) const;
 
   const state::Draft& draft_;
+  const state::Liveness& liveness_;
   const placement::Candidates candidates_;
   const std::vector<VolumeClaim> claims_;
   std::deque<Task> tasks_;                    // one for each claim

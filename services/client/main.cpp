@@ -40,7 +40,7 @@ std::string os::program_path() {
   return uv_exepath(path, &size) == 0 ? std::string(path, size) : "";
 }
 
-Status cli::check_compose_stopped(const compose::Project&) { return needs_board("--in-place"); }
+Status cli::check_compose_stopped(const compose::Project&) { return {}; }
 
 Status cli::adopt_project(const Console&, const std::string&, const compose::Project&,
                           schema::ReleaseRequest&, StackObjects&) {

@@ -86,7 +86,8 @@ Result<NodeId> restore_target(const state::Draft& draft, const std::string& name
   if (imported && imported->state == CopyState::kUnbound && draft.node(manager) &&
       imported->meta.created_index >= draft.node(manager)->meta.created_index)
     return manager;
-  const OwnerCheck owners(draft, confirmed_nodes(draft), {copy});
+  const state::Liveness confirmed = confirmed_nodes(draft);
+  const OwnerCheck owners(draft, confirmed, {copy});
   NodeId best;
   std::tuple<bool, bool, bool> best_rank;
   for (const state::Ref<Node>& node : draft.nodes()) {

@@ -139,7 +139,7 @@ class ReleasePlanner {
                           state::hostname_of(draft_, found->second) +
                           "; to take its data over, deploy there with --adopt; to start empty, run "
                           "`edgeswarm volume create " +
-                          one.name + "` first");
+                          one.name + "` on the node that is to have it");
     }
     return one.spec.is_null() ? missing_external(one) : Status();
   }

@@ -2,6 +2,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
@@ -128,7 +129,7 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
     return precondition("stack " + project.name +
                         " exists; leave out --adopt, or run `edgeswarm stack rm " + project.name +
                         "` first");
-  if (wants_place) ES_CHECK(check_compose_stopped(project));
+
   ES_CHECK(choose_place(early, deployed, wants_place, project));
   if (options.binds.replaces_files && !project.in_place_node.empty())
     return invalid(
@@ -146,6 +147,12 @@ Result<Submission> submit_project(const Call& call, EngineClient& engine, compos
         mount_adopted_volume(mount, one.spec);
     }
   }
+  const auto binds_directory = [](const StackObject& one) {
+    return value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels").contains(kCreateHostPathsLabel);
+  };
+  if (wants_place ||
+      (is_on_board && !request.is_dry_run && std::ranges::any_of(objects, binds_directory)))
+    ES_CHECK(check_compose_stopped(project));
   if (is_on_board && objects.back().kind == kBindKind)
     project.notes.emplace_back(
         "The stack gets copies of the relative paths; --in-place would bind them here");

@@ -74,8 +74,9 @@ std::string published_port(const Value& port) {
   const auto [numbers, protocol] = cut_at(port.text, '/');
   const auto parts = split_nonempty(numbers, ':');
   const std::string number(parts.size() > 1 ? parts[parts.size() - 2] : port["published"].text);
-  return !number.empty() && (protocol == "udp" || port["protocol"].text == "udp") ? number + "/udp"
-                                                                                  : number;
+  return !number.empty() && lowered(protocol.empty() ? port["protocol"].text : protocol) == "udp"
+             ? number + "/udp"
+             : number;
 }
 
 // Returns the key by which a list entry overrides one of an earlier file; empty: it is appended.
@@ -240,6 +241,7 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
   for (char** one = environ; *one != nullptr; ++one)
     project.variables[std::string(cut_at(*one, '=').first)] = cut_at(*one, '=').second;
   ES_CHECK(project.add_variables(env_files));
+  project.variables.emplace("PWD", here);  // sudo removes it
   constexpr const char* kNameVariable = "COMPOSE_PROJECT_NAME";
   if (project.name.empty() && project.variables.contains(kNameVariable))
     project.name = project.variables.at(kNameVariable);

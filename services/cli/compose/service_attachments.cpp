@@ -76,7 +76,7 @@ Status ServiceBuilder::read_port(const Value& value, const char* flag) {
   std::string fields = "protocol=tcp" + csv_field("address", value["host_ip"].text) +
                        csv_field("source", value["x-edgeswarm.source"].text);
   for (const char* key : {"target", "published", "protocol", "mode"})
-    fields += csv_field(key, value[key].text);
+    fields += csv_field(key, lowered(value[key].text));
   return set(flag, fields, value);
 }
 
@@ -169,7 +169,7 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
   const bool must_exist = value["bind.create_host_path"] && !is_created;
   if (is_relative && must_exist && !os::exists(project_.absolute(source)))
     return value.make_error(source + " does not exist; create it, or remove create_host_path");
-  if (is_relative && !project_.in_place_node.empty())
+  if ((is_relative || !project_.follows_swarm(service_)) && !project_.in_place_node.empty())
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
   for (Json& mount : container()["Mounts"]) {
     if (mount["Target"] != target) continue;
@@ -189,16 +189,16 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
 Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
   constexpr std::string_view kSystem =
       "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /run/* /sbin/* /sys /sys/* "
-      "/usr/bin* /usr/lib* /var/lib/docker /var/lib/docker/* /var/run*";
+      "/usr/bin* /usr/lib* /var/lib/docker/volumes* /var/run*";
   constexpr std::string_view kFiles =
       "*/timezone */localtime */TZ */machine-id */hostname */hosts */passwd */os-release "
-      "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py *.sh "
+      "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py "
       "*.sock *.sql *.sqlite *.toml *.txt *.xml *.yaml *.yml";
   const std::string path = normalized_path(text_at(mount, "/Source"));
   if (path.empty() || path.find(',') != path.npos ||
       (os::matches_any(kSystem, path) && !path.starts_with("/dev/shm/")) ||
-      (path.starts_with("/etc/") && flag_at(mount, "/ReadOnly")) || os::matches_any(kFiles, path) ||
-      os::matches_any(kFiles, text_at(mount, "/Target")))
+      (os::matches_any("/etc/* *.sh", path) && flag_at(mount, "/ReadOnly")) ||
+      os::matches_any(kFiles, path) || os::matches_any(kFiles, text_at(mount, "/Target")))
     return {};
   return add_setting(kCreateHostPathsLabel, path, volume);
 }

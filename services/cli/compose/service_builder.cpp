@@ -135,6 +135,9 @@ Result<Json> ServiceBuilder::build() {
     default_network.key = "default";
     ES_CHECK(read_network(default_network, "network"));
   }
+  if (!project_.in_place_node.empty() && !project_.follows_swarm(service_) &&
+      (predefined == "host" || service_["devices"]))
+    ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, service_));
   escape_templates();
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;
   spec_["Labels"][kStackLabel] = project_.name;

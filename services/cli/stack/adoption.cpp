@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "core/base/amount.h"
+#include "core/model/mount.h"
 #include "core/model/stack.h"
 #include "platform/linux/mirrors/tree_reader.h"
 #include "platform/linux/mirrors/volume_archive.h"
@@ -92,6 +93,9 @@ class Adoption {
       console_.err(
           "WARNING: Docker may start the stopped containers again, on the same directories; when "
           "the stack works, remove them with `docker compose down`\n");
+    else
+      console_.err(
+          "Docker has no containers of this project, so no anonymous volumes are copied.\n");
     return check_compose_stopped(project_);
   }
 
@@ -151,6 +155,15 @@ class Adoption {
           compose_label(old, "container-number") != "1")
         continue;
       for (const Json& mount : value_at(old, "/Mounts")) {
+        const auto has_source = [&](const Json& own) {
+          return normalized_path(text_at(own, "/Source")) ==
+                 normalized_path(text_at(mount, "/Source"));
+        };
+        if (text_at(mount, "/Type") == "bind" && flag_at(mount, "/RW") &&
+            std::ranges::none_of(json::member(container(one.spec), "Mounts"), has_source))
+          return precondition(one.location + "under Docker it binds " + text_at(mount, "/Source") +
+                              ", but not with these files and variables; name all files with -c, "
+                              "and write out ~ and what sudo does not pass on");
         const std::string id = text_at(mount, "/Name");
         if (id.size() != 64 || id.find('_') != id.npos) continue;  // it is no anonymous volume
         const std::string name = one.name + kAdoptedVolumeInfix + id.substr(0, 8);

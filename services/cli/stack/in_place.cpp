@@ -32,16 +32,19 @@ Status choose_place(EngineClient& engine, const Json& deployed, bool is_requeste
     if (!is_requested && !place.empty() && !place.starts_with(project.in_place_node))
       project.in_place_node.clear();
   }
-  if (was_in_place || deployed.empty()) return {};
+  if (was_in_place) return {};
   ES_TRY(const auto copies, copies_with_data(engine, project.name + "_"));
   for (const schema::VolumeOverview& copy : copies) {
     const auto is_it = [&](const compose::Value& one) { return project.name_of(one) == copy.name; };
-    if (copy.state == CopyState::kBound &&
-        std::ranges::none_of(project.document["volumes"].children, is_it))
-      return precondition("the stack has its data in volume " + copy.name +
-                          ", which --in-place would leave behind; fetch it with `edgeswarm volume "
-                          "export`, and run `edgeswarm stack rm " +
-                          project.name + "` first");
+    if (copy.state == CopyState::kExempt ||
+        std::ranges::any_of(project.document["volumes"].children, is_it))
+      continue;
+    const std::string text =
+        "--in-place leaves the data in volume " + copy.name +
+        " behind; name it in the file, or fetch it with `edgeswarm volume export`";
+    if (!deployed.empty() && copy.state == CopyState::kBound)
+      return precondition(text + ", and run `edgeswarm stack rm " + project.name + "` first");
+    project.warnings.push_back("WARNING: " + text);
   }
   return {};
 }

@@ -48,7 +48,7 @@ def sh(lab):
 
 
 def sql(sh, runner, statement):
-    wait_for("PostgreSQL", lambda: sh(f"{runner} pg_isready -h 127.0.0.1"), 120, 0.5)
+    wait_for("PostgreSQL", lambda: sh(f"{runner} pg_isready -h 127.0.0.1 || ! docker compose logs db"), 90, 0.5)
     return sh(f"{runner} env PGPASSWORD=hush psql -h 127.0.0.1 -U postgres -Atqc '{statement}'")
 
 
@@ -66,6 +66,8 @@ def test_refusals(lab, sh):
     lab.write("shop/external.yaml", "volumes: {db: {external: true}}")
     assert "it is external" in sh("edgeswarm stack deploy -c compose.yaml -c external.yaml shop", 1)
     sh("docker compose stop")
+    lab.write("shop/home.yaml", "services: {papers: {volumes: [/root/consume:/consume]}}")
+    assert "under Docker it binds" in sh("edgeswarm stack deploy --adopt -c compose.yaml -c home.yaml", 1)
     small = f"{lab['m1'].data_dir}/volumes"
     assert "no room" in sh(f"mkdir -p {small}; export -f edgeswarm; unshare -m bash -c "
                            f"'mount -t tmpfs -o size=8m none {small}; edgeswarm stack deploy --adopt'", 1)
