@@ -296,6 +296,8 @@ Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   const ScratchDirectory scratch{transfer.directory};
   ES_TRY(const layers::RootedDir root, scratch.create_data());
   ES_CHECK(mirrors::unpack_volume(archive, root));
+  ES_CHECK(os::write_file_atomically(scratch.path + volumes::kSerialFile,
+                                     std::to_string(os::wall_now().ns / milliseconds(1).ns), 0600));
   const std::string record = scratch.path + "/_data/" + mirrors::kMergeRecordMember;
   if (struct stat info{};
       lstat(record.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1)

@@ -32,7 +32,7 @@ constexpr std::string_view kProgramFiles =
 
 bool is_data_file(std::string_view path, std::string_view head) {
   const std::string name(path.substr(path.rfind('/') + 1));
-  if (os::matches_any(kDatabaseFiles, name)) return true;
+  if (os::matches_any(kDatabaseFiles, name) || path.find(".git/") != path.npos) return true;
   const bool is_binary = std::ranges::any_of(head, [](unsigned char c) { return c < '\a'; });
   return (head.empty() || is_binary) && !head.starts_with("\177ELF") &&
          !os::matches_any(kProgramFiles, name);

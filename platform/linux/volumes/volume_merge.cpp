@@ -155,7 +155,7 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
       plan.left_out.push_back(path);
     else
       continue;
-    if (file.is_data && !is_same) changed_data.push_back(path);
+    if (file.is_data) changed_data.push_back(path);
   }
   for (const auto& [path, file] : base_) {
     if (!project.contains(path) && matches(path, file)) plan.obsolete.push_back(path);
@@ -283,7 +283,13 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   remove_later_files(changes.obsolete, content.serial);
   for (size_t i = 0; i < changes.taken.size(); ++i)
     ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));
+  // Data files that were left out are judged again, together, at each merge.
   for (const std::string& path : changes.left_out) project.at(path).modified_ns = kLeftOut;
+  std::erase_if(project, [&](const auto& one) {
+    return one.second.kind == FileKind::kDirectory
+               ? is_missing(one.first)
+               : one.second.is_data && one.second.modified_ns == kLeftOut;
+  });
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
   while (!project.empty()) {
     auto one = project.extract(project.begin());

@@ -25,6 +25,8 @@
 namespace es::volumes {
 
 constexpr const char* kMergeRecordFile = "/merged";
+// No deploy with a serial number up to the one in this file replaces the data, which a user has restored since.
+constexpr const char* kSerialFile = "/serial";
 constexpr const char* kReplacedDirectory = "/replaced";
 
 struct FileOwner {

@@ -35,7 +35,7 @@ namespace {
 constexpr const char* kHandedOverFile = "/handed-over";
 constexpr const char* kStampFile = "/stamp";
 constexpr const char* kRestoredFile = "/restored";
-constexpr const char* kSerialFile = "/serial";
+
 // Each needs an inotify watch while its volume is unwritten.
 constexpr int64_t kMaxUnwrittenDirectories = 256;
 

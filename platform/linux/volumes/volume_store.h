@@ -8,7 +8,7 @@
 //   <name>/handed-over  the ID of a move, see VolumeSummary
 //   <name>/stamp     VolumeSummary::stamp, and a time (see mirrors::Stamp), in decimal
 //   <name>/restored  the inode of the _data that the last replace() has brought, and its volume
-//   <name>/serial    merge_record_version() from before the last replace()
+//   <name>/serial    see kSerialFile
 //   <name>/written   exists once a container has written to the files of a project
 //   <name>/merged, <name>/replaced/  see VolumeMerge
 //   .mirrors/<id>/   see mirrors::MirrorDirectory

@@ -106,19 +106,6 @@ Status read_source(const BindSource& source, const std::string& repository, Json
   return {};
 }
 
-// Returns true for a key that signs bundles, and for the settings of a card that grant membership.
-bool is_own_secret(const std::string& text, const BindOptions& options) {
-  const auto has_secret = [](std::string_view line) {
-    constexpr size_t kMinSecretBytes = 64;  // an example in a README is shorter
-    const std::string_view key = trimmed(cut_at(line, '=').first);
-    return (key == config::kSiteSecretKey || key == config::kJoinTokenKey) &&
-           line.size() > kMinSecretBytes;
-  };
-  return text.find(trimmed(kSigningKeyMark)) != text.npos ||
-         (!text.empty() && text == options.signing_key) ||
-         std::ranges::any_of(split_nonempty(text, '\n'), has_secret);
-}
-
 Status check_for_secrets(const std::string& name, const Json& spec, const BindOptions& options,
                          std::vector<std::string>& warnings) {
   constexpr size_t kMaxSecretFileBytes = 16 << 10;
@@ -157,7 +144,7 @@ void add_bind_sources(compose::Project& project, std::vector<compose::StackObjec
                   : source.is_missing || S_ISDIR(source.info.st_mode) ? kBindAsDirectory
                   : source.is_written                                 ? kBindAsFileVolume
                                                                       : kBindAsFile;
-    if (options.replaces_files) spec["Replaces"] = true;
+
     for (const auto& [other_path, other] : sources) {
       if (const std::string rest = path_below(path, other_path); other.is_volume && !rest.empty())
         spec["Emptied"].push_back(rest);
@@ -168,11 +155,25 @@ void add_bind_sources(compose::Project& project, std::vector<compose::StackObjec
                       "; put it into the image, or copy it to the node and bind its absolute path" +
                       (source.is_volume ? ", or use a named volume and `edgeswarm cp`" : "");
     }
+    // A checkout often has an empty ./data, which is not meant to replace the database.
+    if (options.replaces_files && !text_at(spec, "/Files").empty()) spec["Replaces"] = true;
     if (const Status checked = check_for_secrets(name, spec, options, project.warnings);
         !checked.ok())
       spec["Error"] = checked.error().message;
     objects.push_back({kBindKind, name, source.location, std::move(spec)});
   }
+}
+
+bool is_own_secret(const std::string& text, const BindOptions& options) {
+  const auto has_secret = [](std::string_view line) {
+    constexpr size_t kMinSecretBytes = 64;  // an example in a README is shorter
+    const std::string_view key = trimmed(cut_at(line, '=').first);
+    return (key == config::kSiteSecretKey || key == config::kJoinTokenKey) &&
+           line.size() > kMinSecretBytes;
+  };
+  return text.find(trimmed(kSigningKeyMark)) != text.npos ||
+         (!text.empty() && text == options.signing_key) ||
+         std::ranges::any_of(split_nonempty(text, '\n'), has_secret);
 }
 
 }  // namespace es::cli

@@ -48,4 +48,7 @@ struct BindOptions {
 void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
                       const BindOptions& options);
 
+// Returns true for a key that signs bundles, and for the settings of a card that grant membership.
+bool is_own_secret(const std::string& text, const BindOptions& options);
+
 }  // namespace es::cli

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include <span>
 #include "core/base/base64.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
@@ -55,6 +56,13 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
                                                     const BindOptions& options) {
   auto objects = compose::plan_stack(project);
   if (objects.ok()) add_bind_sources(project, *objects, options);
+  for (const StackObject& one : objects.ok() ? std::span(*objects) : std::span<StackObject>()) {
+    if (one.kind == "config" &&
+        is_own_secret(from_base64(text_at(one.spec, "/Data")).value_or(""), options))
+      return invalid(
+          one.location +
+          "it has a secret key of edgeswarm, and a config is not secret; remove it from the stack");
+  }
   for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
   return objects;
 }
@@ -94,8 +102,8 @@ Result<Submission> submit_release(const Console& console, EngineClient& engine,
                                   const std::string& endpoint, schema::ReleaseRequest request) {
   std::vector<Merge> merges;
   for (auto& [stack, objects] : request.stacks)
-    ES_CHECK(
-        resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack, objects, merges));
+    ES_CHECK(resolve_binds(console, engine, request.is_dry_run ? "" : endpoint, stack,
+                           request.prunes, objects, merges));
   for (std::vector<std::string> missing;;) {
     ES_TRY(schema::ReleaseResponse response,
            post_release(console, engine, "/edgeswarm/v1/releases",

@@ -75,7 +75,9 @@ void describe_merge(const Console& console, EngineClient& engine, Merge& merge) 
     if (const int64_t more = preview->left_out_count - std::ssize(preview->left_out); more > 0)
       warn("the same holds for " + files_text(more) + " more");
     if (preview->left_out_count > 0)
-      warn("`edgeswarm cp` replaces one file, and " + (kReplaceFilesFlag + (" all of " + name)));
+      warn(
+          "`edgeswarm cp` replaces one file; --replace-files would set the data of all relative "
+          "paths aside");
   }
   merge.is_described = true;
 }

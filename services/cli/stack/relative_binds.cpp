@@ -91,7 +91,7 @@ class BindResolver {
                std::vector<Merge>& merges)
       : console_(console), engine_(engine), stack_(stack), merges_(merges) {}
 
-  Status run(const std::string& endpoint, std::vector<StackObject>& objects) {
+  Status run(const std::string& endpoint, bool prunes, std::vector<StackObject>& objects) {
     for (const StackObject& one : objects) {
       if (one.kind != kBindKind) continue;
       const std::string use = text_at(one.spec, "/Use");
@@ -106,6 +106,7 @@ class BindResolver {
       ES_CHECK(decide(bind, objects));
       console_.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
       if (!bind.is_kept) ES_CHECK(plan_delivery(bind, resolved));
+      if (!prunes) ES_CHECK(check_orphans(bind, objects));
     }
     for (RelativeBind& bind : binds_) {
       if (const Status loaded = load_image(endpoint, bind); !loaded.ok())
@@ -230,7 +231,7 @@ class BindResolver {
 
   Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
     const Json& spec = bind.source.spec;
-    const bool replaces = flag_at(spec, "/Replaces") && !flag_at(spec, "/Missing");
+    const bool replaces = flag_at(spec, "/Replaces");
     ES_TRY(const std::string old_data, deployed_data(bind));
     if (bind.deployed && flag_at(spec, "/Missing")) {
       bind.delivery = *bind.deployed;
@@ -260,9 +261,24 @@ class BindResolver {
         describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
       else if (!bind.copies.empty())
         console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
-                     std::to_string(bind.delivery.serial) + "\n");
+                     std::to_string(bind.delivery.serial) +
+                     "; `volume restore --from-volume` brings it back\n");
     }
     add_configs(bind, bind.data(), objects);
+    return {};
+  }
+
+  // At its next start, a service that the deploy does not update would bring the old files back.
+  Status check_orphans(const RelativeBind& bind, const std::vector<StackObject>& objects) const {
+    if (!bind.deployed || bind.deployed->serial == bind.delivery.serial) return {};
+    for (const auto& [name, spec] : deployed_.items()) {
+      if (has_mount_of(spec, bind.volume_name()) &&
+          std::ranges::count(objects, name, &StackObject::name) == 0 &&
+          !value_at(spec, "/TaskTemplate/ContainerSpec/Labels").contains(kOneOffLabel))
+        return precondition(bind.source.location + "service " + name + " binds " +
+                            bind.source.name +
+                            ", too, but is not in this deploy; enable its profile, or add --prune");
+    }
     return {};
   }
 
@@ -395,7 +411,7 @@ class BindResolver {
              " that travels with the stack" +
              (is_missing ? "; it does not exist, so it is empty" : "");
     return "as volume " + bind.volume_name() +
-           (!bind.copies.empty() && (is_missing || !flag_at(bind.source.spec, "/Replaces"))
+           (!bind.copies.empty() && !flag_at(bind.source.spec, "/Replaces")
                 ? ", which keeps its data"
             : bind.is_file ? ", which stays on its node once it is written to"
             : is_missing   ? ", which starts empty"
@@ -417,9 +433,9 @@ class BindResolver {
 }  // namespace
 
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, std::vector<StackObject>& objects,
+                     const std::string& stack, bool prunes, std::vector<StackObject>& objects,
                      std::vector<Merge>& merges) {
-  return BindResolver(console, engine, stack, merges).run(endpoint, objects);
+  return BindResolver(console, engine, stack, merges).run(endpoint, prunes, objects);
 }
 
 }  // namespace es::cli

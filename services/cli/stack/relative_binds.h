@@ -17,7 +17,7 @@ namespace es::cli {
 // Errors: kInvalid if a path is needed and cannot travel;
 // kPrecondition if a new volume would hide data; those of the daemon.
 Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
-                     const std::string& stack, std::vector<compose::StackObject>& objects,
-                     std::vector<Merge>& merges);
+                     const std::string& stack, bool prunes,
+                     std::vector<compose::StackObject>& objects, std::vector<Merge>& merges);
 
 }  // namespace es::cli

@@ -100,6 +100,9 @@ def test_old_copy_of_a_database(lab):
         lab.write(f"db/{number}", "old\0")
     said, seen = deploy_and_run(lab, "d", ["./db:/db"], "ls /db")
     assert seen == ["table"] and "./db/0 is not deployed" in said and "81 files more" in said
+    lab["m1"].es("exec", "d_app", "rm", "/db/table")
+    lab.write("db/more", "text")
+    assert deploy_and_run(lab, "d", ["./db:/db"], "ls /db | wc -l")[1] == ["102"]
 
 
 def test_base_travels(lab):
