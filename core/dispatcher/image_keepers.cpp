@@ -146,7 +146,12 @@ std::vector<NodeId> ImageKeepers::update(const state::Tables& tables,
   std::vector<NodeId> changed;
   for (const auto& [id, node] : tables.rows<Node>()) {
     for (const StoredImage& image : node->images) {
-      if (image.is_superseded) plan[id].superseded.push_back(image.digest);
+      // An image stays while it has a name that no service has used.
+      const auto keeps_it = [&](const StoredImage& one) {
+        return one.digest == image.digest && one.state == ImageState::kLoaded && !one.is_superseded;
+      };
+      if (image.is_superseded && std::ranges::none_of(node->images, keeps_it))
+        plan[id].superseded.push_back(image.digest);
       if (catalog.is_outdated({&*node, &image}))
         plan[id].outdated.push_back(image.name + "@" + image.digest);
     }

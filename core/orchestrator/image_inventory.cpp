@@ -34,8 +34,9 @@ void mark_image(state::Draft& draft, const ImagePin& pin, bool is_superseded) {
       if (digest.empty() && image.name == pin.name) digest = image.digest;
     }
     const auto needs_mark = [&](const StoredImage& image) {
-      return image.digest == digest && image.state == ImageState::kLoaded &&
-             image.is_superseded != is_superseded;
+      return image.digest == digest &&
+             (image.name.empty() || pin.name.empty() || image.name == pin.name) &&
+             image.state == ImageState::kLoaded && image.is_superseded != is_superseded;
     };
     if (std::ranges::none_of(known->images, needs_mark)) continue;
     Node node = *known;
@@ -52,15 +53,14 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
                    WallTime wall) {
   const auto known = draft.node(id);
   if (!known) return;
-  // An image that a user has just given a name is meant to be deployed, even if it is an old one.
-  std::vector<std::string> newly_named;
   for (StoredImage& image : reported) {
     image.sequence = 0;
     image.is_superseded = false;
     image.named_at = {};
     for (const StoredImage& old : known->images) {
       if (old.digest != image.digest || old.state != image.state) continue;
-      image.is_superseded = image.is_superseded || old.is_superseded;
+      if (image.name.empty() || old.name == image.name)
+        image.is_superseded = image.is_superseded || old.is_superseded;
       if (old.name != image.name) continue;
       image.sequence = old.sequence;
       image.named_at = old.named_at;
@@ -68,10 +68,6 @@ void record_images(state::Draft& draft, NodeId id, std::vector<StoredImage> repo
     if (image.name.empty() || image.sequence != 0) continue;
     image.sequence = last_sequence_of(draft, image.name) + 1;
     image.named_at = wall;
-    newly_named.push_back(image.digest);
-  }
-  for (StoredImage& image : reported) {
-    if (std::ranges::count(newly_named, image.digest) > 0) image.is_superseded = false;
   }
   if (reported == known->images) return;
   Node node = *known;
@@ -86,7 +82,7 @@ void mark_superseded_images(state::Draft& draft, std::vector<std::string> old,
       // Without a digest, a name that is still in use means a later build by now.
       std::erase_if(old, [used = ImagePin::parse(one)](const std::string& image) {
         const ImagePin pin = ImagePin::parse(image);
-        return pin.digest.empty() ? used.name == pin.name : used.digest == pin.digest;
+        return used.name == pin.name && (pin.digest.empty() || used.digest == pin.digest);
       });
     }
   };

@@ -123,15 +123,21 @@ bool may_keep(const Tables& tables, const Node& node, const ImageCatalog::Use& u
 ImageRetention image_needs(const Tables& tables) {
   ImageRetention needs;
   std::set<uint64_t> seen;
-  const auto add = [&](const ServiceSpec& spec, std::vector<uint64_t>& to) {
-    for (const std::string& image : images_of(spec.task->container)) {
+  const auto add = [&](const TaskSpec& spec, std::vector<uint64_t>& to) {
+    for (const std::string& image : images_of(spec.container)) {
       if (const uint64_t key = image_key(ImagePin::parse(image)); seen.insert(key).second)
         to.push_back(key);
     }
   };
   for (const auto& [id, service] : tables.rows<Service>()) {
-    add(service->spec, needs.needed);
-    if (service->previous_spec) add(*service->previous_spec, needs.needed);
+    add(*service->spec.task, needs.needed);
+    if (service->previous_spec) add(*service->previous_spec->task, needs.needed);
+    if (!is_update_in_progress(*service) && !is_update_paused(*service)) continue;
+    for (const auto& task : tables.tasks_of_service(id)) {
+      if (task->spec_version != service->spec_version &&
+          task->desired_state <= TaskState::kComplete)
+        add(*task->spec, needs.needed);
+    }
   }
   Releases all = Draft(tables).all<StackRelease>();
   std::ranges::sort(all, {}, [](const ReleaseRef& one) {
@@ -143,11 +149,12 @@ ImageRetention image_needs(const Tables& tables) {
     for (const ReleaseRef& one :
          {rollback_target(releases), last_good_release(releases),
           is_under_way(releases.back()->phase) ? releases.back() : nullptr}) {
-      for (size_t i = 0; one && i < one->services.size(); ++i) add(one->services[i], needs.needed);
+      for (size_t i = 0; one && i < one->services.size(); ++i)
+        add(*one->services[i].task, needs.needed);
     }
   }
   for (auto one = all.rbegin(); one != all.rend(); ++one) {
-    for (const ServiceSpec& spec : (*one)->services) add(spec, needs.released);
+    for (const ServiceSpec& spec : (*one)->services) add(*spec.task, needs.released);
   }
   std::ranges::sort(needs.needed);
   std::ranges::reverse(needs.released);

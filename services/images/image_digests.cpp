@@ -85,9 +85,9 @@ bool is_collectable(const ports::Image& image, const ImageRetention& retention) 
       return false;
   }
   if (image.digests.empty() || is_superseded(image.id)) return is_superseded(image.id);
+  if (!image.is_variant) return std::ranges::any_of(image.digests, is_superseded, digest_part);
   // A platform that has not changed between releases belongs to several indexes.
-  return std::ranges::all_of(
-      image.digests, [&](const std::string& one) { return is_superseded(digest_part(one)); });
+  return std::ranges::all_of(image.digests, is_superseded, digest_part);
 }
 
 const ports::Image* next_to_remove(const std::vector<ports::Image>& images,
@@ -95,6 +95,7 @@ const ports::Image* next_to_remove(const std::vector<ports::Image>& images,
                                    const std::function<bool(const ports::Image&)>& is_in_use) {
   const ports::Image* first = nullptr;
   std::pair best(limit, SIZE_MAX);
+  bool has_later_release = false;
   std::set<std::string> replaced{
       ""};  // the repositories of which the cluster has used a later image
   for (auto image = images.rbegin(); image != images.rend(); ++image) {
@@ -103,7 +104,9 @@ const ports::Image* next_to_remove(const std::vector<ports::Image>& images,
     const bool is_old = image->is_copy ? replaced.contains(repository_of(*image))
                                        : is_collectable(*image, retention);
     if (is_needed || release > 0) replaced.insert(repository_of(*image));
-    const bool is_dangling = image->tags.empty() && !image->is_variant && !retention.needed.empty();
+    // The platforms of a release lose their names to each other while they are loaded.
+    const bool is_dangling = image->tags.empty() && !image->is_variant && has_later_release;
+    has_later_release = has_later_release || (is_needed && !image->is_copy);
     if (is_kept(*image, retention) || is_in_use(*image) ||
         (!image->is_copy && (is_needed || !(is_old || is_dangling))))
       continue;

@@ -349,7 +349,7 @@ void LocalImages::start_load(const std::shared_ptr<layers::ChunkPipe>& pipe,
       [this, pipe, listener, fail](Result<std::vector<std::string>> loaded) {
         loads_.erase(pipe);
         if (!loaded.ok()) return fail(loaded.error());
-        // The leader will withdraw the mark of an image that a user has loaded again.
+        // The leader may not have heard yet that the marked copy of this image has gone.
         for (const std::string& name : *loaded) {
           if (const ports::Image* const image = find_image(name))
             std::erase_if(retention_.superseded,

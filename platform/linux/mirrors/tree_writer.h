@@ -33,7 +33,7 @@ class TreeWriter {
   Status refused_attribute_;
 };
 
-// Keeps copies from filling a disk: it leaves a twentieth free, but at most 256 MiB.
+// Keeps copies from filling a disk: they stop before its room is critical.
 class SpaceBudget {
  public:
   // `directory`: an open one on the disk, which outlives this object.

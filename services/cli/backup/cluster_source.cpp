@@ -185,12 +185,14 @@ Status ClusterCopy::copy_images() {
            0;
   };
   const ImageFilter is_needed = [&](const StoredImage& one) { return is_in(needs.needed, one); };
+  const ImageFilter stays = [&](const StoredImage& one) {
+    return is_needed(one) || (!one.is_superseded && !one.name.empty());
+  };
   const ImageFilter is_useful = [&](const StoredImage& one) {
-    return is_needed(one) || is_in(needs.released, one) ||
-           (!one.is_superseded && !one.name.empty());
+    return stays(one) || is_in(needs.released, one);
   };
   // An old image may go meanwhile, and then fails its whole archive.
-  for (const ImageFilter& filter : {is_useful, is_needed}) {
+  for (const ImageFilter& filter : {is_useful, stays}) {
     if (const auto self = tables_.node(self_)) ES_CHECK(copy_images_of(*self, catalog, filter));
     for (const auto& [id, node] : tables_.rows<Node>()) {
       if (id != self_) ES_CHECK(copy_images_of(*node, catalog, filter));

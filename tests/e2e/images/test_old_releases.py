@@ -11,6 +11,10 @@ def test_nothing_grows(lab):
     releases.ship(7)
     assert all(size <= 1.2 * early[name] for name, size in releases.sizes().items())
     lab["m1"].es("stack", "rollback", "shop", "10")
+    lab["m1"].es("image", "tag", "app:11", "app:golden")
+    releases.ship(2)
+    wait_for("an old image to go", lambda: lab["m1"].call("image", "inspect", "app:12").returncode == 1, 30)
+    lab["m1"].es("image", "inspect", "app:golden")
 
 
 def test_no_inodes(lab):
