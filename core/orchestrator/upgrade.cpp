@@ -186,7 +186,7 @@ std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft) {
       cluster->upgrade.retry_count >= kMaxUpgradeRetries)
     return std::nullopt;
   const uint32_t count = cluster->upgrade.retry_count;
-  return count == 0 ? minutes(15) : hours(24) * (1 << (count - 1));
+  return count == 0 ? minutes(15) : hours(1 << (count - 1));
 }
 
 void retry_upgrade(state::Draft& draft) {

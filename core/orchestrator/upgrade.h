@@ -35,7 +35,7 @@ bool holds_feature_level(const state::Draft& draft, uint32_t level);
 constexpr uint32_t kMaxUpgradeRetries = 5;
 
 // Returns when a roll-out that has failed only for want of a channel begins again: after 15 minutes,
-// and then after whole days, which keep it near its hour. Nothing for any other roll-out.
+// and then after hours, because a site may be off each night. Nothing for any other roll-out.
 std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft);
 void retry_upgrade(state::Draft& draft);
 

@@ -53,7 +53,9 @@ Status deliver(const registry::Settings& settings, const status::AlertPost& post
     return unavailable("it ignores the request, because it gets too many");
   if (response->is_ok()) return {};
   const int code = response->status();
-  return Error{code == 400 || code == 413 || code == 422 ? Errc::kLimit : Errc::kUnavailable,
+  return Error{code >= 400 && code <= 500 && code != 401 && code != 404 && code != 429
+                   ? Errc::kLimit
+                   : Errc::kUnavailable,
                "it responds with status " + std::to_string(code) +
                    (code / 100 == 3   ? ", a redirect; use the URL to which it leads"
                     : code / 100 == 4 ? "; check the URL, the headers and the template"

@@ -107,6 +107,8 @@ void SiteMonitor::poll() {
   next_poll_at_ = kNever;
   Session* const current = session();
   if (current == nullptr) return remove_history_of_worker(node_);
+  if (!current->starts && !node_.member.tables()->cluster()->alerts.receivers.empty())
+    current->starts.emplace(node_);
   const Instant now = node_.loop.now();
   const node::LocalNode& local = node_.member.get()->node();
   if (local.leader() && !*current->is_live)
@@ -152,6 +154,14 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
 
   const auto cluster = tables.cluster();
   alerting::ProblemTracker& tracker = current->replica.tracker();
+  if (current->starts && current->starts->take_series() &&
+      std::ranges::none_of(tracker.history().records, [&](const auto& one) {
+        return one.node == self && one.kind.starts_with("node-");
+      }))
+    tracker.add_event(
+        {0, wire::RecordLevel::kEvent, "unclean-restarts", "node", overview.self.name,
+         "it keeps starting again without a shutdown; check its power supply", "edgeswarm doctor"},
+        cluster->alerts, overview.self.time);
   tracker.observe(observation_of(overview, asked_at), cluster->alerts);
   current->replica.publish();
   poll_at(tracker.next_deadline(cluster->alerts, asked_at));

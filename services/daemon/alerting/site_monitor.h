@@ -7,6 +7,7 @@
 
 #include "services/api/backends.h"
 #include "services/daemon/alerting/alert_sender.h"
+#include "services/daemon/alerting/start_counter.h"
 
 namespace es::daemon {
 
@@ -31,6 +32,7 @@ class SiteMonitor final : public api::MonitorBackend {
     const ClusterId cluster;
     HistoryReplica replica;
     AlertSender sender;
+    std::optional<StartCounter> starts;  // only with receivers, because it writes to the card
     // Until a barrier has passed, the changes of the tables are replayed ones.
     std::shared_ptr<bool> is_live = std::make_shared<bool>(false);
   };

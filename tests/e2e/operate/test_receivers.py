@@ -67,6 +67,17 @@ def test_job_has_failed_until_it_succeeds(lab, hooks):
         wait_for("its outcome", lambda code=code: (("task-failed", "job") in problems(board)) == (code == 1))
 
 
+def test_only_manager_keeps_losing_its_power(lab, hooks):
+    board = lab["m1"]
+    board.es("alert", "add", "power", "--url", f"{hooks.url}/power")
+    for count in "123":
+        wait_for("the count", lambda count=count: pathlib.Path(board.data_dir, "unclean-starts").read_text() == count)
+        board.power_off()
+        board.power_on()
+    hooks.wait_for("/power", "check its power supply")
+    board.es("alert", "rm", "power")
+
+
 @pytest.mark.parametrize("name", CHAINS)
 def test_certificates(lab, hooks, name):
     keys, sent, trusted, error = CHAINS[name]

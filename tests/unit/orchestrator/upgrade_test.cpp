@@ -92,7 +92,7 @@ TEST_CASE("only a roll-out that has failed for want of a channel begins again, a
       retry_upgrade(rig.draft);
     }
   }
-  CHECK(delays == std::vector{minutes(15), hours(24), hours(48), hours(96), hours(192)});
+  CHECK(delays == std::vector{minutes(15), hours(1), hours(2), hours(4), hours(8)});
 }
 
 TEST_CASE("an upgrade takes the followers, the leader and the workers, and keeps the quorum") {
