@@ -3,6 +3,7 @@ import glob
 import gzip
 import io
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -74,7 +75,11 @@ def make_image(lab, name):
     paths, directories, settings = IMAGES[name]
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
-        for path, source in with_libraries(paths).items():
+        files = with_libraries(paths)
+        # Docker 20.10 would make the parents that an archive leaves out unusable for other users than root.
+        for parent in sorted({str(one) for path in (*files, *directories) for one in pathlib.Path("/", path).parents} - {"/"}):
+            tar.addfile(member(parent[1:], tarfile.DIRTYPE, mode=0o755)[0])
+        for path, source in files.items():
             tar.add(os.path.realpath(source), path)
         for directory in directories:
             info, _ = member(directory[1:], tarfile.DIRTYPE, mode=0o700)
