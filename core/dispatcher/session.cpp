@@ -36,7 +36,6 @@ bool SessionFlush::remove(TaskId task) {
   if (!reserve(kRemovalBytes)) return false;
   session_.sent.erase(task);
   next_.removed.push_back(task);
-  bytes_ += kRemovalBytes;
   return true;
 }
 
@@ -45,7 +44,6 @@ bool SessionFlush::put(Task task) {
   if (!reserve(bytes)) return false;
   session_.sent[task.id] = task.desired_state;
   next_.put.push_back(std::move(task));
-  bytes_ += bytes;
   return true;
 }
 
@@ -53,7 +51,6 @@ bool SessionFlush::remove(wire::NetworkStateId id) {
   if (!reserve(kRemovalBytes)) return false;
   session_.known_network_state.erase(id);
   next_.removed_network_state.push_back(id);
-  bytes_ += kRemovalBytes;
   return true;
 }
 
@@ -63,7 +60,6 @@ bool SessionFlush::put(wire::NetworkState item) {
   if (!reserve(bytes)) return false;
   session_.known_network_state.insert(wire::id_of(item));
   next_.network_state.push_back(std::move(item));
-  bytes_ += bytes;
   return true;
 }
 
@@ -71,7 +67,6 @@ bool SessionFlush::remove(FileId file) {
   if (!reserve(kRemovalBytes)) return false;
   session_.known_files.erase(file);
   next_.removed_files.push_back(file);
-  bytes_ += kRemovalBytes;
   return true;
 }
 
@@ -81,7 +76,6 @@ bool SessionFlush::put(const StoredFile& file) {
   if (!reserve(bytes)) return false;
   session_.known_files.insert(file.id);
   next_.files.push_back({file.id, {}, {spec.kind, spec.name, {}, spec.data, spec.is_template}});
-  bytes_ += bytes;
   return true;
 }
 
@@ -89,7 +83,6 @@ bool SessionFlush::put(const wire::VolumeAssignments& released) {
   const size_t bytes = wire::encoded_size(released);
   if (!reserve(bytes)) return false;
   session_.released = next_.released = released;
-  bytes_ += bytes;
   return true;
 }
 
@@ -97,7 +90,6 @@ bool SessionFlush::put(const ImageRetention& images) {
   const size_t bytes = kItemOverheadBytes + wire::encoded_size(images);
   if (!reserve(bytes)) return false;
   session_.images = next_.images = images;
-  bytes_ += bytes;
   return true;
 }
 
@@ -105,7 +97,6 @@ bool SessionFlush::put(const wire::DeviceNames& devices) {
   const size_t bytes = kItemOverheadBytes + wire::encoded_size(devices);
   if (!reserve(bytes)) return false;
   session_.devices = next_.devices = devices;
-  bytes_ += bytes;
   return true;
 }
 
@@ -123,8 +114,10 @@ bool SessionFlush::reserve(size_t bytes) {
   // A large message must not wait for a delayed acknowledgement. Our count of its bytes is a little
   // higher.
   const bool is_idle = session_.bytes_in_flight <= 2 * wire::kMaxDelayedAckBytes;
-  if ((is_empty && is_idle) || session_.bytes_in_flight + bytes_ + bytes <= kWindowBytes)
+  if ((is_empty && is_idle) || session_.bytes_in_flight + bytes_ + bytes <= kWindowBytes) {
+    bytes_ += bytes;
     return true;
+  }
   if (!is_empty || next_.released) send(false);
   session_.is_blocked = true;
   return false;
