@@ -18,7 +18,6 @@ constexpr std::string_view kNodeLabels = "node.labels.";
 constexpr std::string_view kEngineLabels = "engine.labels.";
 
 bool is_letter(char c) { return lower(c) >= 'a' && lower(c) <= 'z'; }
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
 
 bool has_prefix_ignoring_case(std::string_view text, std::string_view prefix) {
   return text.size() > prefix.size() && equal_ignoring_case(text.substr(0, prefix.size()), prefix);
@@ -27,16 +26,15 @@ bool has_prefix_ignoring_case(std::string_view text, std::string_view prefix) {
 // Swarm's [a-z_][a-z0-9\-_.]+, in either case.
 bool is_key(std::string_view text) {
   if (text.size() < 2 || !(is_letter(text[0]) || text[0] == '_')) return false;
-  return std::all_of(text.begin() + 1, text.end(), [](char c) {
-    return is_letter(c) || is_digit(c) || c == '-' || c == '_' || c == '.';
-  });
+  return std::all_of(text.begin() + 1, text.end(),
+                     [](char c) { return is_alphanumeric(c) || c == '-' || c == '_' || c == '.'; });
 }
 
 // Swarm's [a-z0-9:\-_\s\.\*\(\)\?\+\[\]\\\^\$\|\/]+, in either case.
 bool is_value(std::string_view text) {
   constexpr std::string_view kAllowed = ":-_ \t\r\n\f\v.*()?+[]\\^$|/";
   return !text.empty() && std::all_of(text.begin(), text.end(), [&](char c) {
-    return is_letter(c) || is_digit(c) || kAllowed.find(c) != std::string_view::npos;
+    return is_alphanumeric(c) || kAllowed.find(c) != std::string_view::npos;
   });
 }
 
@@ -112,19 +110,12 @@ Result<std::vector<Constraint>> parse_constraints(const std::vector<std::string>
 }
 
 std::string label_of(const Node& node, std::string_view descriptor) {
-  const Labels* labels = nullptr;
-  std::string_view name;
-  if (has_prefix_ignoring_case(descriptor, kNodeLabels)) {
-    labels = &node.spec.labels;
-    name = descriptor.substr(kNodeLabels.size());
-  } else if (has_prefix_ignoring_case(descriptor, kEngineLabels)) {
-    labels = &node.description.engine_labels;
-    name = descriptor.substr(kEngineLabels.size());
-  } else {
-    return {};
-  }
-  const auto it = labels->find(std::string(name));
-  return it == labels->end() ? std::string() : it->second;
+  const bool is_of_node = has_prefix_ignoring_case(descriptor, kNodeLabels);
+  if (!is_of_node && !has_prefix_ignoring_case(descriptor, kEngineLabels)) return {};
+  const Labels& labels = is_of_node ? node.spec.labels : node.description.engine_labels;
+  descriptor.remove_prefix(is_of_node ? kNodeLabels.size() : kEngineLabels.size());
+  const auto it = labels.find(std::string(descriptor));
+  return it == labels.end() ? std::string() : it->second;
 }
 
 bool holds(const Constraint& constraint, const Node& node) {

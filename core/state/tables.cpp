@@ -34,22 +34,12 @@ bool Tables::has_tasks(ServiceId id) const {
   return it != tasks_by_slot_.end() && std::get<ServiceId>(*it) == id;
 }
 
-std::vector<Ref<Task>> Tables::tasks_of_node(NodeId id) const {
-  std::vector<Ref<Task>> found;
-  for (auto it = tasks_by_node_.lower_bound({id, TaskId()});
-       it != tasks_by_node_.end() && it->first == id; ++it) {
-    found.push_back(task(it->second));
-  }
-  return found;
-}
-
 namespace {
 
-template <class Key>
-std::vector<Ref<VolumeCopy>> copies_with(const Rows<VolumeCopy>& rows,
-                                         const std::set<std::pair<Key, VolumeCopyId>>& index,
-                                         const Key& key) {
-  std::vector<Ref<VolumeCopy>> found;
+template <class T, class Key, class RowId>
+std::vector<Ref<T>> rows_with(const std::map<RowId, Ref<T>>& rows,
+                              const std::set<std::pair<Key, RowId>>& index, const Key& key) {
+  std::vector<Ref<T>> found;
   for (auto it = index.lower_bound({key, {}}); it != index.end() && it->first == key; ++it)
     found.push_back(rows.at(it->second));
   return found;
@@ -57,16 +47,20 @@ std::vector<Ref<VolumeCopy>> copies_with(const Rows<VolumeCopy>& rows,
 
 }  // namespace
 
+std::vector<Ref<Task>> Tables::tasks_of_node(NodeId id) const {
+  return rows_with(rows<Task>(), tasks_by_node_, id);
+}
+
 std::vector<Ref<VolumeCopy>> Tables::copies_named(const std::string& volume) const {
-  return copies_with(rows<VolumeCopy>(), copies_by_name_, volume);
+  return rows_with(rows<VolumeCopy>(), copies_by_name_, volume);
 }
 
 std::vector<Ref<VolumeCopy>> Tables::copies_on(NodeId id) const {
-  return copies_with(rows<VolumeCopy>(), copies_by_node_, id);
+  return rows_with(rows<VolumeCopy>(), copies_by_node_, id);
 }
 
 std::vector<Ref<VolumeCopy>> Tables::copies_mirrored_on(NodeId id) const {
-  return copies_with(rows<VolumeCopy>(), copies_by_mirror_node_, id);
+  return rows_with(rows<VolumeCopy>(), copies_by_mirror_node_, id);
 }
 
 const std::set<ServiceId>& Tables::services_in(NetworkId id) const {
