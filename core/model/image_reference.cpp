@@ -36,15 +36,18 @@ bool is_host_label(std::string_view text) {
          std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || c == '-'; });
 }
 
+// Empty parts count, too.
+bool all_parts(std::string_view text, char separator, bool (*is_valid)(std::string_view)) {
+  for (size_t at; (at = text.find(separator)) != text.npos; text.remove_prefix(at + 1)) {
+    if (!is_valid(text.substr(0, at))) return false;
+  }
+  return is_valid(text);
+}
+
 bool is_host(std::string_view text) {
   if (text.starts_with('[') && text.ends_with(']'))
     return is_numeric_ip(text.substr(1, text.size() - 2));
-  while (true) {
-    const size_t dot = text.find('.');
-    if (!is_host_label(text.substr(0, dot))) return false;
-    if (dot == text.npos) return true;
-    text.remove_prefix(dot + 1);
-  }
+  return all_parts(text, '.', is_host_label);
 }
 
 // A host with or without a port.
@@ -67,15 +70,6 @@ bool is_tag(std::string_view text) {
 bool names_host(std::string_view first) {
   return first.find('.') != first.npos || first.find(':') != first.npos || first == "localhost" ||
          std::any_of(first.begin(), first.end(), [](char c) { return c >= 'A' && c <= 'Z'; });
-}
-
-bool is_path(std::string_view path) {
-  while (true) {
-    const size_t slash = path.find('/');
-    if (!is_path_component(path.substr(0, slash))) return false;
-    if (slash == path.npos) return true;
-    path.remove_prefix(slash + 1);
-  }
 }
 
 }  // namespace
@@ -105,7 +99,8 @@ std::optional<ImageReference> ImageReference::parse(std::string_view text) {
     parts.domain = rest.substr(0, slash);
     parts.path = rest.substr(slash + 1);
   }
-  const bool is_valid = rest.size() <= kMaxNameBytes && is_path(parts.path) &&
+  const bool is_valid = rest.size() <= kMaxNameBytes &&
+                        all_parts(parts.path, '/', is_path_component) &&
                         (parts.domain.empty() || is_domain(parts.domain));
   return is_valid ? std::optional(parts) : std::nullopt;
 }

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/portable.h"
@@ -60,10 +61,8 @@ Result<std::string> RootedDir::clean(std::string_view path) {
   if (path.find('\0') != path.npos) return invalid("a path has a zero byte in it");
   std::string clean;
   size_t depth = 0;
-  while (!path.empty()) {
-    const std::string_view name = path.substr(0, path.find('/'));
-    path.remove_prefix(std::min(path.size(), name.size() + 1));
-    if (name.empty() || name == ".") continue;
+  for (const std::string_view name : split_nonempty(path, '/')) {
+    if (name == ".") continue;
     if (name == "..") {
       if (depth-- == 0) return invalid("a path with \"..\" in it leads out of the archive");
       clean = parent_of(clean);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 
 namespace es::cli {
@@ -71,10 +72,7 @@ std::string ellipsis(std::string_view text, size_t width) {
 
 std::vector<std::string> wrap(std::string_view text, size_t width) {
   std::vector<std::string> lines{""};
-  while (!text.empty()) {
-    const std::string_view word = text.substr(0, text.find(' '));
-    text.remove_prefix(std::min(word.size() + 1, text.size()));
-    if (word.empty()) continue;
+  for (const std::string_view word : split_nonempty(text, ' ')) {
     std::string& line = lines.back();
     if (line.empty())
       line = word;
