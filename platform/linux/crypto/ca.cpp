@@ -27,9 +27,7 @@ using Csr = Owned<mbedtls_x509_csr, mbedtls_x509_csr_init, mbedtls_x509_csr_free
 using CertificateWriter =
     Owned<mbedtls_x509write_cert, mbedtls_x509write_crt_init, mbedtls_x509write_crt_free>;
 
-struct Usage {
-  bool is_ca = false;
-};
+enum class Usage { kCa, kNode };
 
 // RFC 5280 §4.1.2.2: a positive serial number of at most 20 octets. A random number needs no
 // counter.
@@ -52,32 +50,32 @@ void set_extended_usage(mbedtls_x509write_cert& writer) {
   ES_ASSERT(mbedtls_x509write_crt_set_ext_key_usage(&writer, &server) == 0);
 }
 
-// Completes and signs the certificate. Pre: its subject and keys are set.
-Certificate sign_certificate(CertificateWriter& writer, Validity validity, Usage usage) {
+Certificate sign_certificate(const std::string& subject, mbedtls_pk_context* subject_key,
+                             const PrivateKey& issuer_key, Validity validity, Usage usage) {
+  const bool is_ca = usage == Usage::kCa;
   const PsaGuard psa;
+  CertificateWriter writer;
   mbedtls_x509write_cert& native = writer.native;
   mbedtls_x509write_crt_set_version(&native, MBEDTLS_X509_CRT_VERSION_3);
   mbedtls_x509write_crt_set_md_alg(&native, MBEDTLS_MD_SHA256);
   set_serial(native);
+  mbedtls_x509write_crt_set_subject_key(&native, subject_key);
+  mbedtls_x509write_crt_set_issuer_key(&native, issuer_key.native());
+  ES_ASSERT(mbedtls_x509write_crt_set_subject_name(&native, subject.c_str()) == 0);
   ES_ASSERT(mbedtls_x509write_crt_set_issuer_name(
                 &native, ("CN=" + std::string(kCaCommonName)).c_str()) == 0);
   ES_ASSERT(mbedtls_x509write_crt_set_validity(&native, to_digits(validity.not_before).c_str(),
                                                to_digits(validity.not_after).c_str()) == 0);
   // The CA signs only node certificates, never another CA (path length 0).
-  ES_ASSERT(mbedtls_x509write_crt_set_basic_constraints(&native, usage.is_ca ? 1 : 0,
-                                                        usage.is_ca ? 0 : -1) == 0);
-  const unsigned bits =
-      usage.is_ca ? MBEDTLS_X509_KU_KEY_CERT_SIGN : MBEDTLS_X509_KU_DIGITAL_SIGNATURE;
+  ES_ASSERT(mbedtls_x509write_crt_set_basic_constraints(&native, is_ca ? 1 : 0, is_ca ? 0 : -1) ==
+            0);
+  const unsigned bits = is_ca ? MBEDTLS_X509_KU_KEY_CERT_SIGN : MBEDTLS_X509_KU_DIGITAL_SIGNATURE;
   ES_ASSERT(mbedtls_x509write_crt_set_key_usage(&native, bits) == 0);
-  if (!usage.is_ca) set_extended_usage(native);
+  if (!is_ca) set_extended_usage(native);
   std::array<unsigned char, 2048> buffer;
   const int size = with_random(mbedtls_x509write_crt_der, &native, buffer.data(), buffer.size());
   ES_ASSERT(size > 0);
-  auto certificate =
-      Certificate::parse_der({reinterpret_cast<const char*>(buffer.data() + buffer.size()) - size,
-                              static_cast<size_t>(size)});
-  ES_ASSERT(certificate.ok());
-  return std::move(certificate).value();
+  return Certificate::parse_der(std::string(buffer.end() - size, buffer.end())).value();
 }
 
 std::string subject_of(const PeerIdentity& identity) {
@@ -101,13 +99,9 @@ bool proves_possession(mbedtls_x509_csr& csr) {
 
 Ca Ca::create(WallTime now) {
   PrivateKey key = PrivateKey::generate();
-  CertificateWriter writer;
-  mbedtls_x509write_crt_set_subject_key(&writer.native, key.native());
-  mbedtls_x509write_crt_set_issuer_key(&writer.native, key.native());
-  ES_ASSERT(mbedtls_x509write_crt_set_subject_name(
-                &writer.native, ("CN=" + std::string(kCaCommonName)).c_str()) == 0);
   const Validity validity{now + hours(-1), now + kYear * kCaValidityYears};
-  Certificate certificate = sign_certificate(writer, validity, {.is_ca = true});
+  Certificate certificate =
+      sign_certificate("CN=" + std::string(kCaCommonName), key.native(), key, validity, Usage::kCa);
   return Ca(std::move(certificate), std::move(key));
 }
 
@@ -134,12 +128,7 @@ Result<Certificate> Ca::sign(std::string_view csr_der, const PeerIdentity& ident
   if (!proves_possession(csr.native))
     return invalid("a certificate request is not signed with its own key");
 
-  CertificateWriter writer;
-  mbedtls_x509write_crt_set_subject_key(&writer.native, &csr.native.pk);
-  mbedtls_x509write_crt_set_issuer_key(&writer.native, key_.native());
-  ES_ASSERT(mbedtls_x509write_crt_set_subject_name(&writer.native, subject_of(identity).c_str()) ==
-            0);
-  return sign_certificate(writer, validity, {.is_ca = false});
+  return sign_certificate(subject_of(identity), &csr.native.pk, key_, validity, Usage::kNode);
 }
 
 bool belongs_to(const Certificate& certificate, const PrivateKey& key) {

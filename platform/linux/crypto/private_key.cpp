@@ -67,12 +67,7 @@ Secret PrivateKey::to_pem() const {
   return pem;
 }
 
-PrivateKey PrivateKey::copy() const {
-  const Secret pem = to_pem();
-  auto key = parse(pem.view());
-  ES_ASSERT(key.ok());
-  return std::move(key).value();
-}
+PrivateKey PrivateKey::copy() const { return parse(to_pem().view()).value(); }
 
 std::string PrivateKey::make_csr() const {
   const PsaGuard psa;
@@ -85,8 +80,7 @@ std::string PrivateKey::make_csr() const {
       with_random(mbedtls_x509write_csr_der, &request.native, buffer.data(), buffer.size());
   ES_ASSERT(size > 0);
   // mbedTLS writes at the end of the buffer.
-  return {reinterpret_cast<const char*>(buffer.data() + buffer.size()) - size,
-          static_cast<size_t>(size)};
+  return {buffer.end() - size, buffer.end()};
 }
 
 std::string PrivateKey::public_key() const {
