@@ -51,8 +51,7 @@ bool is_unschedulable(const Round& round, TaskId id) {
 }
 
 const Slot* find_slot(const std::vector<Slot>& slots, const SlotKey& key) {
-  const auto it =
-      std::find_if(slots.begin(), slots.end(), [&](const Slot& slot) { return slot.key == key; });
+  const auto it = std::ranges::find(slots, key, &Slot::key);
   return it == slots.end() ? nullptr : &*it;
 }
 

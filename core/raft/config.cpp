@@ -18,13 +18,8 @@ void insert(Members& members, PeerId peer) {
   members.insert(std::lower_bound(members.begin(), members.end(), peer), peer);
 }
 
-void erase(Members& members, PeerId peer) {
-  members.erase(std::remove(members.begin(), members.end(), peer), members.end());
-}
-
 bool strictly_ascending(const Members& members) {
-  return std::adjacent_find(members.begin(), members.end(), std::greater_equal<>()) ==
-         members.end();
+  return std::ranges::adjacent_find(members, std::greater_equal<>()) == members.end();
 }
 
 Error invalid_change(PeerId peer, const char* why) {
@@ -79,8 +74,8 @@ Result<Configuration> apply_change(const Configuration& config, const MemberChan
   if (change.peer == kNoPeer) return invalid("raft: peer ID 0 is reserved");
   ES_CHECK(check(config, change));
   Configuration next = config;
-  erase(next.voters, change.peer);
-  erase(next.learners, change.peer);
+  std::erase(next.voters, change.peer);
+  std::erase(next.learners, change.peer);
   switch (change.kind) {
     case ChangeKind::kAddLearner:
     case ChangeKind::kDemote:

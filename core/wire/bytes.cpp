@@ -128,14 +128,12 @@ Result<Reader> Reader::sub() {
 Status Reader::skip(WireType type) {
   size_t length = 0;
   switch (type) {
-    case WireType::kVarint: {
-      auto value = varint();
-      return value.ok() ? Status() : Status(value.error());
-    }
-    case WireType::kBytes: {
-      auto inner = sub();
-      return inner.ok() ? Status() : Status(inner.error());
-    }
+    case WireType::kVarint:
+      ES_CHECK(varint());
+      break;
+    case WireType::kBytes:
+      ES_CHECK(sub());
+      break;
     case WireType::kFixed64:
       length = 8;
       break;
@@ -148,10 +146,6 @@ Status Reader::skip(WireType type) {
   return {};
 }
 
-std::string_view Reader::rest() {
-  const std::string_view all = rest_;
-  rest_ = {};
-  return all;
-}
+std::string_view Reader::rest() { return std::exchange(rest_, {}); }
 
 }  // namespace es::wire

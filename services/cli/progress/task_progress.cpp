@@ -105,10 +105,7 @@ std::vector<TaskView> current_tasks(const Json& tasks, const Json& nodes, bool b
     if (view.observed >= kStepOfComplete) record_end(view, ends);
     if (!view.node.empty() && live.count(view.node) == 0) continue;
     const auto found = by_key.find(view.key);
-    if (found == by_key.end())
-      by_key.emplace(view.key, std::move(view));
-    else if (replaces(view, found->second))
-      found->second = std::move(view);
+    if (found == by_key.end() || replaces(view, found->second)) by_key[view.key] = view;
   }
   std::vector<TaskView> list;
   for (auto& [key, view] : by_key) {
@@ -119,8 +116,7 @@ std::vector<TaskView> current_tasks(const Json& tasks, const Json& nodes, bool b
     }
     list.push_back(std::move(view));
   }
-  std::ranges::sort(
-      list, [](const TaskView& a, const TaskView& b) { return natural_less(a.key, b.key); });
+  std::ranges::sort(list, natural_less, &TaskView::key);
   return list;
 }
 
