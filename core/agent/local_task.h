@@ -47,10 +47,9 @@ struct TaskRecord {
   TaskStatus status;                // as last observed
   uint64_t device_fingerprint = 0;  // see TaskDevices
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status),
-                      field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status),
+                 field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint));
 };
 
 struct TaskDevices {

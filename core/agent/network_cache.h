@@ -27,7 +27,7 @@ constexpr size_t kMaxUnsavedNetworkBytes = 1 << 20;
 struct NetworkRecord {
   wire::NetworkState state;
 
-  static constexpr auto fields() { return field_list(field(1, "Fact", &NetworkRecord::state)); }
+  static constexpr auto kFields = field_list(field(1, "Fact", &NetworkRecord::state));
 };
 
 class NetworkCache {

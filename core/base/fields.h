@@ -4,10 +4,8 @@
 //     struct Platform {
 //       std::string architecture;
 //       std::string os;
-//       static constexpr auto fields() {
-//         return field_list(field(1, "Architecture", &Platform::architecture),
-//                           field(2, "OS", &Platform::os));
-//       }
+//       static constexpr auto kFields = field_list(
+//           field(1, "Architecture", &Platform::architecture), field(2, "OS", &Platform::os));
 //       bool operator==(const Platform&) const = default;
 //     };
 //
@@ -47,7 +45,7 @@ constexpr Field<Struct, Member> field(int number, std::string_view name, Member 
   return {number, name, member, since.level};
 }
 
-// The value of `fields()`. A std::tuple would do the same, but its constructors took most of the
+// The value of `kFields`. A std::tuple would do the same, but its constructors took most of the
 // time to compile a header of the model.
 template <size_t Index, class Field>
 struct ListedField {
@@ -88,12 +86,12 @@ constexpr uint32_t since_of() {
 }
 
 template <class T>
-concept HasFields = requires { T::fields(); };
+concept HasFields = requires { T::kFields; };
 
 // Calls visit(field, member reference) for each field of the struct, in the order of the list.
 template <HasFields T, class Visit>
 constexpr void for_each_field(T& object, Visit&& visit) {
-  std::remove_const_t<T>::fields().for_each(
+  std::remove_const_t<T>::kFields.for_each(
       [&](const auto& one) { visit(one, object.*(one.member)); });
 }
 

@@ -28,7 +28,7 @@ struct Envelope {
                wire::PassStream, wire::HistorySync, wire::SetClock>
       content;
 
-  static constexpr auto fields() { return field_list(field(1, "Content", &Envelope::content)); }
+  static constexpr auto kFields = field_list(field(1, "Content", &Envelope::content));
 };
 
 // Compiled once, because the codec of all messages has half a megabyte.

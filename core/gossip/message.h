@@ -49,12 +49,11 @@ struct MemberRecord {
   uint64_t incarnation = 0;  // raised only by the member itself, to refute or to announce
   SocketAddress address;
 
-  static constexpr auto fields() {  // 5 was an unused text
-    return field_list(field(1, "Node", &MemberRecord::node),
-                      field(2, "State", &MemberRecord::state),
-                      field(3, "Incarnation", &MemberRecord::incarnation),
-                      field(4, "Address", &MemberRecord::address));
-  }
+  // Number 5 was an unused text.
+  static constexpr auto kFields =
+      field_list(field(1, "Node", &MemberRecord::node), field(2, "State", &MemberRecord::state),
+                 field(3, "Incarnation", &MemberRecord::incarnation),
+                 field(4, "Address", &MemberRecord::address));
   bool operator==(const MemberRecord&) const = default;
 
   bool live() const { return state == MemberState::kAlive || state == MemberState::kSuspect; }
@@ -71,9 +70,8 @@ struct Rumour {
   MemberRecord record;
   NodeId reporter;  // the node that suspects the member or found it dead, or empty
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Record", &Rumour::record), field(2, "Reporter", &Rumour::reporter));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Record", &Rumour::record), field(2, "Reporter", &Rumour::reporter));
 };
 
 // A direct probe (SWIM §3.1), or a challenge.
@@ -82,10 +80,9 @@ struct Ping {
   NodeId target;        // another node may have this address now
   uint64_t digest = 0;  // of the sender's live members; 0: none sent
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Sequence", &Ping::sequence), field(2, "Target", &Ping::target),
-                      field(3, "Digest", &Ping::digest));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Sequence", &Ping::sequence), field(2, "Target", &Ping::target),
+                 field(3, "Digest", &Ping::digest));
 };
 
 // Asks the receiver to probe `target` for the sender: SWIM's ping-req (§3.1).
@@ -94,11 +91,9 @@ struct PingRequest {
   NodeId target;
   SocketAddress address;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Sequence", &PingRequest::sequence),
-                      field(2, "Target", &PingRequest::target),
-                      field(3, "Address", &PingRequest::address));
-  }
+  static constexpr auto kFields = field_list(field(1, "Sequence", &PingRequest::sequence),
+                                             field(2, "Target", &PingRequest::target),
+                                             field(3, "Address", &PingRequest::address));
 };
 
 // The reply to a Ping, directly or through a relay.
@@ -108,10 +103,9 @@ struct Ack {
   uint64_t digest = 0;       // of the sender's live members; 0 if equal to the ping's, or relayed
   uint64_t incarnation = 0;  // of the sender; 0: none sent
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Sequence", &Ack::sequence), field(2, "Node", &Ack::node),
-                      field(3, "Digest", &Ack::digest), field(4, "Incarnation", &Ack::incarnation));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Sequence", &Ack::sequence), field(2, "Node", &Ack::node),
+                 field(3, "Digest", &Ack::digest), field(4, "Incarnation", &Ack::incarnation));
 };
 
 // A relay's reply that the target sent no ack. It shows that the requester's own link works
@@ -119,17 +113,17 @@ struct Ack {
 struct Nack {
   uint64_t sequence = 0;
 
-  static constexpr auto fields() { return field_list(field(1, "Sequence", &Nack::sequence)); }
+  static constexpr auto kFields = field_list(field(1, "Sequence", &Nack::sequence));
 };
 
 // Requests the member table. The joiner's own record is among the rumours.
 struct Join {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
 };
 
 // An empty body, for a packet that only carries rumours.
 struct Spread {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
 };
 
 using Body = std::variant<Ping, PingRequest, Ack, Nack, Join, Spread>;
@@ -142,11 +136,10 @@ struct Packet {
   uint64_t start = 0;  // the sender's start, and its number for this datagram: see ReplayGuard
   uint64_t number = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Cluster", &Packet::cluster), field(2, "From", &Packet::from),
-                      field(3, "Body", &Packet::body), field(4, "Rumours", &Packet::rumours),
-                      field(5, "Start", &Packet::start), field(6, "Number", &Packet::number));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Cluster", &Packet::cluster), field(2, "From", &Packet::from),
+                 field(3, "Body", &Packet::body), field(4, "Rumours", &Packet::rumours),
+                 field(5, "Start", &Packet::start), field(6, "Number", &Packet::number));
 };
 
 struct TableSync {
@@ -161,13 +154,11 @@ struct TableSync {
   // Identifies a request; the reply repeats it. 0: no reply is awaited.
   uint64_t sequence = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Cluster", &TableSync::cluster), field(2, "From", &TableSync::from),
-                      field(3, "ReplyWanted", &TableSync::reply_wanted),
-                      field(4, "Members", &TableSync::members),
-                      field(5, "Start", &TableSync::start), field(6, "Number", &TableSync::number),
-                      field(7, "Sequence", &TableSync::sequence));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Cluster", &TableSync::cluster), field(2, "From", &TableSync::from),
+      field(3, "ReplyWanted", &TableSync::reply_wanted), field(4, "Members", &TableSync::members),
+      field(5, "Start", &TableSync::start), field(6, "Number", &TableSync::number),
+      field(7, "Sequence", &TableSync::sequence));
 };
 
 // Errors of both: kCorrupt for bytes that no version writes. All values in the result are in range.

@@ -24,11 +24,9 @@ struct TokenBody {
   std::string secret;
   std::vector<std::string> managers;
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Role", &TokenBody::role), field(2, "CADigest", &TokenBody::ca_digest),
-        field(3, "Secret", &TokenBody::secret), field(4, "Managers", &TokenBody::managers));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Role", &TokenBody::role), field(2, "CADigest", &TokenBody::ca_digest),
+      field(3, "Secret", &TokenBody::secret), field(4, "Managers", &TokenBody::managers));
 };
 
 // CRC-32 as in IEEE 802.3 §3.2.9, bit by bit: tokens are short and rare.

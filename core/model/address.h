@@ -14,9 +14,8 @@ struct SocketAddress {
   std::string ip;     // as inet_ntop prints it; empty: unknown
   uint16_t port = 0;  // 0: unknown
 
-  static constexpr auto fields() {
-    return field_list(field(1, "IP", &SocketAddress::ip), field(2, "Port", &SocketAddress::port));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "IP", &SocketAddress::ip), field(2, "Port", &SocketAddress::port));
   auto operator<=>(const SocketAddress&) const = default;
 
   bool empty() const { return ip.empty(); }

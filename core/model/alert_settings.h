@@ -27,14 +27,12 @@ struct AlertReceiver {
 
   bool is_heartbeat() const { return heartbeat_interval != Duration{}; }
 
-  static constexpr auto fields() {
-    using R = AlertReceiver;
-    return field_list(field(1, "ID", &R::id), field(2, "Name", &R::name),
-                      field(3, "Site", &R::site), field(4, "URL", &R::url),
-                      field(5, "Headers", &R::headers), field(6, "Template", &R::body_template),
-                      field(7, "Delay", &R::delay),
-                      field(8, "HeartbeatInterval", &R::heartbeat_interval));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &AlertReceiver::id), field(2, "Name", &AlertReceiver::name),
+      field(3, "Site", &AlertReceiver::site), field(4, "URL", &AlertReceiver::url),
+      field(5, "Headers", &AlertReceiver::headers),
+      field(6, "Template", &AlertReceiver::body_template), field(7, "Delay", &AlertReceiver::delay),
+      field(8, "HeartbeatInterval", &AlertReceiver::heartbeat_interval));
   bool operator==(const AlertReceiver&) const = default;
 };
 
@@ -52,11 +50,10 @@ struct AlertSettings {
     return silence - std::max(passed, Duration{});
   }
 
-  static constexpr auto fields() {
-    using S = AlertSettings;
-    return field_list(field(1, "Receivers", &S::receivers), field(2, "LastID", &S::last_id),
-                      field(3, "SilencedAt", &S::silenced_at), field(4, "Silence", &S::silence));
-  }
+  static constexpr auto kFields = field_list(field(1, "Receivers", &AlertSettings::receivers),
+                                             field(2, "LastID", &AlertSettings::last_id),
+                                             field(3, "SilencedAt", &AlertSettings::silenced_at),
+                                             field(4, "Silence", &AlertSettings::silence));
   bool operator==(const AlertSettings&) const = default;
 };
 

@@ -30,15 +30,13 @@ struct BackupSpec {
   bool has_bind_volumes = false;        // so are the directories of volumes with o=bind
   bool allows_system_disk = false;  // the directory may be on the disk of / or of the daemon's data
 
-  static constexpr auto fields() {
-    using B = BackupSpec;
-    return field_list(field(1, "Schedule", &B::schedule), field(2, "TimeZone", &B::time_zone),
-                      field(3, "NodeID", &B::node), field(4, "Directory", &B::directory),
-                      field(5, "Keep", &B::keep), field(6, "Images", &B::has_images),
-                      field(7, "Volumes", &B::has_volumes),
-                      field(8, "BindVolumes", &B::has_bind_volumes),
-                      field(9, "AllowSystemDisk", &B::allows_system_disk));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Schedule", &BackupSpec::schedule), field(2, "TimeZone", &BackupSpec::time_zone),
+      field(3, "NodeID", &BackupSpec::node), field(4, "Directory", &BackupSpec::directory),
+      field(5, "Keep", &BackupSpec::keep), field(6, "Images", &BackupSpec::has_images),
+      field(7, "Volumes", &BackupSpec::has_volumes),
+      field(8, "BindVolumes", &BackupSpec::has_bind_volumes),
+      field(9, "AllowSystemDisk", &BackupSpec::allows_system_disk));
   bool operator==(const BackupSpec&) const = default;
 };
 
@@ -51,12 +49,10 @@ struct BackupRun {
   std::string error = {};     // empty: the file is complete and verified
   std::string warnings = {};  // lines, such as about data that no backup can have
 
-  static constexpr auto fields() {
-    using B = BackupRun;
-    return field_list(field(1, "EndedAt", &B::ended_at), field(2, "Duration", &B::duration),
-                      field(3, "File", &B::file), field(4, "Size", &B::size_bytes),
-                      field(5, "Error", &B::error), field(6, "Warnings", &B::warnings));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "EndedAt", &BackupRun::ended_at), field(2, "Duration", &BackupRun::duration),
+      field(3, "File", &BackupRun::file), field(4, "Size", &BackupRun::size_bytes),
+      field(5, "Error", &BackupRun::error), field(6, "Warnings", &BackupRun::warnings));
   bool operator==(const BackupRun&) const = default;
 };
 
@@ -82,13 +78,14 @@ struct BackupSchedule {
   // Returns the time since due_at(), if that is more than a run should take.
   std::optional<Duration> overdue_by(WallTime now) const;
 
-  static constexpr auto fields() {
-    using B = BackupSchedule;
-    return field_list(field(1, "Spec", &B::spec), field(2, "Passphrase", &B::passphrase),
-                      field(3, "Revision", &B::revision), field(4, "Requested", &B::is_requested),
-                      field(5, "ChangedAt", &B::changed_at), field(6, "Failures", &B::failures),
-                      field(7, "LastRun", &B::last_run), field(8, "LastSuccess", &B::last_success));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Spec", &BackupSchedule::spec), field(2, "Passphrase", &BackupSchedule::passphrase),
+      field(3, "Revision", &BackupSchedule::revision),
+      field(4, "Requested", &BackupSchedule::is_requested),
+      field(5, "ChangedAt", &BackupSchedule::changed_at),
+      field(6, "Failures", &BackupSchedule::failures),
+      field(7, "LastRun", &BackupSchedule::last_run),
+      field(8, "LastSuccess", &BackupSchedule::last_success));
   bool operator==(const BackupSchedule&) const = default;
 };
 

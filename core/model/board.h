@@ -31,12 +31,10 @@ struct Card {
 
   bool is_worn() const { return spare_blocks >= SpareBlocks::kLow || wear_percent >= 100; }
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Kind", &Card::kind), field(2, "Name", &Card::name),
-                      field(3, "Made", &Card::made), field(4, "SizeBytes", &Card::size_bytes),
-                      field(5, "WearPercent", &Card::wear_percent),
-                      field(6, "SpareBlocks", &Card::spare_blocks));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Card::kind), field(2, "Name", &Card::name), field(3, "Made", &Card::made),
+      field(4, "SizeBytes", &Card::size_bytes), field(5, "WearPercent", &Card::wear_percent),
+      field(6, "SpareBlocks", &Card::spare_blocks));
   bool operator==(const Card&) const = default;
 };
 
@@ -64,16 +62,15 @@ struct BoardDescription {
     return had_undervoltage || was_throttled || card.is_worn() || disk_fault != DiskFault::kNone;
   }
 
-  static constexpr auto fields() {
-    using B = BoardDescription;
-    return field_list(field(1, "Model", &B::model), field(2, "Serial", &B::serial),
-                      field(3, "Core", &B::core), field(4, "PageBytes", &B::page_bytes),
-                      field(5, "Watchdog", &B::watchdog), field(6, "Card", &B::card),
-                      field(7, "HadUndervoltage", &B::had_undervoltage),
-                      field(8, "WasThrottled", &B::was_throttled),
-                      field(9, "DiskFault", &B::disk_fault, since(11)),
-                      field(10, "LacksRoom", &B::lacks_room, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Model", &BoardDescription::model), field(2, "Serial", &BoardDescription::serial),
+      field(3, "Core", &BoardDescription::core),
+      field(4, "PageBytes", &BoardDescription::page_bytes),
+      field(5, "Watchdog", &BoardDescription::watchdog), field(6, "Card", &BoardDescription::card),
+      field(7, "HadUndervoltage", &BoardDescription::had_undervoltage),
+      field(8, "WasThrottled", &BoardDescription::was_throttled),
+      field(9, "DiskFault", &BoardDescription::disk_fault, since(11)),
+      field(10, "LacksRoom", &BoardDescription::lacks_room, since(11)));
   bool operator==(const BoardDescription&) const = default;
 };
 
@@ -85,14 +82,12 @@ struct BoardReadings {
   bool has_undervoltage = false;
   bool is_throttled = false;  // slowed down, because of heat or undervoltage
 
-  static constexpr auto fields() {
-    using R = BoardReadings;
-    return field_list(field(1, "TemperatureMillicelsius", &R::temperature_millicelsius),
-                      field(2, "CPUHz", &R::cpu_hz), field(3, "CPUMaxHz", &R::cpu_max_hz),
-                      field(4, "CardWrittenBytes", &R::card_written_bytes),
-                      field(5, "Undervoltage", &R::has_undervoltage),
-                      field(6, "Throttled", &R::is_throttled));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "TemperatureMillicelsius", &BoardReadings::temperature_millicelsius),
+      field(2, "CPUHz", &BoardReadings::cpu_hz), field(3, "CPUMaxHz", &BoardReadings::cpu_max_hz),
+      field(4, "CardWrittenBytes", &BoardReadings::card_written_bytes),
+      field(5, "Undervoltage", &BoardReadings::has_undervoltage),
+      field(6, "Throttled", &BoardReadings::is_throttled));
   bool operator==(const BoardReadings&) const = default;
 };
 

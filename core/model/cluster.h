@@ -37,15 +37,13 @@ struct ClusterSpec {
   bool auto_lock = false;     // managers need the unlock key to start
   uint64_t force_rotate = 0;  // each change starts a CA rotation
 
-  static constexpr auto fields() {
-    using C = ClusterSpec;
-    return field_list(field(1, "Name", &C::name), field(2, "Labels", &C::labels),
-                      field(3, "TaskHistoryRetentionLimit", &C::task_history),
-                      field(4, "NodeCertExpiry", &C::node_certificate_validity),
-                      field(5, "HeartbeatPeriod", &C::heartbeat),
-                      field(6, "AutoLockManagers", &C::auto_lock),
-                      field(7, "ForceRotate", &C::force_rotate));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &ClusterSpec::name), field(2, "Labels", &ClusterSpec::labels),
+                 field(3, "TaskHistoryRetentionLimit", &ClusterSpec::task_history),
+                 field(4, "NodeCertExpiry", &ClusterSpec::node_certificate_validity),
+                 field(5, "HeartbeatPeriod", &ClusterSpec::heartbeat),
+                 field(6, "AutoLockManagers", &ClusterSpec::auto_lock),
+                 field(7, "ForceRotate", &ClusterSpec::force_rotate));
   bool operator==(const ClusterSpec&) const = default;
 };
 
@@ -61,12 +59,11 @@ struct NetworkPlan {
     return chosen_pools.empty() ? std::vector{Subnet{10u << 24, 8}} : chosen_pools;
   }
 
-  static constexpr auto fields() {
-    using N = NetworkPlan;
-    return field_list(
-        field(1, "DefaultAddrPool", &N::chosen_pools), field(2, "SubnetSize", &N::prefix_bits),
-        field(3, "DataPathPort", &N::data_port), field(4, "TunnelSecret", &N::tunnel_secret));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "DefaultAddrPool", &NetworkPlan::chosen_pools),
+                 field(2, "SubnetSize", &NetworkPlan::prefix_bits),
+                 field(3, "DataPathPort", &NetworkPlan::data_port),
+                 field(4, "TunnelSecret", &NetworkPlan::tunnel_secret));
   bool operator==(const NetworkPlan&) const = default;
 };
 
@@ -75,10 +72,8 @@ struct JoinSecrets {
   std::string worker;
   std::string manager;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Worker", &JoinSecrets::worker),
-                      field(2, "Manager", &JoinSecrets::manager));
-  }
+  static constexpr auto kFields = field_list(field(1, "Worker", &JoinSecrets::worker),
+                                             field(2, "Manager", &JoinSecrets::manager));
   bool operator==(const JoinSecrets&) const = default;
 };
 
@@ -87,9 +82,8 @@ struct RootCa {
   // DER. Only on managers, and never in a response of the API. Encrypted on disk, like the log.
   std::string key;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Certificate", &RootCa::certificate), field(2, "Key", &RootCa::key));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Certificate", &RootCa::certificate), field(2, "Key", &RootCa::key));
   bool operator==(const RootCa&) const = default;
 };
 
@@ -141,23 +135,25 @@ struct Cluster {
     return {root_ca.certificate, other_ca.certificate};
   }
 
-  static constexpr auto fields() {
-    using C = Cluster;
-    return field_list(
-        field(1, "ID", &C::id), field(2, "Meta", &C::meta), field(3, "Spec", &C::spec),
-        field(4, "JoinSecrets", &C::join_secrets), field(5, "RootCA", &C::root_ca),
-        field(6, "GossipKeys", &C::gossip_keys), field(7, "TimeFloor", &C::time_floor),
-        field(8, "RemovedNodes", &C::removed_nodes), field(9, "NextRaftID", &C::next_raft_id),
-        field(20, "GossipKeyStep", &C::gossip_key_step),
-        field(21, "GossipKeysKnown", &C::gossip_keys_compromised),
-        field(22, "GossipKeySince", &C::gossip_key_since),
-        field(23, "FeatureLevel", &C::feature_level), field(24, "NetworkPlan", &C::network_plan),
-        field(25, "UnlockKey", &C::unlock_key), field(26, "OtherCA", &C::other_ca),
-        field(27, "IsRotatingCA", &C::is_rotating_ca), field(30, "Upgrade", &C::upgrade),
-        field(40, "RestoredAt", &C::restored_at), field(41, "IsRestoring", &C::is_restoring),
-        field(42, "RestoredFrom", &C::restored_from, since(10)),
-        field(50, "Alerts", &C::alerts, since(10)), field(52, "Backup", &C::backup, since(10)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Cluster::id), field(2, "Meta", &Cluster::meta),
+      field(3, "Spec", &Cluster::spec), field(4, "JoinSecrets", &Cluster::join_secrets),
+      field(5, "RootCA", &Cluster::root_ca), field(6, "GossipKeys", &Cluster::gossip_keys),
+      field(7, "TimeFloor", &Cluster::time_floor),
+      field(8, "RemovedNodes", &Cluster::removed_nodes),
+      field(9, "NextRaftID", &Cluster::next_raft_id),
+      field(20, "GossipKeyStep", &Cluster::gossip_key_step),
+      field(21, "GossipKeysKnown", &Cluster::gossip_keys_compromised),
+      field(22, "GossipKeySince", &Cluster::gossip_key_since),
+      field(23, "FeatureLevel", &Cluster::feature_level),
+      field(24, "NetworkPlan", &Cluster::network_plan),
+      field(25, "UnlockKey", &Cluster::unlock_key), field(26, "OtherCA", &Cluster::other_ca),
+      field(27, "IsRotatingCA", &Cluster::is_rotating_ca), field(30, "Upgrade", &Cluster::upgrade),
+      field(40, "RestoredAt", &Cluster::restored_at),
+      field(41, "IsRestoring", &Cluster::is_restoring),
+      field(42, "RestoredFrom", &Cluster::restored_from, since(10)),
+      field(50, "Alerts", &Cluster::alerts, since(10)),
+      field(52, "Backup", &Cluster::backup, since(10)));
   bool operator==(const Cluster&) const = default;
 };
 

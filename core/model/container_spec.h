@@ -25,10 +25,9 @@ struct Ulimit {
   int64_t soft = 0;
   int64_t hard = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &Ulimit::name), field(2, "Soft", &Ulimit::soft),
-                      field(3, "Hard", &Ulimit::hard));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &Ulimit::name), field(2, "Soft", &Ulimit::soft),
+                 field(3, "Hard", &Ulimit::hard));
   bool operator==(const Ulimit&) const = default;
 };
 
@@ -38,11 +37,9 @@ struct DnsConfig {
   std::vector<std::string> search;   // domains
   std::vector<std::string> options;  // "timeout:1", see resolv.conf(5)
 
-  static constexpr auto fields() {
-    using D = DnsConfig;
-    return field_list(field(1, "Nameservers", &D::servers), field(2, "Search", &D::search),
-                      field(3, "Options", &D::options));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Nameservers", &DnsConfig::servers),
+                 field(2, "Search", &DnsConfig::search), field(3, "Options", &DnsConfig::options));
   bool operator==(const DnsConfig&) const = default;
 };
 
@@ -78,24 +75,27 @@ struct ContainerSpec {
   std::vector<FileReference<FileKind::kConfig>> configs;
   RegistryLogin login;  // for `image`
 
-  static constexpr auto fields() {
-    using C = ContainerSpec;
-    return field_list(
-        field(1, "Image", &C::image), field(2, "Labels", &C::labels),
-        field(3, "Command", &C::command), field(4, "Args", &C::args),
-        field(5, "Hostname", &C::hostname), field(6, "Env", &C::env), field(7, "Dir", &C::dir),
-        field(8, "User", &C::user), field(9, "Groups", &C::groups),
-        field(10, "StopSignal", &C::stop_signal), field(11, "TTY", &C::tty),
-        field(12, "OpenStdin", &C::open_stdin), field(13, "ReadOnly", &C::read_only),
-        field(14, "Mounts", &C::mounts), field(15, "StopGracePeriod", &C::stop_grace_period),
-        field(16, "Hosts", &C::hosts), field(17, "Init", &C::init),
-        field(18, "Sysctls", &C::sysctls), field(19, "CapabilityAdd", &C::capability_add),
-        field(20, "CapabilityDrop", &C::capability_drop), field(21, "Ulimits", &C::ulimits),
-        field(22, "OomScoreAdj", &C::oom_score_adj), field(23, "Healthcheck", &C::health_check),
-        field(24, "DNSConfig", &C::dns), field(25, "Isolation", &C::isolation),
-        field(26, "Secrets", &C::secrets), field(27, "Configs", &C::configs),
-        field(28, "Login", &C::login));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Image", &ContainerSpec::image), field(2, "Labels", &ContainerSpec::labels),
+      field(3, "Command", &ContainerSpec::command), field(4, "Args", &ContainerSpec::args),
+      field(5, "Hostname", &ContainerSpec::hostname), field(6, "Env", &ContainerSpec::env),
+      field(7, "Dir", &ContainerSpec::dir), field(8, "User", &ContainerSpec::user),
+      field(9, "Groups", &ContainerSpec::groups),
+      field(10, "StopSignal", &ContainerSpec::stop_signal), field(11, "TTY", &ContainerSpec::tty),
+      field(12, "OpenStdin", &ContainerSpec::open_stdin),
+      field(13, "ReadOnly", &ContainerSpec::read_only), field(14, "Mounts", &ContainerSpec::mounts),
+      field(15, "StopGracePeriod", &ContainerSpec::stop_grace_period),
+      field(16, "Hosts", &ContainerSpec::hosts), field(17, "Init", &ContainerSpec::init),
+      field(18, "Sysctls", &ContainerSpec::sysctls),
+      field(19, "CapabilityAdd", &ContainerSpec::capability_add),
+      field(20, "CapabilityDrop", &ContainerSpec::capability_drop),
+      field(21, "Ulimits", &ContainerSpec::ulimits),
+      field(22, "OomScoreAdj", &ContainerSpec::oom_score_adj),
+      field(23, "Healthcheck", &ContainerSpec::health_check),
+      field(24, "DNSConfig", &ContainerSpec::dns),
+      field(25, "Isolation", &ContainerSpec::isolation),
+      field(26, "Secrets", &ContainerSpec::secrets), field(27, "Configs", &ContainerSpec::configs),
+      field(28, "Login", &ContainerSpec::login));
   bool operator==(const ContainerSpec&) const = default;
 };
 

@@ -44,9 +44,8 @@ struct NodePath {
   NodeId node;
   PathState state = PathState::kUnknown;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Node", &NodePath::node), field(2, "State", &NodePath::state));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Node", &NodePath::node), field(2, "State", &NodePath::state));
   bool operator==(const NodePath&) const = default;
 };
 
@@ -69,12 +68,11 @@ struct PathReport {
     return requests_tunnels || std::ranges::count(failed, PathState::kDead, &NodePath::state) > 0;
   }
 
-  static constexpr auto fields() {
-    using R = PathReport;
-    return field_list(
-        field(1, "Failed", &R::failed), field(2, "ReachesOtherNode", &R::reaches_other_node),
-        field(3, "LanDead", &R::is_lan_dead), field(4, "RequestsTunnels", &R::requests_tunnels));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Failed", &PathReport::failed),
+                 field(2, "ReachesOtherNode", &PathReport::reaches_other_node),
+                 field(3, "LanDead", &PathReport::is_lan_dead),
+                 field(4, "RequestsTunnels", &PathReport::requests_tunnels));
   bool operator==(const PathReport&) const = default;
 };
 

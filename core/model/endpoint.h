@@ -40,13 +40,12 @@ struct PublishedPort {
   // Tasks also see the address of a client that has connected to another node.
   bool keeps_source = false;
 
-  static constexpr auto fields() {
-    using P = PublishedPort;
-    return field_list(field(1, "Name", &P::name), field(2, "Protocol", &P::protocol),
-                      field(3, "TargetPort", &P::target), field(4, "PublishedPort", &P::published),
-                      field(5, "PublishMode", &P::mode), field(6, "Address", &P::address),
-                      field(7, "KeepSource", &P::keeps_source));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &PublishedPort::name), field(2, "Protocol", &PublishedPort::protocol),
+      field(3, "TargetPort", &PublishedPort::target),
+      field(4, "PublishedPort", &PublishedPort::published),
+      field(5, "PublishMode", &PublishedPort::mode), field(6, "Address", &PublishedPort::address),
+      field(7, "KeepSource", &PublishedPort::keeps_source));
   bool operator==(const PublishedPort&) const = default;
 };
 
@@ -66,10 +65,8 @@ struct EndpointSpec {
   std::string mode;  // empty: kVipMode
   std::vector<PublishedPort> ports;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Mode", &EndpointSpec::mode),
-                      field(2, "Ports", &EndpointSpec::ports));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Mode", &EndpointSpec::mode), field(2, "Ports", &EndpointSpec::ports));
   bool operator==(const EndpointSpec&) const = default;
 };
 
@@ -83,10 +80,8 @@ struct ServiceEndpoint {
     return std::ranges::count(ports, PublishMode::kIngress, &PublishedPort::mode) > 0;
   }
 
-  static constexpr auto fields() {
-    using S = ServiceEndpoint;
-    return field_list(field(1, "VirtualIPs", &S::vips), field(2, "Ports", &S::ports));
-  }
+  static constexpr auto kFields = field_list(field(1, "VirtualIPs", &ServiceEndpoint::vips),
+                                             field(2, "Ports", &ServiceEndpoint::ports));
   bool operator==(const ServiceEndpoint&) const = default;
 };
 

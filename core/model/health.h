@@ -28,13 +28,12 @@ struct HealthCheck {
   Duration start_interval = {};  // the interval during that time
   int64_t retries = 0;           // this many failures in a row make the container unhealthy
 
-  static constexpr auto fields() {
-    using H = HealthCheck;
-    return field_list(field(1, "Test", &H::test), field(2, "Interval", &H::interval),
-                      field(3, "Timeout", &H::timeout), field(4, "StartPeriod", &H::start_period),
-                      field(5, "StartInterval", &H::start_interval),
-                      field(6, "Retries", &H::retries));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Test", &HealthCheck::test), field(2, "Interval", &HealthCheck::interval),
+                 field(3, "Timeout", &HealthCheck::timeout),
+                 field(4, "StartPeriod", &HealthCheck::start_period),
+                 field(5, "StartInterval", &HealthCheck::start_interval),
+                 field(6, "Retries", &HealthCheck::retries));
   bool operator==(const HealthCheck&) const = default;
 
   bool has_command() const {
@@ -48,10 +47,9 @@ struct Probe {
   int64_t exit_code = 0;  // 0: success; -1: it timed out, or could not run
   std::string output;     // the first KiB; of a failure, 4 KiB
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Start", &Probe::start), field(2, "End", &Probe::end),
-                      field(3, "ExitCode", &Probe::exit_code), field(4, "Output", &Probe::output));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Start", &Probe::start), field(2, "End", &Probe::end),
+                 field(3, "ExitCode", &Probe::exit_code), field(4, "Output", &Probe::output));
   bool operator==(const Probe&) const = default;
 };
 
@@ -68,11 +66,9 @@ struct Health {
   int64_t failing_streak = 0;
   std::vector<Probe> log;  // the last five, oldest first
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Status", &Health::state),
-                      field(2, "FailingStreak", &Health::failing_streak),
-                      field(3, "Log", &Health::log));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Status", &Health::state),
+                 field(2, "FailingStreak", &Health::failing_streak), field(3, "Log", &Health::log));
 };
 
 }  // namespace es

@@ -41,10 +41,9 @@ struct HostPath {
   // A missing path counts, because it would be created as a directory.
   bool holds_data() const;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
-                      field(3, "LacksDisk", &HostPath::lacks_disk));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
+                 field(3, "LacksDisk", &HostPath::lacks_disk));
   bool operator==(const HostPath&) const = default;
 };
 using HostPaths = std::vector<HostPath>;  // sorted by path

@@ -19,10 +19,8 @@ struct Subnet {
   uint32_t address = 0;       // the first; its last bits are 0
   uint32_t prefix_bits = 32;  // 0..32
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Address", &Subnet::address),
-                      field(2, "PrefixBits", &Subnet::prefix_bits));
-  }
+  static constexpr auto kFields = field_list(field(1, "Address", &Subnet::address),
+                                             field(2, "PrefixBits", &Subnet::prefix_bits));
   auto operator<=>(const Subnet&) const = default;
 
   // The range of this size that contains the address.

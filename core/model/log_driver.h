@@ -37,9 +37,8 @@ struct LogDriver {
   std::string name;  // empty: the default
   Labels options;    // "max-size", "max-file"; Docker's others have no effect
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &LogDriver::name), field(2, "Options", &LogDriver::options));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &LogDriver::name), field(2, "Options", &LogDriver::options));
   bool operator==(const LogDriver&) const = default;
 };
 

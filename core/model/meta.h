@@ -18,7 +18,7 @@ using Labels = std::map<std::string, std::string>;
 struct Version {
   uint64_t index = 0;
 
-  static constexpr auto fields() { return field_list(field(1, "Index", &Version::index)); }
+  static constexpr auto kFields = field_list(field(1, "Index", &Version::index));
   auto operator<=>(const Version&) const = default;
 };
 
@@ -29,11 +29,9 @@ struct Meta {
   // The entry that created the object. Shows the order of creation, even if clocks were wrong.
   uint64_t created_index = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Version", &Meta::version), field(2, "CreatedAt", &Meta::created_at),
-                      field(3, "UpdatedAt", &Meta::updated_at),
-                      field(4, "CreatedIndex", &Meta::created_index));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Version", &Meta::version), field(2, "CreatedAt", &Meta::created_at),
+      field(3, "UpdatedAt", &Meta::updated_at), field(4, "CreatedIndex", &Meta::created_index));
   bool operator==(const Meta&) const = default;
 };
 

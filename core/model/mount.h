@@ -40,10 +40,8 @@ struct VolumeDriver {
   std::string name;
   Labels options;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &VolumeDriver::name),
-                      field(2, "Options", &VolumeDriver::options));
-  }
+  static constexpr auto kFields = field_list(field(1, "Name", &VolumeDriver::name),
+                                             field(2, "Options", &VolumeDriver::options));
   bool operator==(const VolumeDriver&) const = default;
 };
 
@@ -54,11 +52,9 @@ struct VolumeOptions {
   Labels labels;
   VolumeDriver driver;
 
-  static constexpr auto fields() {
-    using V = VolumeOptions;
-    return field_list(field(1, "NoCopy", &V::no_copy), field(2, "Labels", &V::labels),
-                      field(3, "DriverConfig", &V::driver));
-  }
+  static constexpr auto kFields = field_list(field(1, "NoCopy", &VolumeOptions::no_copy),
+                                             field(2, "Labels", &VolumeOptions::labels),
+                                             field(3, "DriverConfig", &VolumeOptions::driver));
   bool operator==(const VolumeOptions&) const = default;
 };
 
@@ -73,14 +69,12 @@ struct Mount {
   std::optional<uint32_t> tmpfs_mode = {};  // tmpfs only; default: kDefaultTmpfsMode
   VolumeOptions volume = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Type", &Mount::type), field(2, "Source", &Mount::source),
-                      field(3, "Target", &Mount::target), field(4, "ReadOnly", &Mount::read_only),
-                      field(5, "Propagation", &Mount::propagation),
-                      field(6, "TmpfsSizeBytes", &Mount::tmpfs_size_bytes),
-                      field(7, "TmpfsMode", &Mount::tmpfs_mode),
-                      field(8, "VolumeOptions", &Mount::volume));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Type", &Mount::type), field(2, "Source", &Mount::source),
+      field(3, "Target", &Mount::target), field(4, "ReadOnly", &Mount::read_only),
+      field(5, "Propagation", &Mount::propagation),
+      field(6, "TmpfsSizeBytes", &Mount::tmpfs_size_bytes),
+      field(7, "TmpfsMode", &Mount::tmpfs_mode), field(8, "VolumeOptions", &Mount::volume));
   bool operator==(const Mount&) const = default;
 
   bool is_volume() const { return type == MountType::kVolume; }

@@ -44,15 +44,13 @@ struct NetworkSpec {
   bool ipv6 = false;         // its tasks also have IPv6 addresses (core/model/ipv6.h)
   uint64_t ipv6_prefix = 0;  // 0: any free one
 
-  static constexpr auto fields() {
-    using N = NetworkSpec;
-    return field_list(field(1, "Name", &N::name), field(2, "Labels", &N::labels),
-                      field(3, "Ingress", &N::ingress), field(4, "Attachable", &N::attachable),
-                      field(5, "Subnet", &N::subnet), field(6, "IPRange", &N::ip_range),
-                      field(7, "Gateway", &N::gateway), field(8, "Internal", &N::internal),
-                      field(9, "MTU", &N::mtu), field(10, "Encrypted", &N::encrypted),
-                      field(11, "IPv6", &N::ipv6), field(12, "IPv6Prefix", &N::ipv6_prefix));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &NetworkSpec::name), field(2, "Labels", &NetworkSpec::labels),
+      field(3, "Ingress", &NetworkSpec::ingress), field(4, "Attachable", &NetworkSpec::attachable),
+      field(5, "Subnet", &NetworkSpec::subnet), field(6, "IPRange", &NetworkSpec::ip_range),
+      field(7, "Gateway", &NetworkSpec::gateway), field(8, "Internal", &NetworkSpec::internal),
+      field(9, "MTU", &NetworkSpec::mtu), field(10, "Encrypted", &NetworkSpec::encrypted),
+      field(11, "IPv6", &NetworkSpec::ipv6), field(12, "IPv6Prefix", &NetworkSpec::ipv6_prefix));
   bool operator==(const NetworkSpec&) const = default;
 };
 
@@ -63,11 +61,10 @@ struct Network {
   Subnet subnet;
   uint64_t ipv6_prefix = 0;  // 0: it has no IPv6
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &Network::id), field(2, "Meta", &Network::meta),
-                      field(3, "Spec", &Network::spec), field(4, "Subnet", &Network::subnet),
-                      field(5, "IPv6Prefix", &Network::ipv6_prefix));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &Network::id), field(2, "Meta", &Network::meta),
+                 field(3, "Spec", &Network::spec), field(4, "Subnet", &Network::subnet),
+                 field(5, "IPv6Prefix", &Network::ipv6_prefix));
   bool operator==(const Network&) const = default;
 };
 
@@ -81,13 +78,12 @@ struct NetworkAddress {
   bool is_encrypted = false;  // packets leave the node only in the encrypted tunnel
   uint64_t ipv6_prefix = 0;   // of the network
 
-  static constexpr auto fields() {
-    using N = NetworkAddress;
-    return field_list(
-        field(1, "Network", &N::network), field(2, "Address", &N::address),
-        field(3, "PrefixBits", &N::prefix_bits), field(4, "IsInternal", &N::is_internal),
-        field(5, "IsEncrypted", &N::is_encrypted), field(6, "IPv6Prefix", &N::ipv6_prefix));
-  }
+  static constexpr auto kFields = field_list(field(1, "Network", &NetworkAddress::network),
+                                             field(2, "Address", &NetworkAddress::address),
+                                             field(3, "PrefixBits", &NetworkAddress::prefix_bits),
+                                             field(4, "IsInternal", &NetworkAddress::is_internal),
+                                             field(5, "IsEncrypted", &NetworkAddress::is_encrypted),
+                                             field(6, "IPv6Prefix", &NetworkAddress::ipv6_prefix));
   auto operator<=>(const NetworkAddress&) const = default;
 };
 

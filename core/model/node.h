@@ -49,11 +49,9 @@ struct NodeSpec {
   NodeRole role = NodeRole::kWorker;
   NodeAvailability availability = NodeAvailability::kActive;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &NodeSpec::name), field(2, "Labels", &NodeSpec::labels),
-                      field(3, "Role", &NodeSpec::role),
-                      field(4, "Availability", &NodeSpec::availability));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &NodeSpec::name), field(2, "Labels", &NodeSpec::labels),
+      field(3, "Role", &NodeSpec::role), field(4, "Availability", &NodeSpec::availability));
   bool operator==(const NodeSpec&) const = default;
 };
 
@@ -91,30 +89,28 @@ struct NodeDescription {
   WallTime commit_time = {};  // of the program; it tells builds of one version apart
   SystemDescription system = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Hostname", &NodeDescription::hostname),
-                      field(2, "Platform", &NodeDescription::platform),
-                      field(3, "Resources", &NodeDescription::resources),
-                      field(4, "EngineVersion", &NodeDescription::engine_version),
-                      field(5, "EngineLabels", &NodeDescription::engine_labels),
-                      field(6, "MemoryController", &NodeDescription::memory_controller),
-                      field(7, "CpuController", &NodeDescription::cpu_controller),
-                      field(8, "PidsController", &NodeDescription::pids_controller),
-                      field(9, "TaskNetworks", &NodeDescription::task_networks),
-                      field(10, "OverlayNetworks", &NodeDescription::overlay_networks),
-                      field(11, "TunnelKey", &NodeDescription::tunnel_key),
-                      field(12, "IPv6Networks", &NodeDescription::ipv6_networks),
-                      field(13, "RefusedPorts", &NodeDescription::refused_ports),
-                      field(14, "ConnectedRanges", &NodeDescription::connected_ranges),
-                      field(15, "DataPathAddr", &NodeDescription::data_ip),
-                      field(16, "TrustMark", &NodeDescription::trust_bundle_hash),
-                      field(17, "OwnAddresses", &NodeDescription::own_addresses),
-                      field(18, "Board", &NodeDescription::board),
-                      field(19, "DataPaths", &NodeDescription::paths),
-                      field(20, "Upgrade", &NodeDescription::upgrade),
-                      field(21, "CommitTime", &NodeDescription::commit_time, since(10)),
-                      field(22, "System", &NodeDescription::system, since(10)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Hostname", &NodeDescription::hostname),
+      field(2, "Platform", &NodeDescription::platform),
+      field(3, "Resources", &NodeDescription::resources),
+      field(4, "EngineVersion", &NodeDescription::engine_version),
+      field(5, "EngineLabels", &NodeDescription::engine_labels),
+      field(6, "MemoryController", &NodeDescription::memory_controller),
+      field(7, "CpuController", &NodeDescription::cpu_controller),
+      field(8, "PidsController", &NodeDescription::pids_controller),
+      field(9, "TaskNetworks", &NodeDescription::task_networks),
+      field(10, "OverlayNetworks", &NodeDescription::overlay_networks),
+      field(11, "TunnelKey", &NodeDescription::tunnel_key),
+      field(12, "IPv6Networks", &NodeDescription::ipv6_networks),
+      field(13, "RefusedPorts", &NodeDescription::refused_ports),
+      field(14, "ConnectedRanges", &NodeDescription::connected_ranges),
+      field(15, "DataPathAddr", &NodeDescription::data_ip),
+      field(16, "TrustMark", &NodeDescription::trust_bundle_hash),
+      field(17, "OwnAddresses", &NodeDescription::own_addresses),
+      field(18, "Board", &NodeDescription::board), field(19, "DataPaths", &NodeDescription::paths),
+      field(20, "Upgrade", &NodeDescription::upgrade),
+      field(21, "CommitTime", &NodeDescription::commit_time, since(10)),
+      field(22, "System", &NodeDescription::system, since(10)));
   bool operator==(const NodeDescription&) const = default;
 };
 
@@ -122,7 +118,7 @@ struct NodeDescription {
 struct ManagerInfo {
   uint64_t raft_id = 0;  // never reused
 
-  static constexpr auto fields() { return field_list(field(1, "RaftID", &ManagerInfo::raft_id)); }
+  static constexpr auto kFields = field_list(field(1, "RaftID", &ManagerInfo::raft_id));
   bool operator==(const ManagerInfo&) const = default;
 };
 
@@ -150,17 +146,15 @@ struct Node {
     return description.data_ip.empty() ? address.ip : description.data_ip;
   }
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "ID", &Node::id), field(2, "Meta", &Node::meta), field(3, "Spec", &Node::spec),
-        field(4, "Description", &Node::description), field(5, "Address", &Node::address),
-        field(6, "Manager", &Node::manager), field(7, "CertificateRole", &Node::certificate_role),
-        field(8, "Incarnation", &Node::incarnation),
-        field(9, "EarlierIncarnation", &Node::earlier_incarnation),
-        field(10, "FeatureLevel", &Node::feature_level),
-        field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
-        field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Node::id), field(2, "Meta", &Node::meta), field(3, "Spec", &Node::spec),
+      field(4, "Description", &Node::description), field(5, "Address", &Node::address),
+      field(6, "Manager", &Node::manager), field(7, "CertificateRole", &Node::certificate_role),
+      field(8, "Incarnation", &Node::incarnation),
+      field(9, "EarlierIncarnation", &Node::earlier_incarnation),
+      field(10, "FeatureLevel", &Node::feature_level),
+      field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
+      field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed));
   bool operator==(const Node&) const = default;
 };
 

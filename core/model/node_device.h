@@ -43,13 +43,11 @@ struct NodeDevice {
     return path == name || std::find(aliases.begin(), aliases.end(), name) != aliases.end();
   }
 
-  static constexpr auto fields() {
-    using D = NodeDevice;
-    return field_list(field(1, "Path", &D::path), field(2, "Class", &D::kind),
-                      field(3, "Aliases", &D::aliases), field(4, "VendorID", &D::vendor_id),
-                      field(5, "ProductID", &D::product_id),
-                      field(6, "SerialNumber", &D::serial_number));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Path", &NodeDevice::path), field(2, "Class", &NodeDevice::kind),
+      field(3, "Aliases", &NodeDevice::aliases), field(4, "VendorID", &NodeDevice::vendor_id),
+      field(5, "ProductID", &NodeDevice::product_id),
+      field(6, "SerialNumber", &NodeDevice::serial_number));
   bool operator==(const NodeDevice&) const = default;
 };
 
@@ -58,10 +56,8 @@ struct DeviceInventory {
   std::vector<NodeDevice> devices;
   std::vector<std::string> missing;  // names that services use, and that lead to no device
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Devices", &DeviceInventory::devices),
-                      field(2, "Missing", &DeviceInventory::missing));
-  }
+  static constexpr auto kFields = field_list(field(1, "Devices", &DeviceInventory::devices),
+                                             field(2, "Missing", &DeviceInventory::missing));
   bool operator==(const DeviceInventory&) const = default;
 };
 
@@ -84,11 +80,10 @@ struct DeviceBinding {
   NodeId node_id;
   std::string device;  // and only while they name this device
 
-  static constexpr auto fields() {
-    using B = DeviceBinding;
-    return field_list(field(1, "Slot", &B::slot), field(2, "PlacementHash", &B::placement_hash),
-                      field(3, "NodeID", &B::node_id), field(4, "Device", &B::device));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Slot", &DeviceBinding::slot),
+      field(2, "PlacementHash", &DeviceBinding::placement_hash),
+      field(3, "NodeID", &DeviceBinding::node_id), field(4, "Device", &DeviceBinding::device));
   bool operator==(const DeviceBinding&) const = default;
 };
 

@@ -17,11 +17,9 @@ struct PeerIdentity {
   // when the certificate is renewed.
   WallTime valid_from{};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Cluster", &PeerIdentity::cluster),
-                      field(2, "Node", &PeerIdentity::node), field(3, "Role", &PeerIdentity::role),
-                      field(4, "ValidFrom", &PeerIdentity::valid_from));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Cluster", &PeerIdentity::cluster), field(2, "Node", &PeerIdentity::node),
+      field(3, "Role", &PeerIdentity::role), field(4, "ValidFrom", &PeerIdentity::valid_from));
   bool operator==(const PeerIdentity& other) const {
     return cluster == other.cluster && node == other.node && role == other.role;
   }

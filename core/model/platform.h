@@ -18,11 +18,9 @@ struct Platform {
   // Only of a 64-bit node: its kernel and processor also run 32-bit programs.
   bool runs_32_bit = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Architecture", &Platform::architecture),
-                      field(2, "OS", &Platform::os), field(3, "Variant", &Platform::variant),
-                      field(4, "Runs32Bit", &Platform::runs_32_bit));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Architecture", &Platform::architecture), field(2, "OS", &Platform::os),
+      field(3, "Variant", &Platform::variant), field(4, "Runs32Bit", &Platform::runs_32_bit));
   bool operator==(const Platform&) const = default;
 };
 

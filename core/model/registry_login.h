@@ -16,13 +16,11 @@ struct RegistryLogin {
 
   bool empty() const { return user.empty() && identity_token.empty() && registry_token.empty(); }
 
-  static constexpr auto fields() {
-    using R = RegistryLogin;
-    return field_list(field(1, "serveraddress", &R::registry), field(2, "username", &R::user),
-                      field(3, "password", &R::password),
-                      field(4, "identitytoken", &R::identity_token),
-                      field(5, "registrytoken", &R::registry_token));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "serveraddress", &RegistryLogin::registry),
+      field(2, "username", &RegistryLogin::user), field(3, "password", &RegistryLogin::password),
+      field(4, "identitytoken", &RegistryLogin::identity_token),
+      field(5, "registrytoken", &RegistryLogin::registry_token));
   bool operator==(const RegistryLogin&) const = default;
 };
 

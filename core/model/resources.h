@@ -16,12 +16,9 @@ struct Resources {
   int64_t pids = 0;                        // limits only; 0: the node's default
   std::map<std::string, int64_t> generic;  // kind -> count
 
-  static constexpr auto fields() {
-    return field_list(field(1, "NanoCPUs", &Resources::cpu_nano),
-                      field(2, "MemoryBytes", &Resources::memory_bytes),
-                      field(3, "Pids", &Resources::pids),
-                      field(4, "GenericResources", &Resources::generic));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "NanoCPUs", &Resources::cpu_nano), field(2, "MemoryBytes", &Resources::memory_bytes),
+      field(3, "Pids", &Resources::pids), field(4, "GenericResources", &Resources::generic));
   bool operator==(const Resources&) const = default;
 };
 
@@ -32,12 +29,11 @@ struct ResourceRequirements {
   bool has_empty_limits = false;
   bool has_empty_reservations = false;
 
-  static constexpr auto fields() {
-    using R = ResourceRequirements;
-    return field_list(field(1, "Limits", &R::limits), field(2, "Reservations", &R::reservations),
-                      field(3, "HasEmptyLimits", &R::has_empty_limits),
-                      field(4, "HasEmptyReservations", &R::has_empty_reservations));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Limits", &ResourceRequirements::limits),
+                 field(2, "Reservations", &ResourceRequirements::reservations),
+                 field(3, "HasEmptyLimits", &ResourceRequirements::has_empty_limits),
+                 field(4, "HasEmptyReservations", &ResourceRequirements::has_empty_reservations));
   bool operator==(const ResourceRequirements&) const = default;
 };
 

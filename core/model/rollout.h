@@ -38,13 +38,11 @@ struct Rollout {
   // The old version ran while a dependency was lost, so that loss excuses no crash of the new one.
   bool is_independent = false;
 
-  static constexpr auto fields() {
-    using R = Rollout;
-    return field_list(field(1, "Release", &R::release), field(2, "State", &R::state),
-                      field(3, "Undo", &R::undo), field(4, "StartsFirst", &R::starts_first),
-                      field(5, "LacksRoom", &R::lacks_room),
-                      field(6, "Independent", &R::is_independent));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Release", &Rollout::release), field(2, "State", &Rollout::state),
+                 field(3, "Undo", &Rollout::undo), field(4, "StartsFirst", &Rollout::starts_first),
+                 field(5, "LacksRoom", &Rollout::lacks_room),
+                 field(6, "Independent", &Rollout::is_independent));
   bool operator==(const Rollout&) const = default;
 };
 

@@ -23,14 +23,12 @@ namespace es {
 struct ReplicatedMode {
   std::optional<uint64_t> replicas;  // default: 1
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Replicas", &ReplicatedMode::replicas));
-  }
+  static constexpr auto kFields = field_list(field(1, "Replicas", &ReplicatedMode::replicas));
   bool operator==(const ReplicatedMode&) const = default;
 };
 
 struct GlobalMode {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const GlobalMode&) const = default;
 };
 
@@ -38,15 +36,14 @@ struct ReplicatedJobMode {
   std::optional<uint64_t> max_concurrent;     // default: 1
   std::optional<uint64_t> total_completions;  // default: max_concurrent
 
-  static constexpr auto fields() {
-    return field_list(field(1, "MaxConcurrent", &ReplicatedJobMode::max_concurrent),
-                      field(2, "TotalCompletions", &ReplicatedJobMode::total_completions));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "MaxConcurrent", &ReplicatedJobMode::max_concurrent),
+                 field(2, "TotalCompletions", &ReplicatedJobMode::total_completions));
   bool operator==(const ReplicatedJobMode&) const = default;
 };
 
 struct GlobalJobMode {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const GlobalJobMode&) const = default;
 };
 
@@ -57,12 +54,10 @@ struct ServiceMode {
   std::optional<ReplicatedJobMode> replicated_job;
   std::optional<GlobalJobMode> global_job;
 
-  static constexpr auto fields() {
-    using M = ServiceMode;
-    return field_list(field(1, "Replicated", &M::replicated), field(2, "Global", &M::global),
-                      field(3, "ReplicatedJob", &M::replicated_job),
-                      field(4, "GlobalJob", &M::global_job));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Replicated", &ServiceMode::replicated), field(2, "Global", &ServiceMode::global),
+      field(3, "ReplicatedJob", &ServiceMode::replicated_job),
+      field(4, "GlobalJob", &ServiceMode::global_job));
   bool operator==(const ServiceMode&) const = default;
 };
 
@@ -88,14 +83,12 @@ struct UpdateConfig {
   uint64_t max_failure_ratio_millionths = 0;
   UpdateOrder order = UpdateOrder::kStopFirst;
 
-  static constexpr auto fields() {
-    using U = UpdateConfig;
-    return field_list(field(1, "Parallelism", &U::parallelism), field(2, "Delay", &U::delay),
-                      field(3, "FailureAction", &U::failure_action),
-                      field(4, "Monitor", &U::monitor),
-                      field(5, "MaxFailureRatio", &U::max_failure_ratio_millionths),
-                      field(6, "Order", &U::order));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Parallelism", &UpdateConfig::parallelism), field(2, "Delay", &UpdateConfig::delay),
+      field(3, "FailureAction", &UpdateConfig::failure_action),
+      field(4, "Monitor", &UpdateConfig::monitor),
+      field(5, "MaxFailureRatio", &UpdateConfig::max_failure_ratio_millionths),
+      field(6, "Order", &UpdateConfig::order));
   bool operator==(const UpdateConfig&) const = default;
 };
 
@@ -124,11 +117,10 @@ struct UpdateStatus {
   WallTime completed_at;
   std::string message;
 
-  static constexpr auto fields() {
-    using U = UpdateStatus;
-    return field_list(field(1, "State", &U::state), field(2, "StartedAt", &U::started_at),
-                      field(3, "CompletedAt", &U::completed_at), field(4, "Message", &U::message));
-  }
+  static constexpr auto kFields = field_list(field(1, "State", &UpdateStatus::state),
+                                             field(2, "StartedAt", &UpdateStatus::started_at),
+                                             field(3, "CompletedAt", &UpdateStatus::completed_at),
+                                             field(4, "Message", &UpdateStatus::message));
   bool operator==(const UpdateStatus&) const = default;
 };
 
@@ -146,9 +138,8 @@ struct DueTimes {
     return first <= due && due <= last && last - now <= kMaxClockLead;
   }
 
-  static constexpr auto fields() {
-    return field_list(field(1, "First", &DueTimes::first), field(2, "Last", &DueTimes::last));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "First", &DueTimes::first), field(2, "Last", &DueTimes::last));
   bool operator==(const DueTimes&) const = default;
 };
 
@@ -163,12 +154,10 @@ struct JobStatus {
   std::vector<DueTimes> handled = {};
   static constexpr size_t kMaxHandled = 8;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "JobIteration", &JobStatus::iteration),
-                      field(2, "LastExecution", &JobStatus::last_execution),
-                      field(3, "Idle", &JobStatus::is_idle),
-                      field(4, "Handled", &JobStatus::handled));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "JobIteration", &JobStatus::iteration),
+                 field(2, "LastExecution", &JobStatus::last_execution),
+                 field(3, "Idle", &JobStatus::is_idle), field(4, "Handled", &JobStatus::handled));
   bool operator==(const JobStatus&) const = default;
 };
 
@@ -181,14 +170,12 @@ struct ServiceSpec {
   std::optional<UpdateConfig> rollback;
   std::optional<EndpointSpec> endpoint;
 
-  static constexpr auto fields() {
-    using S = ServiceSpec;
-    return field_list(field(1, "Name", &S::name), field(2, "Labels", &S::labels),
-                      field(3, "TaskTemplate", &S::task), field(4, "Mode", &S::mode),
-                      field(5, "UpdateConfig", &S::update),
-                      field(6, "RollbackConfig", &S::rollback),
-                      field(7, "EndpointSpec", &S::endpoint));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &ServiceSpec::name), field(2, "Labels", &ServiceSpec::labels),
+                 field(3, "TaskTemplate", &ServiceSpec::task), field(4, "Mode", &ServiceSpec::mode),
+                 field(5, "UpdateConfig", &ServiceSpec::update),
+                 field(6, "RollbackConfig", &ServiceSpec::rollback),
+                 field(7, "EndpointSpec", &ServiceSpec::endpoint));
   bool operator==(const ServiceSpec&) const = default;
 };
 
@@ -224,23 +211,22 @@ struct Service {
   bool is_skipped = false;
   bool has_spec_failed = false;  // a release has failed before `spec` had shown that it works
 
-  static constexpr auto fields() {
-    using S = Service;
-    return field_list(
-        field(1, "ID", &S::id), field(2, "Meta", &S::meta), field(3, "Spec", &S::spec),
-        field(4, "SpecVersion", &S::spec_version), field(5, "PreviousSpec", &S::previous_spec),
-        field(6, "UpdateStatus", &S::update_status),
-        field(7, "PreviousSpecVersion", &S::previous_spec_version),
-        field(8, "JobStatus", &S::job_status), field(9, "Endpoint", &S::endpoint),
-        field(10, "Rebalancing", &S::is_rebalancing),
-        field(11, "SpecRepeated", &S::is_spec_repeated),
-        field(15, "DeviceBindings", &S::device_bindings),
-        field(16, "PreviousFailed", &S::has_previous_failed, since(10)),
-        field(17, "Unused", &S::unused, since(10)), field(18, "Rollout", &S::rollout, since(11)),
-        field(19, "StoppedBy", &S::stopped_by, since(11)),
-        field(20, "Skipped", &S::is_skipped, since(11)),
-        field(21, "SpecFailed", &S::has_spec_failed, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Service::id), field(2, "Meta", &Service::meta),
+      field(3, "Spec", &Service::spec), field(4, "SpecVersion", &Service::spec_version),
+      field(5, "PreviousSpec", &Service::previous_spec),
+      field(6, "UpdateStatus", &Service::update_status),
+      field(7, "PreviousSpecVersion", &Service::previous_spec_version),
+      field(8, "JobStatus", &Service::job_status), field(9, "Endpoint", &Service::endpoint),
+      field(10, "Rebalancing", &Service::is_rebalancing),
+      field(11, "SpecRepeated", &Service::is_spec_repeated),
+      field(15, "DeviceBindings", &Service::device_bindings),
+      field(16, "PreviousFailed", &Service::has_previous_failed, since(10)),
+      field(17, "Unused", &Service::unused, since(10)),
+      field(18, "Rollout", &Service::rollout, since(11)),
+      field(19, "StoppedBy", &Service::stopped_by, since(11)),
+      field(20, "Skipped", &Service::is_skipped, since(11)),
+      field(21, "SpecFailed", &Service::has_spec_failed, since(11)));
   bool operator==(const Service&) const = default;
 };
 

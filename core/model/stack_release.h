@@ -60,14 +60,12 @@ struct ServicePlan {
   bool is_changed = false;  // the release acts on the service
   bool is_judged = false;   // the service can fail the release, or make it wait
 
-  static constexpr auto fields() {
-    using P = ServicePlan;
-    return field_list(field(1, "SetsOrder", &P::sets_order),
-                      field(2, "SetsRollbackOrder", &P::sets_rollback_order),
-                      field(3, "SetsFailureAction", &P::sets_failure_action),
-                      field(4, "Orphan", &P::is_orphan), field(5, "Step", &P::is_step),
-                      field(6, "Changed", &P::is_changed), field(7, "Judged", &P::is_judged));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "SetsOrder", &ServicePlan::sets_order),
+      field(2, "SetsRollbackOrder", &ServicePlan::sets_rollback_order),
+      field(3, "SetsFailureAction", &ServicePlan::sets_failure_action),
+      field(4, "Orphan", &ServicePlan::is_orphan), field(5, "Step", &ServicePlan::is_step),
+      field(6, "Changed", &ServicePlan::is_changed), field(7, "Judged", &ServicePlan::is_judged));
   bool operator==(const ServicePlan&) const = default;
 };
 
@@ -80,11 +78,9 @@ struct ReleaseOrigin {
   std::string commit = {};  // of the project's git repository
   std::string bundle = {};  // the name of the series; empty unless the release is from a bundle
 
-  static constexpr auto fields() {
-    using O = ReleaseOrigin;
-    return field_list(field(1, "RequestID", &O::request_id), field(2, "User", &O::user),
-                      field(3, "Commit", &O::commit), field(4, "Bundle", &O::bundle));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "RequestID", &ReleaseOrigin::request_id), field(2, "User", &ReleaseOrigin::user),
+      field(3, "Commit", &ReleaseOrigin::commit), field(4, "Bundle", &ReleaseOrigin::bundle));
   bool operator==(const ReleaseOrigin&) const = default;
 };
 
@@ -109,18 +105,19 @@ struct StackRelease {
   TaskId failed_task;             // the task whose output explains the failure; empty if none
   std::vector<std::string> kept;  // the services that have not gone back after the failure
 
-  static constexpr auto fields() {
-    using R = StackRelease;
-    return field_list(
-        field(1, "ID", &R::id), field(2, "Meta", &R::meta), field(3, "Stack", &R::stack),
-        field(4, "Number", &R::number), field(5, "Services", &R::services),
-        field(6, "Phase", &R::phase), field(7, "LoadedImages", &R::loaded_images),
-        field(8, "RestoredNumber", &R::restored_number), field(9, "Plans", &R::plans, since(11)),
-        field(10, "Pruned", &R::pruned, since(11)), field(11, "Origin", &R::origin, since(11)),
-        field(12, "First", &R::is_first, since(11)), field(13, "Cause", &R::cause, since(11)),
-        field(14, "FailedTask", &R::failed_task, since(11)),
-        field(15, "Kept", &R::kept, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &StackRelease::id), field(2, "Meta", &StackRelease::meta),
+      field(3, "Stack", &StackRelease::stack), field(4, "Number", &StackRelease::number),
+      field(5, "Services", &StackRelease::services), field(6, "Phase", &StackRelease::phase),
+      field(7, "LoadedImages", &StackRelease::loaded_images),
+      field(8, "RestoredNumber", &StackRelease::restored_number),
+      field(9, "Plans", &StackRelease::plans, since(11)),
+      field(10, "Pruned", &StackRelease::pruned, since(11)),
+      field(11, "Origin", &StackRelease::origin, since(11)),
+      field(12, "First", &StackRelease::is_first, since(11)),
+      field(13, "Cause", &StackRelease::cause, since(11)),
+      field(14, "FailedTask", &StackRelease::failed_task, since(11)),
+      field(15, "Kept", &StackRelease::kept, since(11)));
   bool operator==(const StackRelease&) const = default;
 };
 

@@ -32,12 +32,10 @@ struct FileSpec {
   std::string data;
   bool is_template = false;  // each task replaces its placeholders (core/model/placeholders.h)
 
-  static constexpr auto fields() {
-    using F = FileSpec;
-    return field_list(field(1, "Kind", &F::kind), field(2, "Name", &F::name),
-                      field(3, "Labels", &F::labels), field(4, "Data", &F::data),
-                      field(5, "Template", &F::is_template));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Kind", &FileSpec::kind), field(2, "Name", &FileSpec::name),
+                 field(3, "Labels", &FileSpec::labels), field(4, "Data", &FileSpec::data),
+                 field(5, "Template", &FileSpec::is_template));
   bool operator==(const FileSpec&) const = default;
 };
 
@@ -46,10 +44,9 @@ struct StoredFile {
   Meta meta;
   FileSpec spec;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &StoredFile::id), field(2, "Meta", &StoredFile::meta),
-                      field(3, "Spec", &StoredFile::spec));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &StoredFile::id), field(2, "Meta", &StoredFile::meta),
+                 field(3, "Spec", &StoredFile::spec));
   bool operator==(const StoredFile&) const = default;
 };
 
@@ -60,11 +57,9 @@ struct FileTarget {
   std::string gid;
   uint32_t mode = 0444;
 
-  static constexpr auto fields() {
-    using F = FileTarget;
-    return field_list(field(1, "Name", &F::name), field(2, "UID", &F::uid),
-                      field(3, "GID", &F::gid), field(4, "Mode", &F::mode));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &FileTarget::name), field(2, "UID", &FileTarget::uid),
+                 field(3, "GID", &FileTarget::gid), field(4, "Mode", &FileTarget::mode));
   bool operator==(const FileTarget&) const = default;
 
   std::string path_of(FileKind kind) const {
@@ -79,13 +74,11 @@ struct FileReference {
   FileId id;
   std::string name;
 
-  static constexpr auto fields() {
-    using F = FileReference;
-    constexpr bool kIsSecret = Kind == FileKind::kSecret;
-    return field_list(field(1, "File", &F::target),
-                      field(2, kIsSecret ? "SecretID" : "ConfigID", &F::id),
-                      field(3, kIsSecret ? "SecretName" : "ConfigName", &F::name));
-  }
+  static constexpr bool kIsSecret = Kind == FileKind::kSecret;
+  static constexpr auto kFields =
+      field_list(field(1, "File", &FileReference::target),
+                 field(2, kIsSecret ? "SecretID" : "ConfigID", &FileReference::id),
+                 field(3, kIsSecret ? "SecretName" : "ConfigName", &FileReference::name));
   bool operator==(const FileReference&) const = default;
 };
 

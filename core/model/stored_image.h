@@ -40,13 +40,12 @@ struct StoredImage {
   bool is_superseded = false;  // a service has used it, and has moved on beyond its rollback
   WallTime named_at = {};      // when it got its `sequence`; for display only
 
-  static constexpr auto fields() {
-    using S = StoredImage;
-    return field_list(field(1, "Name", &S::name), field(2, "Digest", &S::digest),
-                      field(3, "Platform", &S::platform), field(4, "State", &S::state),
-                      field(5, "Sequence", &S::sequence), field(6, "Superseded", &S::is_superseded),
-                      field(7, "NamedAt", &S::named_at, since(10)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &StoredImage::name), field(2, "Digest", &StoredImage::digest),
+      field(3, "Platform", &StoredImage::platform), field(4, "State", &StoredImage::state),
+      field(5, "Sequence", &StoredImage::sequence),
+      field(6, "Superseded", &StoredImage::is_superseded),
+      field(7, "NamedAt", &StoredImage::named_at, since(10)));
   bool operator==(const StoredImage&) const = default;
 };
 
@@ -55,11 +54,9 @@ struct KeptImage {
   Platform platform;
   std::string reference;  // by which the node copies it if it lacks it; empty: it must not
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Digest", &KeptImage::digest),
-                      field(2, "Platform", &KeptImage::platform),
-                      field(3, "Reference", &KeptImage::reference));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Digest", &KeptImage::digest), field(2, "Platform", &KeptImage::platform),
+                 field(3, "Reference", &KeptImage::reference));
   bool operator==(const KeptImage&) const = default;
 };
 
@@ -76,13 +73,10 @@ struct ImageRetention {
 
   bool keeps(std::string_view digest) const;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Kept", &ImageRetention::kept),
-                      field(2, "Superseded", &ImageRetention::superseded),
-                      field(3, "Outdated", &ImageRetention::outdated),
-                      field(4, "Needed", &ImageRetention::needed),
-                      field(5, "Released", &ImageRetention::released));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kept", &ImageRetention::kept), field(2, "Superseded", &ImageRetention::superseded),
+      field(3, "Outdated", &ImageRetention::outdated), field(4, "Needed", &ImageRetention::needed),
+      field(5, "Released", &ImageRetention::released));
   bool operator==(const ImageRetention&) const = default;
 };
 

@@ -79,14 +79,13 @@ struct ContainerStatus {
   bool has_kept_volumes = false;  // its slot has anonymous volumes on this node
   bool has_health_check = false;  // from its service or its image
 
-  static constexpr auto fields() {
-    using C = ContainerStatus;
-    return field_list(field(1, "ContainerID", &C::container_id), field(2, "PID", &C::pid),
-                      field(3, "ExitCode", &C::exit_code), field(4, "OOMKilled", &C::oom_killed),
-                      field(5, "Health", &C::health), field(6, "Storage", &C::storage),
-                      field(7, "KeptVolumes", &C::has_kept_volumes, since(10)),
-                      field(8, "HealthCheck", &C::has_health_check, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ContainerID", &ContainerStatus::container_id),
+      field(2, "PID", &ContainerStatus::pid), field(3, "ExitCode", &ContainerStatus::exit_code),
+      field(4, "OOMKilled", &ContainerStatus::oom_killed),
+      field(5, "Health", &ContainerStatus::health), field(6, "Storage", &ContainerStatus::storage),
+      field(7, "KeptVolumes", &ContainerStatus::has_kept_volumes, since(10)),
+      field(8, "HealthCheck", &ContainerStatus::has_health_check, since(11)));
   bool operator==(const ContainerStatus&) const = default;
 };
 
@@ -98,12 +97,9 @@ struct Restarts {
   uint64_t local_count = 0;
   std::string last_error;  // of the container before the last of these restarts
 
-  static constexpr auto fields() {
-    using R = Restarts;
-    return field_list(field(1, "FailureStreak", &R::failure_streak),
-                      field(2, "LocalCount", &R::local_count),
-                      field(3, "LastError", &R::last_error));
-  }
+  static constexpr auto kFields = field_list(field(1, "FailureStreak", &Restarts::failure_streak),
+                                             field(2, "LocalCount", &Restarts::local_count),
+                                             field(3, "LastError", &Restarts::last_error));
   bool operator==(const Restarts&) const = default;
 };
 
@@ -142,14 +138,12 @@ struct TaskStatus {
   Shared<std::string> advice = {};
   Shared<TaskWait> wait = {};
 
-  static constexpr auto fields() {
-    using T = TaskStatus;
-    return field_list(field(1, "Timestamp", &T::timestamp), field(2, "State", &T::state),
-                      field(3, "Message", &T::message), field(4, "Err", &T::err),
-                      field(5, "ContainerStatus", &T::container),
-                      field(6, "Restarts", &T::restarts), field(7, "Advice", &T::advice),
-                      field(8, "Reason", &T::reason), field(9, "Wait", &T::wait, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Timestamp", &TaskStatus::timestamp), field(2, "State", &TaskStatus::state),
+      field(3, "Message", &TaskStatus::message), field(4, "Err", &TaskStatus::err),
+      field(5, "ContainerStatus", &TaskStatus::container),
+      field(6, "Restarts", &TaskStatus::restarts), field(7, "Advice", &TaskStatus::advice),
+      field(8, "Reason", &TaskStatus::reason), field(9, "Wait", &TaskStatus::wait, since(11)));
   bool operator==(const TaskStatus&) const = default;
 };
 
@@ -229,23 +223,21 @@ struct Task {
            connectivity == Connectivity::kReconnected;
   }
 
-  static constexpr auto fields() {
-    using T = Task;
-    return field_list(
-        field(1, "ID", &T::id), field(2, "Meta", &T::meta), field(3, "Spec", &T::spec),
-        field(4, "SpecVersion", &T::spec_version), field(5, "ServiceID", &T::service_id),
-        field(6, "ServiceName", &T::service_name), field(7, "Slot", &T::slot),
-        field(8, "NodeID", &T::node_id), field(9, "Status", &T::status),
-        field(10, "DesiredState", &T::desired_state), field(11, "JobIteration", &T::job_iteration),
-        field(12, "Attempt", &T::attempt), field(13, "StartDelay", &T::start_delay),
-        field(14, "ServiceLabels", &T::service_labels), field(15, "Addresses", &T::addresses),
-        field(16, "HostPorts", &T::host_ports), field(17, "Connectivity", &T::connectivity),
-        field(18, "HomeNodeID", &T::home_node), field(19, "Replaces", &T::replaces),
-        field(25, "SpecHasRun", &T::has_spec_run, since(10)),
-        field(26, "WaitsFor", &T::waits_for, since(11)),
-        field(27, "Suspended", &T::is_suspended, since(11)),
-        field(28, "CreatedPaths", &T::created_paths, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Task::id), field(2, "Meta", &Task::meta), field(3, "Spec", &Task::spec),
+      field(4, "SpecVersion", &Task::spec_version), field(5, "ServiceID", &Task::service_id),
+      field(6, "ServiceName", &Task::service_name), field(7, "Slot", &Task::slot),
+      field(8, "NodeID", &Task::node_id), field(9, "Status", &Task::status),
+      field(10, "DesiredState", &Task::desired_state),
+      field(11, "JobIteration", &Task::job_iteration), field(12, "Attempt", &Task::attempt),
+      field(13, "StartDelay", &Task::start_delay),
+      field(14, "ServiceLabels", &Task::service_labels), field(15, "Addresses", &Task::addresses),
+      field(16, "HostPorts", &Task::host_ports), field(17, "Connectivity", &Task::connectivity),
+      field(18, "HomeNodeID", &Task::home_node), field(19, "Replaces", &Task::replaces),
+      field(25, "SpecHasRun", &Task::has_spec_run, since(10)),
+      field(26, "WaitsFor", &Task::waits_for, since(11)),
+      field(27, "Suspended", &Task::is_suspended, since(11)),
+      field(28, "CreatedPaths", &Task::created_paths, since(11)));
   bool operator==(const Task&) const = default;
 };
 

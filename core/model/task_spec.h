@@ -35,29 +35,24 @@ struct RestartPolicy {
   // Attempts older than this do not count; 0 or not set: all count
   std::optional<Duration> window;
 
-  static constexpr auto fields() {
-    using R = RestartPolicy;
-    return field_list(field(1, "Condition", &R::condition), field(2, "Delay", &R::delay),
-                      field(3, "MaxAttempts", &R::max_attempts), field(4, "Window", &R::window));
-  }
+  static constexpr auto kFields = field_list(field(1, "Condition", &RestartPolicy::condition),
+                                             field(2, "Delay", &RestartPolicy::delay),
+                                             field(3, "MaxAttempts", &RestartPolicy::max_attempts),
+                                             field(4, "Window", &RestartPolicy::window));
   bool operator==(const RestartPolicy&) const = default;
 };
 
 struct SpreadOver {
   std::string descriptor;  // "node.labels.rack"
 
-  static constexpr auto fields() {
-    return field_list(field(1, "SpreadDescriptor", &SpreadOver::descriptor));
-  }
+  static constexpr auto kFields = field_list(field(1, "SpreadDescriptor", &SpreadOver::descriptor));
   bool operator==(const SpreadOver&) const = default;
 };
 
 struct PlacementPreference {
   SpreadOver spread;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Spread", &PlacementPreference::spread));
-  }
+  static constexpr auto kFields = field_list(field(1, "Spread", &PlacementPreference::spread));
   bool operator==(const PlacementPreference&) const = default;
 };
 
@@ -68,13 +63,12 @@ struct Placement {
   std::vector<Platform> platforms;        // from the user or Docker's client; empty: any
   std::vector<Platform> image_platforms;  // from the image's archive; empty: unknown
 
-  static constexpr auto fields() {
-    using P = Placement;
-    return field_list(
-        field(1, "Constraints", &P::constraints), field(2, "Preferences", &P::preferences),
-        field(3, "MaxReplicas", &P::max_replicas), field(4, "Platforms", &P::platforms),
-        field(5, "ImagePlatforms", &P::image_platforms));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Constraints", &Placement::constraints),
+                 field(2, "Preferences", &Placement::preferences),
+                 field(3, "MaxReplicas", &Placement::max_replicas),
+                 field(4, "Platforms", &Placement::platforms),
+                 field(5, "ImagePlatforms", &Placement::image_platforms));
   bool operator==(const Placement&) const = default;
 };
 
@@ -88,10 +82,9 @@ struct NetworkAttachmentConfig {
   std::string target;
   std::vector<std::string> aliases;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Target", &NetworkAttachmentConfig::target),
-                      field(2, "Aliases", &NetworkAttachmentConfig::aliases));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Target", &NetworkAttachmentConfig::target),
+                 field(2, "Aliases", &NetworkAttachmentConfig::aliases));
   bool operator==(const NetworkAttachmentConfig&) const = default;
 };
 
@@ -105,14 +98,11 @@ struct TaskSpec {
   std::optional<LogDriver> log_driver;
   std::string runtime;  // "container", or empty
 
-  static constexpr auto fields() {
-    using T = TaskSpec;
-    return field_list(field(1, "ContainerSpec", &T::container),
-                      field(2, "Resources", &T::resources), field(3, "RestartPolicy", &T::restart),
-                      field(4, "Placement", &T::placement), field(5, "Networks", &T::networks),
-                      field(6, "ForceUpdate", &T::force_update),
-                      field(7, "LogDriver", &T::log_driver), field(8, "Runtime", &T::runtime));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ContainerSpec", &TaskSpec::container), field(2, "Resources", &TaskSpec::resources),
+      field(3, "RestartPolicy", &TaskSpec::restart), field(4, "Placement", &TaskSpec::placement),
+      field(5, "Networks", &TaskSpec::networks), field(6, "ForceUpdate", &TaskSpec::force_update),
+      field(7, "LogDriver", &TaskSpec::log_driver), field(8, "Runtime", &TaskSpec::runtime));
   bool operator==(const TaskSpec&) const = default;
 };
 

@@ -54,11 +54,9 @@ struct TaskWait {
            kObstacles[static_cast<size_t>(obstacle) % kObstacles.size()];
   }
 
-  static constexpr auto fields() {
-    using W = TaskWait;
-    return field_list(field(1, "Kind", &W::kind), field(2, "Service", &W::service),
-                      field(3, "Condition", &W::condition), field(4, "Obstacle", &W::obstacle));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &TaskWait::kind), field(2, "Service", &TaskWait::service),
+      field(3, "Condition", &TaskWait::condition), field(4, "Obstacle", &TaskWait::obstacle));
   bool operator==(const TaskWait&) const = default;
 };
 

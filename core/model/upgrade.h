@@ -26,10 +26,9 @@ struct SystemDescription {
   std::string version;       // empty: the node does not run the card image
   uint32_t card_layout = 0;  // of its boot partition; 0: its system cannot be updated
 
-  static constexpr auto fields() {
-    using S = SystemDescription;
-    return field_list(field(1, "Version", &S::version), field(2, "CardLayout", &S::card_layout));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Version", &SystemDescription::version),
+                 field(2, "CardLayout", &SystemDescription::card_layout));
   bool operator==(const SystemDescription&) const = default;
 };
 
@@ -40,11 +39,9 @@ struct UpgradeOrder {
   // Go back to the previous program, if the current one is from this bundle.
   bool is_rollback = false;
 
-  static constexpr auto fields() {
-    using O = UpgradeOrder;
-    return field_list(field(1, "ID", &O::id), field(2, "Bundle", &O::bundle),
-                      field(3, "Rollback", &O::is_rollback));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &UpgradeOrder::id), field(2, "Bundle", &UpgradeOrder::bundle),
+                 field(3, "Rollback", &UpgradeOrder::is_rollback));
   bool operator==(const UpgradeOrder&) const = default;
 };
 
@@ -62,11 +59,9 @@ struct EarlierUpgrade {
   std::string name;
   uint32_t feature_level = 0;  // as in Upgrade
 
-  static constexpr auto fields() {
-    using E = EarlierUpgrade;
-    return field_list(field(1, "Bundle", &E::bundle), field(2, "Name", &E::name),
-                      field(3, "FeatureLevel", &E::feature_level));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Bundle", &EarlierUpgrade::bundle), field(2, "Name", &EarlierUpgrade::name),
+      field(3, "FeatureLevel", &EarlierUpgrade::feature_level));
   bool operator==(const EarlierUpgrade&) const = default;
 };
 
@@ -83,14 +78,12 @@ struct Upgrade {
   std::optional<EarlierUpgrade> earlier = {};
   uint32_t retry_count = 0;  // how often the leader has begun this roll-out again
 
-  static constexpr auto fields() {
-    using U = Upgrade;
-    return field_list(field(1, "Order", &U::order), field(2, "Name", &U::name),
-                      field(3, "FeatureLevel", &U::feature_level), field(4, "State", &U::state),
-                      field(5, "Node", &U::node), field(6, "Source", &U::source),
-                      field(7, "Error", &U::error), field(8, "Earlier", &U::earlier),
-                      field(9, "Retries", &U::retry_count, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Order", &Upgrade::order), field(2, "Name", &Upgrade::name),
+      field(3, "FeatureLevel", &Upgrade::feature_level), field(4, "State", &Upgrade::state),
+      field(5, "Node", &Upgrade::node), field(6, "Source", &Upgrade::source),
+      field(7, "Error", &Upgrade::error), field(8, "Earlier", &Upgrade::earlier),
+      field(9, "Retries", &Upgrade::retry_count, since(11)));
   bool operator==(const Upgrade&) const = default;
 };
 
@@ -108,15 +101,13 @@ struct UpgradeReport {
   std::string apply_error = {};
   bool is_retryable = false;  // it has failed only because a channel did not answer
 
-  static constexpr auto fields() {
-    using R = UpgradeReport;
-    return field_list(field(1, "Order", &R::order), field(2, "State", &R::state),
-                      field(3, "Error", &R::error), field(4, "Bundle", &R::bundle),
-                      field(5, "BundleHasSystem", &R::bundle_has_system, since(10)),
-                      field(6, "Rebooting", &R::is_rebooting, since(10)),
-                      field(7, "ApplyError", &R::apply_error, since(10)),
-                      field(8, "Retryable", &R::is_retryable, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Order", &UpgradeReport::order), field(2, "State", &UpgradeReport::state),
+      field(3, "Error", &UpgradeReport::error), field(4, "Bundle", &UpgradeReport::bundle),
+      field(5, "BundleHasSystem", &UpgradeReport::bundle_has_system, since(10)),
+      field(6, "Rebooting", &UpgradeReport::is_rebooting, since(10)),
+      field(7, "ApplyError", &UpgradeReport::apply_error, since(10)),
+      field(8, "Retryable", &UpgradeReport::is_retryable, since(11)));
   bool operator==(const UpgradeReport&) const = default;
 };
 

@@ -37,11 +37,9 @@ struct Volume {
   Labels options;  // "type", "device" and "o", as for mount(8); empty: a directory on the data disk
   WallTime created_at = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &Volume::name), field(2, "Labels", &Volume::labels),
-                      field(3, "Options", &Volume::options),
-                      field(4, "CreatedAt", &Volume::created_at));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &Volume::name), field(2, "Labels", &Volume::labels),
+                 field(3, "Options", &Volume::options), field(4, "CreatedAt", &Volume::created_at));
   bool operator==(const Volume&) const = default;
 
   std::string option(const std::string& key) const;       // empty if it is not set

@@ -36,15 +36,14 @@ struct VolumeSummary {
   uint64_t stamp = 0;
   std::string damage = {};  // the value of kDamageLabel
 
-  static constexpr auto fields() {
-    using V = VolumeSummary;
-    return field_list(field(1, "Name", &V::name), field(2, "CreatedAt", &V::created_at),
-                      field(3, "Bindable", &V::is_bindable),
-                      field(4, "HandedOver", &V::handed_over), field(5, "Mirror", &V::mirror),
-                      field(6, "HasOptions", &V::has_options), field(7, "Absent", &V::is_absent),
-                      field(8, "Fault", &V::fault), field(9, "Stamp", &V::stamp),
-                      field(10, "Damage", &V::damage));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &VolumeSummary::name), field(2, "CreatedAt", &VolumeSummary::created_at),
+      field(3, "Bindable", &VolumeSummary::is_bindable),
+      field(4, "HandedOver", &VolumeSummary::handed_over),
+      field(5, "Mirror", &VolumeSummary::mirror),
+      field(6, "HasOptions", &VolumeSummary::has_options),
+      field(7, "Absent", &VolumeSummary::is_absent), field(8, "Fault", &VolumeSummary::fault),
+      field(9, "Stamp", &VolumeSummary::stamp), field(10, "Damage", &VolumeSummary::damage));
   bool operator==(const VolumeSummary&) const = default;
 };
 
@@ -75,10 +74,8 @@ struct VolumeClaim {
   std::string service;
   uint64_t slot = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Service", &VolumeClaim::service),
-                      field(2, "Slot", &VolumeClaim::slot));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Service", &VolumeClaim::service), field(2, "Slot", &VolumeClaim::slot));
   bool operator==(const VolumeClaim&) const = default;
 };
 
@@ -166,29 +163,30 @@ struct VolumeCopy {
   }
   bool has_claim(const VolumeClaim& claim) const { return std::ranges::count(claims, claim) > 0; }
 
-  static constexpr auto fields() {
-    using V = VolumeCopy;
-    return field_list(
-        field(1, "ID", &V::id), field(2, "Meta", &V::meta), field(3, "Name", &V::name),
-        field(4, "NodeID", &V::node_id), field(5, "Hostname", &V::hostname),
-        field(6, "State", &V::state), field(7, "Claims", &V::claims),
-        field(8, "Exists", &V::exists), field(9, "CreatedAt", &V::created_at),
-        field(10, "Mirror", &V::mirror), field(11, "Mirrors", &V::mirrors),
-        field(12, "Move", &V::move), field(13, "MoveError", &V::move_error),
-        field(14, "PromotedFrom", &V::promoted_from), field(15, "HasOptions", &V::has_options),
-        field(20, "Missing", &V::is_missing), field(21, "Disputed", &V::is_disputed),
-        field(22, "Replaced", &V::replaced_created_at),
-        field(23, "Absent", &V::is_absent, since(10)),
-        field(24, "MoveFailedOn", &V::move_failed_on, since(10)),
-        field(25, "Failover", &V::failover, since(10)),
-        field(26, "LeasedEpoch", &V::leased_epoch, since(10)),
-        field(27, "FailedOver", &V::failed_over, since(10)),
-        field(28, "Fault", &V::fault, since(11)), field(29, "Damage", &V::damage, since(11)),
-        field(30, "Group", &V::group, since(11)),
-        field(31, "ServiceMirror", &V::service_mirror, since(11)),
-        field(32, "Replacement", &V::replacement, since(11)),
-        field(33, "Discarded", &V::is_discarded, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &VolumeCopy::id), field(2, "Meta", &VolumeCopy::meta),
+      field(3, "Name", &VolumeCopy::name), field(4, "NodeID", &VolumeCopy::node_id),
+      field(5, "Hostname", &VolumeCopy::hostname), field(6, "State", &VolumeCopy::state),
+      field(7, "Claims", &VolumeCopy::claims), field(8, "Exists", &VolumeCopy::exists),
+      field(9, "CreatedAt", &VolumeCopy::created_at), field(10, "Mirror", &VolumeCopy::mirror),
+      field(11, "Mirrors", &VolumeCopy::mirrors), field(12, "Move", &VolumeCopy::move),
+      field(13, "MoveError", &VolumeCopy::move_error),
+      field(14, "PromotedFrom", &VolumeCopy::promoted_from),
+      field(15, "HasOptions", &VolumeCopy::has_options),
+      field(20, "Missing", &VolumeCopy::is_missing),
+      field(21, "Disputed", &VolumeCopy::is_disputed),
+      field(22, "Replaced", &VolumeCopy::replaced_created_at),
+      field(23, "Absent", &VolumeCopy::is_absent, since(10)),
+      field(24, "MoveFailedOn", &VolumeCopy::move_failed_on, since(10)),
+      field(25, "Failover", &VolumeCopy::failover, since(10)),
+      field(26, "LeasedEpoch", &VolumeCopy::leased_epoch, since(10)),
+      field(27, "FailedOver", &VolumeCopy::failed_over, since(10)),
+      field(28, "Fault", &VolumeCopy::fault, since(11)),
+      field(29, "Damage", &VolumeCopy::damage, since(11)),
+      field(30, "Group", &VolumeCopy::group, since(11)),
+      field(31, "ServiceMirror", &VolumeCopy::service_mirror, since(11)),
+      field(32, "Replacement", &VolumeCopy::replacement, since(11)),
+      field(33, "Discarded", &VolumeCopy::is_discarded, since(11)));
   bool operator==(const VolumeCopy&) const = default;
 };
 

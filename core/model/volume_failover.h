@@ -42,12 +42,10 @@ struct VolumeFailover {
   // Set while the mirror's node says that the owner is overdue: see LeaseReport.
   std::optional<Duration> lost_span = {};
 
-  static constexpr auto fields() {
-    using F = VolumeFailover;
-    return field_list(field(1, "State", &F::state), field(2, "Epoch", &F::epoch),
-                      field(3, "Mirror", &F::mirror), field(4, "Obstacle", &F::obstacle),
-                      field(5, "LostSpan", &F::lost_span));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "State", &VolumeFailover::state), field(2, "Epoch", &VolumeFailover::epoch),
+      field(3, "Mirror", &VolumeFailover::mirror), field(4, "Obstacle", &VolumeFailover::obstacle),
+      field(5, "LostSpan", &VolumeFailover::lost_span));
   bool operator==(const VolumeFailover&) const = default;
 };
 
@@ -58,11 +56,10 @@ struct PastFailover {
   Duration lost_span;
   DiskFault fault = DiskFault::kNone;
 
-  static constexpr auto fields() {
-    using F = PastFailover;
-    return field_list(field(1, "OldCopy", &F::old_copy), field(2, "Hostname", &F::hostname),
-                      field(3, "LostSpan", &F::lost_span), field(4, "Fault", &F::fault, since(11)));
-  }
+  static constexpr auto kFields = field_list(field(1, "OldCopy", &PastFailover::old_copy),
+                                             field(2, "Hostname", &PastFailover::hostname),
+                                             field(3, "LostSpan", &PastFailover::lost_span),
+                                             field(4, "Fault", &PastFailover::fault, since(11)));
   bool operator==(const PastFailover&) const = default;
 };
 
@@ -79,11 +76,9 @@ struct LeaseReport {
   LeaseState state = LeaseState::kPromised;
   Duration lost_span = {};  // with kOverdue: the mirror lacks at most the writes of this time
 
-  static constexpr auto fields() {
-    using R = LeaseReport;
-    return field_list(field(1, "Name", &R::name), field(2, "Epoch", &R::epoch),
-                      field(3, "State", &R::state), field(4, "LostSpan", &R::lost_span));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &LeaseReport::name), field(2, "Epoch", &LeaseReport::epoch),
+      field(3, "State", &LeaseReport::state), field(4, "LostSpan", &LeaseReport::lost_span));
   bool operator==(const LeaseReport&) const = default;
 };
 

@@ -42,15 +42,13 @@ struct MirrorSettings {
   uint64_t requested_comparisons = 0;
   uint64_t accepted_losses = 0;  // clients raise this to go on in spite of DiskFault::kLostWrites
 
-  static constexpr auto fields() {
-    using M = MirrorSettings;
-    return field_list(field(1, "MaxAge", &M::max_age),
-                      field(2, "FreezeTimeout", &M::freeze_timeout),
-                      field(3, "FailoverDelay", &M::failover_delay, since(10)),
-                      field(4, "RequestedPasses", &M::requested_passes, since(10)),
-                      field(5, "RequestedComparisons", &M::requested_comparisons, since(10)),
-                      field(6, "AcceptedLosses", &M::accepted_losses, since(11)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "MaxAge", &MirrorSettings::max_age),
+      field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout),
+      field(3, "FailoverDelay", &MirrorSettings::failover_delay, since(10)),
+      field(4, "RequestedPasses", &MirrorSettings::requested_passes, since(10)),
+      field(5, "RequestedComparisons", &MirrorSettings::requested_comparisons, since(10)),
+      field(6, "AcceptedLosses", &MirrorSettings::accepted_losses, since(11)));
   bool operator==(const MirrorSettings&) const = default;
 };
 
@@ -69,12 +67,11 @@ struct PassFindings {
   std::string difference = {};  // that the last comparison has found
   bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
 
-  static constexpr auto fields() {
-    using P = PassFindings;
-    return field_list(
-        field(1, "FullReadReason", &P::full_read_reason), field(2, "Comparison", &P::comparison),
-        field(3, "Difference", &P::difference), field(4, "OfOwner", &P::is_of_owner, since(11)));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "FullReadReason", &PassFindings::full_read_reason),
+                 field(2, "Comparison", &PassFindings::comparison),
+                 field(3, "Difference", &PassFindings::difference),
+                 field(4, "OfOwner", &PassFindings::is_of_owner, since(11)));
   bool operator==(const PassFindings&) const = default;
 };
 
@@ -93,16 +90,15 @@ struct VolumeMirror {
   PassFindings findings = {};
   bool has_disk_fault = false;  // it gets no passes, because one could hang
 
-  static constexpr auto fields() {
-    using M = VolumeMirror;
-    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
-                      field(3, "Complete", &M::is_complete),
-                      field(4, "Discarded", &M::is_discarded),
-                      field(5, "AgeAtLoss", &M::age_at_loss), field(6, "Adopted", &M::is_adopted),
-                      field(7, "Failing", &M::is_failing, since(10)),
-                      field(8, "Findings", &M::findings, since(10)),
-                      field(9, "DiskFault", &M::has_disk_fault, since(11)));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
+                 field(3, "Complete", &VolumeMirror::is_complete),
+                 field(4, "Discarded", &VolumeMirror::is_discarded),
+                 field(5, "AgeAtLoss", &VolumeMirror::age_at_loss),
+                 field(6, "Adopted", &VolumeMirror::is_adopted),
+                 field(7, "Failing", &VolumeMirror::is_failing, since(10)),
+                 field(8, "Findings", &VolumeMirror::findings, since(10)),
+                 field(9, "DiskFault", &VolumeMirror::has_disk_fault, since(11)));
   bool operator==(const VolumeMirror&) const = default;
 };
 
@@ -124,11 +120,9 @@ struct VolumeMove {
   MovePhase phase = MovePhase::kCopying;
   bool is_drain = false;  // no client has asked for it
 
-  static constexpr auto fields() {
-    using M = VolumeMove;
-    return field_list(field(1, "ID", &M::id), field(2, "To", &M::to), field(3, "Phase", &M::phase),
-                      field(4, "Drain", &M::is_drain));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &VolumeMove::id), field(2, "To", &VolumeMove::to),
+                 field(3, "Phase", &VolumeMove::phase), field(4, "Drain", &VolumeMove::is_drain));
   bool operator==(const VolumeMove&) const = default;
 };
 
@@ -143,12 +137,10 @@ struct MirrorSummary {
   WallTime created_at = {};  // of the volume
   uint64_t stamp = 0;        // that the owner had synced before the last pass; see VolumeSummary
 
-  static constexpr auto fields() {
-    using M = MirrorSummary;
-    return field_list(field(1, "ID", &M::id), field(2, "Name", &M::name),
-                      field(3, "Complete", &M::is_complete), field(4, "Age", &M::age),
-                      field(5, "CreatedAt", &M::created_at), field(6, "Stamp", &M::stamp));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &MirrorSummary::id), field(2, "Name", &MirrorSummary::name),
+      field(3, "Complete", &MirrorSummary::is_complete), field(4, "Age", &MirrorSummary::age),
+      field(5, "CreatedAt", &MirrorSummary::created_at), field(6, "Stamp", &MirrorSummary::stamp));
   bool operator==(const MirrorSummary&) const = default;
 };
 

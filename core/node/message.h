@@ -28,10 +28,8 @@ struct CommandRequest {
   uint64_t request = 0;  // the sender's number for it
   orchestrator::Command command;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Request", &CommandRequest::request),
-                      field(2, "Command", &CommandRequest::command));
-  }
+  static constexpr auto kFields = field_list(field(1, "Request", &CommandRequest::request),
+                                             field(2, "Command", &CommandRequest::command));
 };
 
 struct CommandReply {
@@ -43,14 +41,13 @@ struct CommandReply {
   bool not_leader = false;  // nothing was done; another manager may be asked
   Reason error_reason = Reason::kNone;
 
-  static constexpr auto fields() {
-    using C = CommandReply;
-    return field_list(field(1, "Request", &C::request), field(2, "AppliedIndex", &C::applied_index),
-                      field(3, "ErrorCode", &C::error_code),
-                      field(4, "ErrorMessage", &C::error_message), field(5, "Answer", &C::result),
-                      field(6, "NotLeader", &C::not_leader),
-                      field(7, "ErrorReason", &C::error_reason));
-  }
+  static constexpr auto kFields = field_list(field(1, "Request", &CommandReply::request),
+                                             field(2, "AppliedIndex", &CommandReply::applied_index),
+                                             field(3, "ErrorCode", &CommandReply::error_code),
+                                             field(4, "ErrorMessage", &CommandReply::error_message),
+                                             field(5, "Answer", &CommandReply::result),
+                                             field(6, "NotLeader", &CommandReply::not_leader),
+                                             field(7, "ErrorReason", &CommandReply::error_reason));
 };
 
 // Returns the reply that fails `request` with `error`.
@@ -63,10 +60,8 @@ struct LeaderHello {
   uint64_t term = 0;
   wire::ManagerAddress leader;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Term", &LeaderHello::term),
-                      field(2, "Leader", &LeaderHello::leader));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Term", &LeaderHello::term), field(2, "Leader", &LeaderHello::leader));
 };
 
 // A manager that does not lead replies to a Register with this. An empty leader means that it knows
@@ -75,15 +70,14 @@ struct NotLeader {
   uint64_t term = 0;
   wire::ManagerAddress leader;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Term", &NotLeader::term), field(2, "Leader", &NotLeader::leader));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Term", &NotLeader::term), field(2, "Leader", &NotLeader::leader));
   bool operator==(const NotLeader&) const = default;
 };
 
 // The node is no longer a member. It stops its tasks and forgets the cluster.
 struct Removed {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
 };
 
 // A member leaves voluntarily.
@@ -91,9 +85,7 @@ struct Leaving {
   // It was admitted but could not start: remove it from the tables
   bool never_started = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "NeverStarted", &Leaving::never_started));
-  }
+  static constexpr auto kFields = field_list(field(1, "NeverStarted", &Leaving::never_started));
 };
 
 // Two boards claim to be this node. Each one replies with the incarnation of its own start
@@ -102,9 +94,7 @@ struct IdentityChallenge {
   // A random number: a reply proves that the node was alive after the challenge was sent
   uint64_t nonce = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Question", &IdentityChallenge::nonce));
-  }
+  static constexpr auto kFields = field_list(field(1, "Question", &IdentityChallenge::nonce));
 };
 
 // The reply to an IdentityChallenge. Clones of an only manager also send it to each other, with
@@ -117,11 +107,10 @@ struct IdentityReply {
   Duration age;
   uint64_t term = 0;  // Raft's term; sent like `age`
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Question", &IdentityReply::nonce),
-                      field(2, "Incarnation", &IdentityReply::incarnation),
-                      field(3, "Age", &IdentityReply::age), field(4, "Term", &IdentityReply::term));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Question", &IdentityReply::nonce),
+                 field(2, "Incarnation", &IdentityReply::incarnation),
+                 field(3, "Age", &IdentityReply::age), field(4, "Term", &IdentityReply::term));
 };
 
 // Of two boards with one identity, the board with this incarnation is fenced. Sent to both.
@@ -129,10 +118,8 @@ struct FenceClone {
   uint64_t incarnation = 0;
   uint64_t starts = 0;  // the start count of that board
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Incarnation", &FenceClone::incarnation),
-                      field(2, "Starts", &FenceClone::starts));
-  }
+  static constexpr auto kFields = field_list(field(1, "Incarnation", &FenceClone::incarnation),
+                                             field(2, "Starts", &FenceClone::starts));
 };
 
 // The leader's tables have this state hash at this index (core/node/manager/state_hash_log.h).
@@ -142,11 +129,9 @@ struct StateHashCheck {
   uint64_t index = 0;
   uint64_t state_hash = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Term", &StateHashCheck::term),
-                      field(2, "Index", &StateHashCheck::index),
-                      field(3, "History", &StateHashCheck::state_hash));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Term", &StateHashCheck::term), field(2, "Index", &StateHashCheck::index),
+                 field(3, "History", &StateHashCheck::state_hash));
 };
 
 // Sent to the leader that has the sender's session: another board with the same identity claims to
@@ -154,15 +139,13 @@ struct StateHashCheck {
 struct IdentityConflict {
   SocketAddress address;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Address", &IdentityConflict::address));
-  }
+  static constexpr auto kFields = field_list(field(1, "Address", &IdentityConflict::address));
 };
 
 // From a manager to all managers, each second while a write is late although its device works. The
 // commands that wait for the log then wait longer.
 struct DiskBusy {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
 };
 
 // Add alternatives only at the end, because their numbers are their positions.
@@ -179,10 +162,8 @@ struct Message {
   Body body;
   uint64_t incarnation = 0;  // of the sender's start (see CloneDetector); 0: unknown
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Body", &Message::body),
-                      field(2, "Incarnation", &Message::incarnation));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Body", &Message::body), field(2, "Incarnation", &Message::incarnation));
   bool operator==(const Message&) const = default;
 };
 

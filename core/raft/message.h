@@ -18,11 +18,9 @@ struct Append {
   Index commit = 0;  // the leader's commit index
   std::vector<Entry> entries;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "PrevIndex", &Append::prev_index),
-                      field(2, "PrevTerm", &Append::prev_term), field(3, "Commit", &Append::commit),
-                      field(4, "Entries", &Append::entries));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "PrevIndex", &Append::prev_index), field(2, "PrevTerm", &Append::prev_term),
+      field(3, "Commit", &Append::commit), field(4, "Entries", &Append::entries));
   bool operator==(const Append&) const = default;
 };
 
@@ -38,12 +36,10 @@ struct AppendReply {
   Term hint_term = 0;
   bool healing = false;  // the follower lost entries: earlier acknowledgements no longer count
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Reject", &AppendReply::reject), field(2, "Index", &AppendReply::index),
-        field(3, "HintIndex", &AppendReply::hint_index),
-        field(4, "HintTerm", &AppendReply::hint_term), field(5, "Healing", &AppendReply::healing));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Reject", &AppendReply::reject), field(2, "Index", &AppendReply::index),
+      field(3, "HintIndex", &AppendReply::hint_index),
+      field(4, "HintTerm", &AppendReply::hint_term), field(5, "Healing", &AppendReply::healing));
   bool operator==(const AppendReply&) const = default;
 };
 
@@ -53,18 +49,16 @@ struct Vote {
   Term last_term = 0;
   bool transfer = false;  // the leader asked for this election (thesis §4.2.3)
 
-  static constexpr auto fields() {
-    return field_list(field(1, "LastIndex", &Vote::last_index),
-                      field(2, "LastTerm", &Vote::last_term),
-                      field(3, "Transfer", &Vote::transfer));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "LastIndex", &Vote::last_index), field(2, "LastTerm", &Vote::last_term),
+                 field(3, "Transfer", &Vote::transfer));
   bool operator==(const Vote&) const = default;
 };
 
 struct VoteReply {
   bool reject = false;
 
-  static constexpr auto fields() { return field_list(field(1, "Reject", &VoteReply::reject)); }
+  static constexpr auto kFields = field_list(field(1, "Reject", &VoteReply::reject));
   bool operator==(const VoteReply&) const = default;
 };
 
@@ -74,10 +68,8 @@ struct PreVote {
   Index last_index = 0;
   Term last_term = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "LastIndex", &PreVote::last_index),
-                      field(2, "LastTerm", &PreVote::last_term));
-  }
+  static constexpr auto kFields = field_list(field(1, "LastIndex", &PreVote::last_index),
+                                             field(2, "LastTerm", &PreVote::last_term));
   bool operator==(const PreVote&) const = default;
 };
 
@@ -85,7 +77,7 @@ struct PreVote {
 struct PreVoteReply {
   bool reject = false;
 
-  static constexpr auto fields() { return field_list(field(1, "Reject", &PreVoteReply::reject)); }
+  static constexpr auto kFields = field_list(field(1, "Reject", &PreVoteReply::reject));
   bool operator==(const PreVoteReply&) const = default;
 };
 
@@ -101,13 +93,11 @@ struct Heartbeat {
   Term acknowledged_term = 0;
   bool quiesce = false;  // the leader quiesces; a follower that agrees does not reply
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Commit", &Heartbeat::commit),
-                      field(2, "Context", &Heartbeat::context),
-                      field(3, "AcknowledgedIndex", &Heartbeat::acknowledged_index),
-                      field(4, "AcknowledgedTerm", &Heartbeat::acknowledged_term),
-                      field(5, "Rest", &Heartbeat::quiesce));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Commit", &Heartbeat::commit), field(2, "Context", &Heartbeat::context),
+                 field(3, "AcknowledgedIndex", &Heartbeat::acknowledged_index),
+                 field(4, "AcknowledgedTerm", &Heartbeat::acknowledged_term),
+                 field(5, "Rest", &Heartbeat::quiesce));
   bool operator==(const Heartbeat&) const = default;
 };
 
@@ -120,15 +110,14 @@ struct HeartbeatReply {
   Index lost_index = 0;      // the heartbeat's acknowledged_index if this node lost that entry
   bool may_quiesce = false;  // the follower agrees to quiesce
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Context", &HeartbeatReply::context),
-                      field(2, "LastIndex", &HeartbeatReply::last_index),
-                      field(3, "SnapshotIndex", &HeartbeatReply::snapshot_index),
-                      field(4, "SnapshotOffset", &HeartbeatReply::snapshot_offset_bytes),
-                      field(5, "Healing", &HeartbeatReply::healing),
-                      field(6, "LostIndex", &HeartbeatReply::lost_index),
-                      field(7, "MayRest", &HeartbeatReply::may_quiesce));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Context", &HeartbeatReply::context),
+                 field(2, "LastIndex", &HeartbeatReply::last_index),
+                 field(3, "SnapshotIndex", &HeartbeatReply::snapshot_index),
+                 field(4, "SnapshotOffset", &HeartbeatReply::snapshot_offset_bytes),
+                 field(5, "Healing", &HeartbeatReply::healing),
+                 field(6, "LostIndex", &HeartbeatReply::lost_index),
+                 field(7, "MayRest", &HeartbeatReply::may_quiesce));
   bool operator==(const HeartbeatReply&) const = default;
 };
 
@@ -140,11 +129,9 @@ struct SnapshotChunk {
   std::string data;
   bool done = false;
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Meta", &SnapshotChunk::meta), field(2, "Offset", &SnapshotChunk::offset_bytes),
-        field(3, "Data", &SnapshotChunk::data), field(4, "Done", &SnapshotChunk::done));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Meta", &SnapshotChunk::meta), field(2, "Offset", &SnapshotChunk::offset_bytes),
+      field(3, "Data", &SnapshotChunk::data), field(4, "Done", &SnapshotChunk::done));
   bool operator==(const SnapshotChunk&) const = default;
 };
 
@@ -152,16 +139,15 @@ struct SnapshotReply {
   Index index = 0;                 // of the snapshot in transfer
   uint64_t next_offset_bytes = 0;  // the chunk that the receiver wants next
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Index", &SnapshotReply::index),
-                      field(2, "NextOffset", &SnapshotReply::next_offset_bytes));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Index", &SnapshotReply::index),
+                 field(2, "NextOffset", &SnapshotReply::next_offset_bytes));
   bool operator==(const SnapshotReply&) const = default;
 };
 
 // Leadership transfer: makes the receiver campaign at once (thesis §3.10).
 struct TimeoutNow {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const TimeoutNow&) const = default;
 };
 
@@ -169,7 +155,7 @@ struct TimeoutNow {
 struct ReadIndex {
   uint64_t context = 0;  // identifies the read on the follower
 
-  static constexpr auto fields() { return field_list(field(1, "Context", &ReadIndex::context)); }
+  static constexpr auto kFields = field_list(field(1, "Context", &ReadIndex::context));
   bool operator==(const ReadIndex&) const = default;
 };
 
@@ -178,11 +164,9 @@ struct ReadIndexReply {
   Index index = 0;
   bool reject = false;  // the leader cannot take more reads
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Context", &ReadIndexReply::context),
-                      field(2, "Index", &ReadIndexReply::index),
-                      field(3, "Reject", &ReadIndexReply::reject));
-  }
+  static constexpr auto kFields = field_list(field(1, "Context", &ReadIndexReply::context),
+                                             field(2, "Index", &ReadIndexReply::index),
+                                             field(3, "Reject", &ReadIndexReply::reject));
   bool operator==(const ReadIndexReply&) const = default;
 };
 
@@ -203,10 +187,9 @@ struct Message {
   Term term = 0;
   Body body;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "From", &Message::from), field(2, "To", &Message::to),
-                      field(3, "Term", &Message::term), field(4, "Body", &Message::body));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "From", &Message::from), field(2, "To", &Message::to),
+                 field(3, "Term", &Message::term), field(4, "Body", &Message::body));
   bool operator==(const Message&) const = default;
 };
 

@@ -40,10 +40,9 @@ struct Entry {
   EntryType type = EntryType::kData;
   std::string data;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Index", &Entry::index), field(2, "Term", &Entry::term),
-                      field(3, "Type", &Entry::type), field(4, "Data", &Entry::data));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Index", &Entry::index), field(2, "Term", &Entry::term),
+                 field(3, "Type", &Entry::type), field(4, "Data", &Entry::data));
   bool operator==(const Entry&) const = default;
 };
 
@@ -57,10 +56,8 @@ struct Configuration {
   std::vector<PeerId> voters;
   std::vector<PeerId> learners;  // receive the log, never vote (thesis §4.2.1)
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Voters", &Configuration::voters),
-                      field(2, "Learners", &Configuration::learners));
-  }
+  static constexpr auto kFields = field_list(field(1, "Voters", &Configuration::voters),
+                                             field(2, "Learners", &Configuration::learners));
   bool operator==(const Configuration&) const = default;
 };
 
@@ -79,12 +76,10 @@ struct HardState {
   // node found the corruption itself, or if the owner dropped the log.
   bool vote_kept = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Term", &HardState::term), field(2, "Vote", &HardState::vote),
-                      field(3, "LostIndex", &HardState::lost_index),
-                      field(4, "LostTerm", &HardState::lost_term),
-                      field(5, "VoteKept", &HardState::vote_kept));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Term", &HardState::term), field(2, "Vote", &HardState::vote),
+      field(3, "LostIndex", &HardState::lost_index), field(4, "LostTerm", &HardState::lost_term),
+      field(5, "VoteKept", &HardState::vote_kept));
   bool operator==(const HardState&) const = default;
 };
 
@@ -94,11 +89,9 @@ struct SnapshotMeta {
   Term term = 0;
   Configuration config;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Index", &SnapshotMeta::index),
-                      field(2, "Term", &SnapshotMeta::term),
-                      field(3, "Config", &SnapshotMeta::config));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Index", &SnapshotMeta::index), field(2, "Term", &SnapshotMeta::term),
+                 field(3, "Config", &SnapshotMeta::config));
   bool operator==(const SnapshotMeta&) const = default;
 };
 
@@ -106,9 +99,8 @@ struct Snapshot {
   SnapshotMeta meta;
   std::string data;  // the state machine's encoded state
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Meta", &Snapshot::meta), field(2, "Data", &Snapshot::data));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Meta", &Snapshot::meta), field(2, "Data", &Snapshot::data));
   bool operator==(const Snapshot&) const = default;
 };
 

@@ -32,10 +32,9 @@ struct Removal {
   ObjectId id;
   Version based_on;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Kind", &Removal::kind), field(2, "ID", &Removal::id),
-                      field(3, "BasedOn", &Removal::based_on));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Kind", &Removal::kind), field(2, "ID", &Removal::id),
+                 field(3, "BasedOn", &Removal::based_on));
   bool operator==(const Removal&) const = default;
 };
 
@@ -44,7 +43,7 @@ struct Removal {
 struct TaskOfService {
   Task task;
 
-  static constexpr auto fields() { return field_list(field(1, "Task", &TaskOfService::task)); }
+  static constexpr auto kFields = field_list(field(1, "Task", &TaskOfService::task));
   bool operator==(const TaskOfService&) const = default;
 };
 
@@ -60,13 +59,11 @@ struct TaskUpdate {
   std::vector<NetworkAddress> addresses = {};  // empty: unchanged
   std::optional<Connectivity> connectivity = {};
 
-  static constexpr auto fields() {
-    using T = TaskUpdate;
-    return field_list(field(1, "ID", &T::id), field(2, "NodeID", &T::node_id),
-                      field(3, "Status", &T::status), field(4, "DesiredState", &T::desired_state),
-                      field(5, "Addresses", &T::addresses),
-                      field(6, "Connectivity", &T::connectivity));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &TaskUpdate::id), field(2, "NodeID", &TaskUpdate::node_id),
+      field(3, "Status", &TaskUpdate::status), field(4, "DesiredState", &TaskUpdate::desired_state),
+      field(5, "Addresses", &TaskUpdate::addresses),
+      field(6, "Connectivity", &TaskUpdate::connectivity));
   bool operator==(const TaskUpdate&) const = default;
 };
 
@@ -92,10 +89,8 @@ struct ChangeId {
   NodeId origin;
   uint64_t sequence = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Origin", &ChangeId::origin),
-                      field(2, "Sequence", &ChangeId::sequence));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Origin", &ChangeId::origin), field(2, "Sequence", &ChangeId::sequence));
   auto operator<=>(const ChangeId&) const = default;
 };
 
@@ -104,10 +99,9 @@ struct Change {
   WallTime stamped_at;  // the proposer's clock; becomes created_at and updated_at
   std::vector<Action> actions;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &Change::id), field(2, "StampedAt", &Change::stamped_at),
-                      field(3, "Actions", &Change::actions));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &Change::id), field(2, "StampedAt", &Change::stamped_at),
+                 field(3, "Actions", &Change::actions));
 };
 
 // Decodes the change in a log entry. `level`: the feature level of the manager that reads it.

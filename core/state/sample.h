@@ -21,10 +21,9 @@ struct Sample {
   Meta meta;
   std::string text;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &Sample::id), field(2, "Meta", &Sample::meta),
-                      field(3, "Text", &Sample::text));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &Sample::id), field(2, "Meta", &Sample::meta),
+                 field(3, "Text", &Sample::text));
   bool operator==(const Sample&) const = default;
 };
 
@@ -34,7 +33,7 @@ struct CreateSample {
 
   std::string text;
 
-  static constexpr auto fields() { return field_list(field(1, "Text", &CreateSample::text)); }
+  static constexpr auto kFields = field_list(field(1, "Text", &CreateSample::text));
   bool operator==(const CreateSample&) const = default;
 };
 

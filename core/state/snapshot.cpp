@@ -27,9 +27,8 @@ struct TaskLike {
   Task task;
   TaskId like;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Task", &TaskLike::task), field(2, "Like", &TaskLike::like));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Task", &TaskLike::task), field(2, "Like", &TaskLike::like));
 };
 
 // The first task with each spec, which is written in full. Versions of a service may share a spec,

@@ -14,11 +14,9 @@ struct BackupDestination {
   ClusterId cluster = {};    // for the name of the file
   WallTime started_at = {};  // likewise
 
-  static constexpr auto fields() {
-    using B = BackupDestination;
-    return field_list(field(1, "Spec", &B::spec), field(2, "Cluster", &B::cluster),
-                      field(3, "StartedAt", &B::started_at));
-  }
+  static constexpr auto kFields = field_list(field(1, "Spec", &BackupDestination::spec),
+                                             field(2, "Cluster", &BackupDestination::cluster),
+                                             field(3, "StartedAt", &BackupDestination::started_at));
 };
 
 // The manager's last message on that stream. Only the first lets the node remove old backups.
@@ -35,11 +33,9 @@ struct BackupOrder {
   std::string passphrase = {};
   std::string api_socket = {};  // its path
 
-  static constexpr auto fields() {
-    using B = BackupOrder;
-    return field_list(field(1, "Spec", &B::spec), field(2, "Passphrase", &B::passphrase),
-                      field(3, "Socket", &B::api_socket));
-  }
+  static constexpr auto kFields = field_list(field(1, "Spec", &BackupOrder::spec),
+                                             field(2, "Passphrase", &BackupOrder::passphrase),
+                                             field(3, "Socket", &BackupOrder::api_socket));
 };
 
 }  // namespace es::wire

@@ -38,12 +38,10 @@ struct ClockReadings {
   bool is_being_set = false;  // by `time set`
   std::string error = {};     // of the last use of chronyd, or of the last `time set`
 
-  static constexpr auto fields() {
-    using C = ClockReadings;
-    return field_list(field(1, "DelayNanoseconds", &C::delay_ns),
-                      field(2, "Chrony", &C::has_chrony), field(3, "BeingSet", &C::is_being_set),
-                      field(4, "Error", &C::error));
-  }
+  static constexpr auto kFields = field_list(field(1, "DelayNanoseconds", &ClockReadings::delay_ns),
+                                             field(2, "Chrony", &ClockReadings::has_chrony),
+                                             field(3, "BeingSet", &ClockReadings::is_being_set),
+                                             field(4, "Error", &ClockReadings::error));
   bool operator==(const ClockReadings&) const = default;
 };
 
@@ -58,7 +56,7 @@ struct SetClock {
     return time.ns >= seconds(1'577'836'800).ns && time.ns < seconds(4'102'444'800).ns;
   }
 
-  static constexpr auto fields() { return field_list(field(1, "Time", &SetClock::time)); }
+  static constexpr auto kFields = field_list(field(1, "Time", &SetClock::time));
 };
 
 }  // namespace es::wire

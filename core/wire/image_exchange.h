@@ -29,20 +29,19 @@ struct ImageSearch {
   std::vector<NodeId> excluded = {};  // must not be the source
   std::vector<NodeId> slow = {};      // only if there is no other source; the slowest first
 
-  static constexpr auto fields() {
-    using I = ImageSearch;
-    return field_list(field(1, "Request", &I::request), field(2, "Key", &I::key),
-                      field(3, "Platform", &I::platform), field(5, "CannotPull", &I::cannot_pull),
-                      field(6, "NeedsRoot", &I::needs_root), field(7, "Excluded", &I::excluded),
-                      field(8, "Slow", &I::slow));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Request", &ImageSearch::request), field(2, "Key", &ImageSearch::key),
+      field(3, "Platform", &ImageSearch::platform),
+      field(5, "CannotPull", &ImageSearch::cannot_pull),
+      field(6, "NeedsRoot", &ImageSearch::needs_root), field(7, "Excluded", &ImageSearch::excluded),
+      field(8, "Slow", &ImageSearch::slow));
 };
 
 // From the leader: asks whether the receiver has an image.
 struct ImagePoll {
   ImageSearch search;
 
-  static constexpr auto fields() { return field_list(field(1, "Search", &ImagePoll::search)); }
+  static constexpr auto kFields = field_list(field(1, "Search", &ImagePoll::search));
 };
 
 // A node has the image, or is fetching it.
@@ -59,14 +58,12 @@ struct ImageOffer {
   NodeId source = {};         // from which the node is fetching; empty: the registry
   bool is_foreign = false;    // the image does not suit the platform of the search
 
-  static constexpr auto fields() {
-    using I = ImageOffer;
-    return field_list(field(1, "ImageID", &I::image_id), field(2, "IsOriginal", &I::is_original),
-                      field(3, "CreatedAt", &I::created_at), field(4, "Node", &I::node),
-                      field(5, "Address", &I::address), field(6, "IsManager", &I::is_manager),
-                      field(7, "IsCompat", &I::is_compat), field(9, "Hostname", &I::hostname),
-                      field(10, "Source", &I::source), field(11, "IsForeign", &I::is_foreign));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ImageID", &ImageOffer::image_id), field(2, "IsOriginal", &ImageOffer::is_original),
+      field(3, "CreatedAt", &ImageOffer::created_at), field(4, "Node", &ImageOffer::node),
+      field(5, "Address", &ImageOffer::address), field(6, "IsManager", &ImageOffer::is_manager),
+      field(7, "IsCompat", &ImageOffer::is_compat), field(9, "Hostname", &ImageOffer::hostname),
+      field(10, "Source", &ImageOffer::source), field(11, "IsForeign", &ImageOffer::is_foreign));
   bool operator==(const ImageOffer&) const = default;
 };
 
@@ -81,13 +78,11 @@ struct ImageOffers {
   std::string missing_manager = {};
   bool is_from_registry = false;  // the root above the assigned source pulls the image
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Request", &ImageOffers::request),
-                      field(2, "Offers", &ImageOffers::offers),
-                      field(3, "LacksManager", &ImageOffers::is_incomplete),
-                      field(4, "MissingManager", &ImageOffers::missing_manager),
-                      field(5, "IsFromRegistry", &ImageOffers::is_from_registry));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Request", &ImageOffers::request), field(2, "Offers", &ImageOffers::offers),
+      field(3, "LacksManager", &ImageOffers::is_incomplete),
+      field(4, "MissingManager", &ImageOffers::missing_manager),
+      field(5, "IsFromRegistry", &ImageOffers::is_from_registry));
   bool operator==(const ImageOffers&) const = default;
 };
 
@@ -116,13 +111,11 @@ struct BlobRequest {
   uint32_t range_bytes = 0;  // at most kBlobChunkBytes
   std::string image;         // the digest by which the requester has searched for the image
 
-  static constexpr auto fields() {
-    using B = BlobRequest;
-    return field_list(field(1, "Request", &B::request), field(2, "Digest", &B::digest),
-                      field(3, "Offset", &B::position), field(4, "Part", &B::part),
-                      field(5, "Omitted", &B::omitted), field(6, "RangeStart", &B::range_start),
-                      field(7, "RangeBytes", &B::range_bytes), field(8, "Image", &B::image));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Request", &BlobRequest::request), field(2, "Digest", &BlobRequest::digest),
+      field(3, "Offset", &BlobRequest::position), field(4, "Part", &BlobRequest::part),
+      field(5, "Omitted", &BlobRequest::omitted), field(6, "RangeStart", &BlobRequest::range_start),
+      field(7, "RangeBytes", &BlobRequest::range_bytes), field(8, "Image", &BlobRequest::image));
 };
 
 struct BlobChunk {
@@ -137,13 +130,11 @@ struct BlobChunk {
   uint32_t waited_us = 0;  // how long the request has waited at the sender
   uint32_t receivers = 0;  // nodes that the sender is serving
 
-  static constexpr auto fields() {
-    using B = BlobChunk;
-    return field_list(field(1, "Request", &B::request), field(2, "Bytes", &B::bytes),
-                      field(3, "IsMissing", &B::is_missing), field(4, "IsComing", &B::is_coming),
-                      field(5, "EntityTag", &B::entity_tag), field(6, "PartBytes", &B::part_bytes),
-                      field(7, "WaitedUs", &B::waited_us), field(8, "Receivers", &B::receivers));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Request", &BlobChunk::request), field(2, "Bytes", &BlobChunk::bytes),
+      field(3, "IsMissing", &BlobChunk::is_missing), field(4, "IsComing", &BlobChunk::is_coming),
+      field(5, "EntityTag", &BlobChunk::entity_tag), field(6, "PartBytes", &BlobChunk::part_bytes),
+      field(7, "WaitedUs", &BlobChunk::waited_us), field(8, "Receivers", &BlobChunk::receivers));
 };
 
 }  // namespace es::wire

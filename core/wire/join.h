@@ -29,15 +29,15 @@ struct JoinRequest {
   // The board's incarnation in its first Register; 0: not known yet.
   uint64_t incarnation = 0;
 
-  static constexpr auto fields() {
-    using J = JoinRequest;
-    return field_list(
-        field(1, "Request", &J::request), field(2, "Secret", &J::secret),
-        field(3, "SigningRequest", &J::signing_request), field(4, "Description", &J::description),
-        field(5, "Address", &J::address), field(6, "Availability", &J::availability),
-        field(7, "RemoteIP", &J::remote_ip), field(8, "FeatureLevel", &J::feature_level),
-        field(9, "Incarnation", &J::incarnation));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Request", &JoinRequest::request), field(2, "Secret", &JoinRequest::secret),
+      field(3, "SigningRequest", &JoinRequest::signing_request),
+      field(4, "Description", &JoinRequest::description),
+      field(5, "Address", &JoinRequest::address),
+      field(6, "Availability", &JoinRequest::availability),
+      field(7, "RemoteIP", &JoinRequest::remote_ip),
+      field(8, "FeatureLevel", &JoinRequest::feature_level),
+      field(9, "Incarnation", &JoinRequest::incarnation));
 };
 
 // Everything that a new member needs.
@@ -68,19 +68,21 @@ struct Membership {
   WallTime restored_at = {};          // see Cluster::restored_at
   uint32_t feature_level = 0;         // the cluster's, as last sent by the leader; 0: unknown
 
-  static constexpr auto fields() {
-    using M = Membership;
-    return field_list(
-        field(1, "Cluster", &M::cluster), field(2, "Node", &M::node), field(3, "Role", &M::role),
-        field(4, "RaftID", &M::raft_id), field(5, "Address", &M::address),
-        field(6, "Managers", &M::managers), field(7, "GossipKeys", &M::gossip_keys),
-        field(8, "TimeFloor", &M::time_floor), field(9, "RemovedNodes", &M::removed_nodes),
-        field(10, "FormerManagers", &M::former_managers), field(21, "Advertise", &M::advertise),
-        field(22, "Listen", &M::listen), field(23, "DataPath", &M::data_path),
-        field(24, "LostRaftID", &M::lost_raft_id), field(25, "InitialIP", &M::initial_ip),
-        field(26, "FloatingAddr", &M::floating_address), field(30, "RestoredAt", &M::restored_at),
-        field(31, "FeatureLevel", &M::feature_level));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Cluster", &Membership::cluster), field(2, "Node", &Membership::node),
+      field(3, "Role", &Membership::role), field(4, "RaftID", &Membership::raft_id),
+      field(5, "Address", &Membership::address), field(6, "Managers", &Membership::managers),
+      field(7, "GossipKeys", &Membership::gossip_keys),
+      field(8, "TimeFloor", &Membership::time_floor),
+      field(9, "RemovedNodes", &Membership::removed_nodes),
+      field(10, "FormerManagers", &Membership::former_managers),
+      field(21, "Advertise", &Membership::advertise), field(22, "Listen", &Membership::listen),
+      field(23, "DataPath", &Membership::data_path),
+      field(24, "LostRaftID", &Membership::lost_raft_id),
+      field(25, "InitialIP", &Membership::initial_ip),
+      field(26, "FloatingAddr", &Membership::floating_address),
+      field(30, "RestoredAt", &Membership::restored_at),
+      field(31, "FeatureLevel", &Membership::feature_level));
   bool operator==(const Membership&) const = default;
 };
 
@@ -95,24 +97,22 @@ struct JoinReply {
   // With autolock, for a manager, so that its disk is locked from the start.
   std::string unlock_key;
 
-  static constexpr auto fields() {
-    using J = JoinReply;
-    return field_list(
-        field(1, "Request", &J::request), field(2, "Error", &J::error),
-        field(3, "Membership", &J::membership), field(4, "Certificate", &J::certificate),
-        field(5, "CACertificate", &J::ca_certificate), field(6, "AskAnother", &J::ask_another),
-        field(7, "OtherAuthorities", &J::other_ca_certificates),
-        field(8, "UnlockKey", &J::unlock_key));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Request", &JoinReply::request), field(2, "Error", &JoinReply::error),
+                 field(3, "Membership", &JoinReply::membership),
+                 field(4, "Certificate", &JoinReply::certificate),
+                 field(5, "CACertificate", &JoinReply::ca_certificate),
+                 field(6, "AskAnother", &JoinReply::ask_another),
+                 field(7, "OtherAuthorities", &JoinReply::other_ca_certificates),
+                 field(8, "UnlockKey", &JoinReply::unlock_key));
 };
 
 // A member asks for a certificate with the role that the leader says it has.
 struct CertificateRequest {
   std::string signing_request;  // PKCS #10, DER
 
-  static constexpr auto fields() {
-    return field_list(field(1, "SigningRequest", &CertificateRequest::signing_request));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "SigningRequest", &CertificateRequest::signing_request));
 };
 
 struct CertificateReply {
@@ -120,11 +120,10 @@ struct CertificateReply {
   std::string certificate;                        // DER
   std::vector<std::string> ca_certificates = {};  // the new trust bundle; empty: unchanged
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Role", &CertificateReply::role),
-                      field(2, "Certificate", &CertificateReply::certificate),
-                      field(3, "Authorities", &CertificateReply::ca_certificates));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Role", &CertificateReply::role),
+                 field(2, "Certificate", &CertificateReply::certificate),
+                 field(3, "Authorities", &CertificateReply::ca_certificates));
 };
 
 }  // namespace es::wire

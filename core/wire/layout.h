@@ -119,19 +119,19 @@ concept Number = std::is_integral_v<T> || std::is_enum_v<T> || TimeValue<T>;
 
 template <HasFields T, size_t I>
 const void* member_in(const void* object) {
-  constexpr auto member = field_at<I>(T::fields()).member;
+  constexpr auto member = field_at<I>(T::kFields).member;
   return &(static_cast<const T*>(object)->*member);
 }
 
 template <HasFields T, size_t I>
 constexpr FieldLayout field_layout() {
-  constexpr auto one = field_at<I>(T::fields());
+  constexpr auto one = field_at<I>(T::kFields);
   using Member = std::remove_cvref_t<decltype(std::declval<T&>().*(one.member))>;
   return {static_cast<uint32_t>(one.number), one.since, &LayoutOf<Member>::value, member_in<T, I>};
 }
 
 template <HasFields T>
-constexpr size_t kFieldCount = decltype(T::fields())::kSize;
+constexpr size_t kFieldCount = decltype(T::kFields)::kSize;
 
 template <HasFields T, size_t... I>
 constexpr std::array<FieldLayout, sizeof...(I)> field_layouts(std::index_sequence<I...>) {

@@ -24,14 +24,13 @@ struct LogRequest {
   // Only what the node has saved at the task's last failure, all of it.
   bool saved_only = false;
 
-  static constexpr auto fields() {
-    using L = LogRequest;
-    return field_list(field(1, "Task", &L::task), field(2, "Follow", &L::follow),
-                      field(3, "Tail", &L::tail), field(4, "Since", &L::since),
-                      field(5, "Until", &L::until), field(6, "Stdout", &L::with_stdout),
-                      field(7, "Stderr", &L::with_stderr), field(8, "PieceBytes", &L::chunk_bytes),
-                      field(9, "SavedOnly", &L::saved_only));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Task", &LogRequest::task), field(2, "Follow", &LogRequest::follow),
+      field(3, "Tail", &LogRequest::tail), field(4, "Since", &LogRequest::since),
+      field(5, "Until", &LogRequest::until), field(6, "Stdout", &LogRequest::with_stdout),
+      field(7, "Stderr", &LogRequest::with_stderr),
+      field(8, "PieceBytes", &LogRequest::chunk_bytes),
+      field(9, "SavedOnly", &LogRequest::saved_only));
 };
 
 struct LogRecord {
@@ -40,11 +39,9 @@ struct LogRecord {
   bool complete = true;  // false: the line continues in the next record of the same stream
   std::string text;      // without a newline; any bytes
 
-  static constexpr auto fields() {
-    using L = LogRecord;
-    return field_list(field(1, "Time", &L::time), field(2, "Stderr", &L::from_stderr),
-                      field(3, "Complete", &L::complete), field(4, "Text", &L::text));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Time", &LogRecord::time), field(2, "Stderr", &LogRecord::from_stderr),
+                 field(3, "Complete", &LogRecord::complete), field(4, "Text", &LogRecord::text));
   bool operator==(const LogRecord&) const = default;
 };
 
@@ -56,11 +53,9 @@ struct LogBatch {
   // With `follow`, once: all earlier lines were sent. This batch is empty.
   bool is_caught_up = false;
 
-  static constexpr auto fields() {
-    using L = LogBatch;
-    return field_list(field(1, "Records", &L::records), field(2, "End", &L::end),
-                      field(3, "Error", &L::error), field(4, "CaughtUp", &L::is_caught_up));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Records", &LogBatch::records), field(2, "End", &LogBatch::end),
+      field(3, "Error", &LogBatch::error), field(4, "CaughtUp", &LogBatch::is_caught_up));
 };
 
 }  // namespace es::wire

@@ -27,14 +27,12 @@ struct NetworkRange {
   uint64_t ipv6_prefix = 0;  // 0: the network has no IPv6
   bool is_internal = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &NetworkRange::id), field(2, "Subnet", &NetworkRange::subnet),
-                      field(3, "IsIngress", &NetworkRange::is_ingress),
-                      field(4, "Name", &NetworkRange::name), field(5, "MTU", &NetworkRange::mtu),
-                      field(6, "IsEncrypted", &NetworkRange::is_encrypted),
-                      field(7, "IPv6Prefix", &NetworkRange::ipv6_prefix),
-                      field(8, "IsInternal", &NetworkRange::is_internal));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &NetworkRange::id), field(2, "Subnet", &NetworkRange::subnet),
+      field(3, "IsIngress", &NetworkRange::is_ingress), field(4, "Name", &NetworkRange::name),
+      field(5, "MTU", &NetworkRange::mtu), field(6, "IsEncrypted", &NetworkRange::is_encrypted),
+      field(7, "IPv6Prefix", &NetworkRange::ipv6_prefix),
+      field(8, "IsInternal", &NetworkRange::is_internal));
   bool operator==(const NetworkRange&) const = default;
 };
 
@@ -45,12 +43,11 @@ struct PeerPaths {
   bool has_failed_to_receiver = false;  // it reports that its path to the receiver has failed
   bool answers_encrypted_probes = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "AnswersProbes", &PeerPaths::answers_probes),
-                      field(2, "NeedsTunnels", &PeerPaths::needs_tunnels),
-                      field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver),
-                      field(4, "AnswersEncryptedProbes", &PeerPaths::answers_encrypted_probes));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "AnswersProbes", &PeerPaths::answers_probes),
+                 field(2, "NeedsTunnels", &PeerPaths::needs_tunnels),
+                 field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver),
+                 field(4, "AnswersEncryptedProbes", &PeerPaths::answers_encrypted_probes));
   bool operator==(const PeerPaths&) const = default;
 };
 
@@ -67,17 +64,14 @@ struct PeerRecord {
   std::vector<std::string> own_addresses = {};  // of the node's interfaces
   PeerPaths paths = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &PeerRecord::id), field(2, "IP", &PeerRecord::ip),
-                      field(3, "Address", &PeerRecord::address),
-                      field(4, "IsHere", &PeerRecord::is_self),
-                      field(5, "TunnelKey", &PeerRecord::tunnel_key),
-                      field(6, "IPv6Prefix", &PeerRecord::ipv6_prefix),
-                      field(7, "DataPort", &PeerRecord::data_port),
-                      field(8, "TunnelSecret", &PeerRecord::tunnel_secret),
-                      field(9, "OwnAddresses", &PeerRecord::own_addresses),
-                      field(10, "Paths", &PeerRecord::paths));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &PeerRecord::id), field(2, "IP", &PeerRecord::ip),
+      field(3, "Address", &PeerRecord::address), field(4, "IsHere", &PeerRecord::is_self),
+      field(5, "TunnelKey", &PeerRecord::tunnel_key),
+      field(6, "IPv6Prefix", &PeerRecord::ipv6_prefix),
+      field(7, "DataPort", &PeerRecord::data_port),
+      field(8, "TunnelSecret", &PeerRecord::tunnel_secret),
+      field(9, "OwnAddresses", &PeerRecord::own_addresses), field(10, "Paths", &PeerRecord::paths));
   bool operator==(const PeerRecord&) const = default;
 };
 
@@ -87,11 +81,9 @@ struct ServiceVip {
   std::vector<std::string> aliases;  // additional DNS names
   uint32_t address = 0;              // 0: no VIP
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Network", &ServiceVip::network),
-                      field(2, "Aliases", &ServiceVip::aliases),
-                      field(3, "VirtualAddress", &ServiceVip::address));
-  }
+  static constexpr auto kFields = field_list(field(1, "Network", &ServiceVip::network),
+                                             field(2, "Aliases", &ServiceVip::aliases),
+                                             field(3, "VirtualAddress", &ServiceVip::address));
   bool operator==(const ServiceVip&) const = default;
 };
 
@@ -101,11 +93,9 @@ struct ServiceEntry {
   std::vector<ServiceVip> vips;
   std::vector<PublishedPort> ports;  // published on all nodes
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &ServiceEntry::id), field(2, "Name", &ServiceEntry::name),
-                      field(3, "Places", &ServiceEntry::vips),
-                      field(4, "Ports", &ServiceEntry::ports));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &ServiceEntry::id), field(2, "Name", &ServiceEntry::name),
+                 field(3, "Places", &ServiceEntry::vips), field(4, "Ports", &ServiceEntry::ports));
   bool operator==(const ServiceEntry&) const = default;
 };
 
@@ -125,14 +115,12 @@ struct Endpoint {
 
   bool may_get_traffic() const { return is_running || is_fallback; }
 
-  static constexpr auto fields() {
-    using E = Endpoint;
-    return field_list(field(1, "ID", &E::id), field(2, "Node", &E::node),
-                      field(3, "Service", &E::service), field(4, "Slot", &E::slot),
-                      field(5, "Addresses", &E::addresses), field(6, "IsRunning", &E::is_running),
-                      field(7, "HostPorts", &E::host_ports), field(8, "Hostname", &E::hostname),
-                      field(9, "IsFallback", &E::is_fallback));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Endpoint::id), field(2, "Node", &Endpoint::node),
+      field(3, "Service", &Endpoint::service), field(4, "Slot", &Endpoint::slot),
+      field(5, "Addresses", &Endpoint::addresses), field(6, "IsRunning", &Endpoint::is_running),
+      field(7, "HostPorts", &Endpoint::host_ports), field(8, "Hostname", &Endpoint::hostname),
+      field(9, "IsFallback", &Endpoint::is_fallback));
   bool operator==(const Endpoint&) const = default;
 };
 

@@ -20,12 +20,10 @@ struct KnownMirror {
   SocketAddress address;     // of that node; may be empty
   bool is_replaced = false;  // the owner has been told that another node has the volume now
 
-  static constexpr auto fields() {
-    using M = KnownMirror;
-    return field_list(field(1, "ID", &M::id), field(2, "Volume", &M::volume),
-                      field(3, "CreatedAt", &M::created_at), field(4, "Node", &M::node),
-                      field(5, "Address", &M::address), field(6, "Replaced", &M::is_replaced));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &KnownMirror::id), field(2, "Volume", &KnownMirror::volume),
+      field(3, "CreatedAt", &KnownMirror::created_at), field(4, "Node", &KnownMirror::node),
+      field(5, "Address", &KnownMirror::address), field(6, "Replaced", &KnownMirror::is_replaced));
   bool operator==(const KnownMirror&) const = default;
 };
 
@@ -37,13 +35,12 @@ struct LeaseRequest {
   bool is_leaving = false;      // the owner shuts down in order
   bool is_age_excused = false;  // the passes fail with Reason::kMirrorIsSound
 
-  static constexpr auto fields() {
-    using L = LeaseRequest;
-    return field_list(field(1, "Mirror", &L::mirror), field(2, "Incarnation", &L::incarnation),
-                      field(3, "RequestedAt", &L::requested_at_ns), field(4, "MaxAge", &L::max_age),
-                      field(5, "Leaving", &L::is_leaving),
-                      field(6, "AgeExcused", &L::is_age_excused));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Mirror", &LeaseRequest::mirror),
+      field(2, "Incarnation", &LeaseRequest::incarnation),
+      field(3, "RequestedAt", &LeaseRequest::requested_at_ns),
+      field(4, "MaxAge", &LeaseRequest::max_age), field(5, "Leaving", &LeaseRequest::is_leaving),
+      field(6, "AgeExcused", &LeaseRequest::is_age_excused));
   bool operator==(const LeaseRequest&) const = default;
 };
 
@@ -53,12 +50,10 @@ struct LeaseGrant {
   int64_t requested_at_ns = 0;
   bool is_fresh = false;  // the mirror is fit for a failover
 
-  static constexpr auto fields() {
-    using L = LeaseGrant;
-    return field_list(field(1, "Mirror", &L::mirror), field(2, "Incarnation", &L::incarnation),
-                      field(3, "RequestedAt", &L::requested_at_ns),
-                      field(4, "Fresh", &L::is_fresh));
-  }
+  static constexpr auto kFields = field_list(field(1, "Mirror", &LeaseGrant::mirror),
+                                             field(2, "Incarnation", &LeaseGrant::incarnation),
+                                             field(3, "RequestedAt", &LeaseGrant::requested_at_ns),
+                                             field(4, "Fresh", &LeaseGrant::is_fresh));
   bool operator==(const LeaseGrant&) const = default;
 };
 
@@ -69,11 +64,9 @@ struct OwnershipQuery {
   // The owner's disk has failed, so it renews no lease for these.
   std::vector<VolumeMirrorId> lost = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Mirrors", &OwnershipQuery::mirrors),
-                      field(2, "Leases", &OwnershipQuery::leases),
-                      field(3, "Lost", &OwnershipQuery::lost));
-  }
+  static constexpr auto kFields = field_list(field(1, "Mirrors", &OwnershipQuery::mirrors),
+                                             field(2, "Leases", &OwnershipQuery::leases),
+                                             field(3, "Lost", &OwnershipQuery::lost));
   bool operator==(const OwnershipQuery&) const = default;
 };
 
@@ -85,12 +78,10 @@ struct OwnershipReply {
   // One for each that the sender should have, for its stamp.
   std::vector<MirrorSummary> mirrors = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Confirmed", &OwnershipReply::confirmed),
-                      field(2, "Replaced", &OwnershipReply::replaced),
-                      field(3, "Grants", &OwnershipReply::grants),
-                      field(4, "Mirrors", &OwnershipReply::mirrors));
-  }
+  static constexpr auto kFields = field_list(field(1, "Confirmed", &OwnershipReply::confirmed),
+                                             field(2, "Replaced", &OwnershipReply::replaced),
+                                             field(3, "Grants", &OwnershipReply::grants),
+                                             field(4, "Mirrors", &OwnershipReply::mirrors));
   bool operator==(const OwnershipReply&) const = default;
 };
 

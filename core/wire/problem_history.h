@@ -38,10 +38,8 @@ struct Delivery {
   uint64_t receiver = 0;  // AlertReceiver::id
   DeliveryState state = DeliveryState::kDue;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Receiver", &Delivery::receiver),
-                      field(2, "State", &Delivery::state));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Receiver", &Delivery::receiver), field(2, "State", &Delivery::state));
   bool operator==(const Delivery&) const = default;
 };
 
@@ -59,15 +57,14 @@ struct ProblemRecord {
   std::optional<WallTime> ended_at = {};  // of an event: `began_at`
   std::vector<Delivery> deliveries = {};  // by ascending receiver
 
-  static constexpr auto fields() {
-    using R = ProblemRecord;
-    return field_list(field(1, "ID", &R::id), field(2, "Level", &R::level),
-                      field(3, "Kind", &R::kind), field(4, "Object", &R::object),
-                      field(5, "Name", &R::name), field(6, "Cause", &R::cause),
-                      field(7, "Command", &R::command), field(8, "BeganAt", &R::began_at),
-                      field(9, "EndedAt", &R::ended_at), field(10, "Deliveries", &R::deliveries),
-                      field(11, "NodeID", &R::node));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &ProblemRecord::id), field(2, "Level", &ProblemRecord::level),
+      field(3, "Kind", &ProblemRecord::kind), field(4, "Object", &ProblemRecord::object),
+      field(5, "Name", &ProblemRecord::name), field(6, "Cause", &ProblemRecord::cause),
+      field(7, "Command", &ProblemRecord::command), field(8, "BeganAt", &ProblemRecord::began_at),
+      field(9, "EndedAt", &ProblemRecord::ended_at),
+      field(10, "Deliveries", &ProblemRecord::deliveries),
+      field(11, "NodeID", &ProblemRecord::node));
   bool operator==(const ProblemRecord&) const = default;
 };
 
@@ -77,11 +74,9 @@ struct ReceiverStatus {
   uint64_t version = 0;  // rises when `error` changes
   std::string error;     // empty: it has succeeded
 
-  static constexpr auto fields() {
-    using S = ReceiverStatus;
-    return field_list(field(1, "Receiver", &S::receiver), field(2, "Version", &S::version),
-                      field(3, "Error", &S::error));
-  }
+  static constexpr auto kFields = field_list(field(1, "Receiver", &ReceiverStatus::receiver),
+                                             field(2, "Version", &ReceiverStatus::version),
+                                             field(3, "Error", &ReceiverStatus::error));
   bool operator==(const ReceiverStatus&) const = default;
 };
 
@@ -89,10 +84,8 @@ struct ProblemHistory {
   std::vector<ProblemRecord> records;     // by ascending `began_at`, then ID
   std::vector<ReceiverStatus> receivers;  // by ascending receiver
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Records", &ProblemHistory::records),
-                      field(2, "Receivers", &ProblemHistory::receivers));
-  }
+  static constexpr auto kFields = field_list(field(1, "Records", &ProblemHistory::records),
+                                             field(2, "Receivers", &ProblemHistory::receivers));
 };
 
 // Anti-entropy between managers. One whose hash differs afterwards replies with its own history.
@@ -101,11 +94,9 @@ struct HistorySync {
   std::optional<ProblemHistory> history = {};  // if it has changed since the last message
   bool is_reply = false;                       // it gets no reply
 
-  static constexpr auto fields() {
-    using S = HistorySync;
-    return field_list(field(1, "Hash", &S::hash), field(2, "History", &S::history),
-                      field(3, "Reply", &S::is_reply));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Hash", &HistorySync::hash), field(2, "History", &HistorySync::history),
+                 field(3, "Reply", &HistorySync::is_reply));
 };
 
 }  // namespace es::wire

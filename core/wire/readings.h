@@ -32,11 +32,9 @@ struct TaskReadings {
   std::optional<int64_t> cpu_ns;        // since the container started
   std::optional<int64_t> memory_bytes;  // without inactive files, as in `docker stats`
 
-  static constexpr auto fields() {
-    using R = TaskReadings;
-    return field_list(field(1, "Task", &R::task), field(2, "CPUNanoseconds", &R::cpu_ns),
-                      field(3, "MemoryBytes", &R::memory_bytes));
-  }
+  static constexpr auto kFields = field_list(field(1, "Task", &TaskReadings::task),
+                                             field(2, "CPUNanoseconds", &TaskReadings::cpu_ns),
+                                             field(3, "MemoryBytes", &TaskReadings::memory_bytes));
   bool operator==(const TaskReadings&) const = default;
 };
 
@@ -47,11 +45,10 @@ struct MirrorReadings {
   std::optional<int64_t> age_ns = {};
   std::string error = {};  // of the last pass; at most kMaxPassErrorBytes
 
-  static constexpr auto fields() {
-    using R = MirrorReadings;
-    return field_list(field(1, "ID", &R::id), field(2, "Volume", &R::volume),
-                      field(3, "AgeNanoseconds", &R::age_ns), field(4, "Error", &R::error));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &MirrorReadings::id), field(2, "Volume", &MirrorReadings::volume),
+                 field(3, "AgeNanoseconds", &MirrorReadings::age_ns),
+                 field(4, "Error", &MirrorReadings::error));
   bool operator==(const MirrorReadings&) const = default;
 };
 
@@ -62,12 +59,10 @@ struct Pressure {
   int64_t full_percent = 0;     // all have waited, in the last 10 s
   int64_t total_ns = 0;         // at least one has waited, since the boot
 
-  static constexpr auto fields() {
-    using P = Pressure;
-    return field_list(
-        field(1, "SomeAvg10", &P::some_percent), field(2, "SomeAvg60", &P::lasting_percent),
-        field(3, "FullAvg10", &P::full_percent), field(4, "SomeNanoseconds", &P::total_ns));
-  }
+  static constexpr auto kFields = field_list(field(1, "SomeAvg10", &Pressure::some_percent),
+                                             field(2, "SomeAvg60", &Pressure::lasting_percent),
+                                             field(3, "FullAvg10", &Pressure::full_percent),
+                                             field(4, "SomeNanoseconds", &Pressure::total_ns));
   bool operator==(const Pressure&) const = default;
 };
 
@@ -85,16 +80,17 @@ struct DiskReadings {
 
   DiskSpace space() const { return {total_bytes, available_bytes, total_inodes, available_inodes}; }
 
-  static constexpr auto fields() {
-    using D = DiskReadings;
-    return field_list(
-        field(1, "TotalBytes", &D::total_bytes), field(2, "AvailableBytes", &D::available_bytes),
-        field(3, "Holder", &D::holder), field(4, "HolderBytes", &D::holder_bytes),
-        field(5, "SaturatedNanoseconds", &D::saturated_ns), field(6, "Writer", &D::writer),
-        field(7, "WriterBytes", &D::writer_bytes), field(8, "TotalInodes", &D::total_inodes),
-        field(9, "AvailableInodes", &D::available_inodes),
-        field(10, "HolderInodes", &D::holder_inodes));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "TotalBytes", &DiskReadings::total_bytes),
+                 field(2, "AvailableBytes", &DiskReadings::available_bytes),
+                 field(3, "Holder", &DiskReadings::holder),
+                 field(4, "HolderBytes", &DiskReadings::holder_bytes),
+                 field(5, "SaturatedNanoseconds", &DiskReadings::saturated_ns),
+                 field(6, "Writer", &DiskReadings::writer),
+                 field(7, "WriterBytes", &DiskReadings::writer_bytes),
+                 field(8, "TotalInodes", &DiskReadings::total_inodes),
+                 field(9, "AvailableInodes", &DiskReadings::available_inodes),
+                 field(10, "HolderInodes", &DiskReadings::holder_inodes));
   bool operator==(const DiskReadings&) const = default;
 };
 
@@ -116,11 +112,9 @@ struct Incident {
   std::string reason;  // a sentence without a full stop
   int64_t age_ns = 0;
 
-  static constexpr auto fields() {
-    using I = Incident;
-    return field_list(field(1, "Kind", &I::kind), field(2, "Task", &I::task),
-                      field(3, "Reason", &I::reason), field(4, "AgeNanoseconds", &I::age_ns));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Incident::kind), field(2, "Task", &Incident::task),
+      field(3, "Reason", &Incident::reason), field(4, "AgeNanoseconds", &Incident::age_ns));
   bool operator==(const Incident&) const = default;
 };
 
@@ -137,14 +131,12 @@ struct ReadingsHistory {
   std::vector<int32_t> disk_permille = {};
   std::vector<int32_t> temperature_decicelsius = {};
 
-  static constexpr auto fields() {
-    using H = ReadingsHistory;
-    return field_list(field(1, "AgeNanoseconds", &H::age_ns),
-                      field(2, "CPUPermille", &H::cpu_permille),
-                      field(3, "MemoryPermille", &H::memory_permille),
-                      field(4, "DiskPermille", &H::disk_permille),
-                      field(5, "TemperatureDecicelsius", &H::temperature_decicelsius));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "AgeNanoseconds", &ReadingsHistory::age_ns),
+                 field(2, "CPUPermille", &ReadingsHistory::cpu_permille),
+                 field(3, "MemoryPermille", &ReadingsHistory::memory_permille),
+                 field(4, "DiskPermille", &ReadingsHistory::disk_permille),
+                 field(5, "TemperatureDecicelsius", &ReadingsHistory::temperature_decicelsius));
   bool operator==(const ReadingsHistory&) const = default;
 };
 
@@ -176,25 +168,27 @@ struct NodeReadings {
   // The names of the volumes of Docker on this board; only with the tasks.
   std::vector<std::string> docker_volumes = {};
 
-  static constexpr auto fields() {
-    using R = NodeReadings;
-    return field_list(
-        field(1, "Board", &R::board), field(2, "CPUBusyNanoseconds", &R::cpu_busy_ns),
-        field(3, "CPUTotalNanoseconds", &R::cpu_total_ns),
-        field(4, "MemoryTotalBytes", &R::memory_total_bytes),
-        field(5, "MemoryAvailableBytes", &R::memory_available_bytes),
-        field(6, "DiskTotalBytes", &R::disk_total_bytes),
-        field(7, "DiskAvailableBytes", &R::disk_available_bytes),
-        field(8, "UptimeNanoseconds", &R::uptime_ns), field(9, "Tasks", &R::tasks),
-        field(10, "Error", &R::error), field(11, "Mirrors", &R::mirrors),
-        field(12, "MemorySpareBytes", &R::memory_spare_bytes),
-        field(13, "MemoryPressure", &R::memory_pressure),
-        field(14, "CPUPressure", &R::cpu_pressure), field(15, "IOPressure", &R::io_pressure),
-        field(16, "DataDisk", &R::data_disk), field(17, "VolumesDisk", &R::volumes_disk),
-        field(18, "Incidents", &R::incidents), field(19, "Time", &R::time),
-        field(20, "TimeSource", &R::time_source), field(21, "Clock", &R::clock),
-        field(25, "History", &R::history), field(26, "DockerVolumes", &R::docker_volumes));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Board", &NodeReadings::board),
+      field(2, "CPUBusyNanoseconds", &NodeReadings::cpu_busy_ns),
+      field(3, "CPUTotalNanoseconds", &NodeReadings::cpu_total_ns),
+      field(4, "MemoryTotalBytes", &NodeReadings::memory_total_bytes),
+      field(5, "MemoryAvailableBytes", &NodeReadings::memory_available_bytes),
+      field(6, "DiskTotalBytes", &NodeReadings::disk_total_bytes),
+      field(7, "DiskAvailableBytes", &NodeReadings::disk_available_bytes),
+      field(8, "UptimeNanoseconds", &NodeReadings::uptime_ns),
+      field(9, "Tasks", &NodeReadings::tasks), field(10, "Error", &NodeReadings::error),
+      field(11, "Mirrors", &NodeReadings::mirrors),
+      field(12, "MemorySpareBytes", &NodeReadings::memory_spare_bytes),
+      field(13, "MemoryPressure", &NodeReadings::memory_pressure),
+      field(14, "CPUPressure", &NodeReadings::cpu_pressure),
+      field(15, "IOPressure", &NodeReadings::io_pressure),
+      field(16, "DataDisk", &NodeReadings::data_disk),
+      field(17, "VolumesDisk", &NodeReadings::volumes_disk),
+      field(18, "Incidents", &NodeReadings::incidents), field(19, "Time", &NodeReadings::time),
+      field(20, "TimeSource", &NodeReadings::time_source), field(21, "Clock", &NodeReadings::clock),
+      field(25, "History", &NodeReadings::history),
+      field(26, "DockerVolumes", &NodeReadings::docker_volumes));
   bool operator==(const NodeReadings&) const = default;
 };
 
@@ -206,12 +200,11 @@ struct ReadingsRequest {
   bool is_recursive = false;  // the receiver also asks all other nodes, and forwards their replies
   bool with_history = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Request", &ReadingsRequest::request),
-                      field(2, "WithTasks", &ReadingsRequest::with_tasks),
-                      field(3, "Recursive", &ReadingsRequest::is_recursive),
-                      field(4, "WithHistory", &ReadingsRequest::with_history));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Request", &ReadingsRequest::request),
+                 field(2, "WithTasks", &ReadingsRequest::with_tasks),
+                 field(3, "Recursive", &ReadingsRequest::is_recursive),
+                 field(4, "WithHistory", &ReadingsRequest::with_history));
 };
 
 struct ReadingsReply {
@@ -219,11 +212,9 @@ struct ReadingsReply {
   NodeReadings readings;
   NodeId origin = {};  // of a forwarded reply; empty: the sender
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Request", &ReadingsReply::request),
-                      field(2, "Readings", &ReadingsReply::readings),
-                      field(3, "Origin", &ReadingsReply::origin));
-  }
+  static constexpr auto kFields = field_list(field(1, "Request", &ReadingsReply::request),
+                                             field(2, "Readings", &ReadingsReply::readings),
+                                             field(3, "Origin", &ReadingsReply::origin));
 };
 
 }  // namespace es::wire

@@ -17,11 +17,9 @@ struct RelayRequest {
   std::string payload;
   bool on_all_connections = false;  // as in node::SendMessage; only from the leader
 
-  static constexpr auto fields() {
-    return field_list(field(1, "To", &RelayRequest::to),
-                      field(2, "Payload", &RelayRequest::payload),
-                      field(3, "OnAllConnections", &RelayRequest::on_all_connections));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "To", &RelayRequest::to), field(2, "Payload", &RelayRequest::payload),
+                 field(3, "OnAllConnections", &RelayRequest::on_all_connections));
 };
 
 // Follower to leader or worker: a member with this certificate sent the payload.
@@ -29,9 +27,8 @@ struct Relayed {
   PeerIdentity from;
   std::string payload;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "From", &Relayed::from), field(2, "Payload", &Relayed::payload));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "From", &Relayed::from), field(2, "Payload", &Relayed::payload));
 };
 
 }  // namespace es::wire

@@ -15,11 +15,10 @@ struct ClusterRestored {
   std::vector<ManagerAddress> managers;
   bool wants_report = false;  // the sender leads, and opens no session before a SurvivorReport
 
-  static constexpr auto fields() {
-    using C = ClusterRestored;
-    return field_list(field(1, "RestoredAt", &C::restored_at), field(2, "Managers", &C::managers),
-                      field(3, "WantsReport", &C::wants_report));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "RestoredAt", &ClusterRestored::restored_at),
+                 field(2, "Managers", &ClusterRestored::managers),
+                 field(3, "WantsReport", &ClusterRestored::wants_report));
 };
 
 // For the encoded SurvivorReport::tasks. With all IDs and volumes of a node, the message must stay
@@ -32,11 +31,9 @@ struct SurvivorReport {
   std::vector<TaskId> other_tasks;  // all others that it knows
   VolumeInventory inventory;
 
-  static constexpr auto fields() {
-    using S = SurvivorReport;
-    return field_list(field(1, "Tasks", &S::tasks), field(2, "OtherTasks", &S::other_tasks),
-                      field(3, "Inventory", &S::inventory));
-  }
+  static constexpr auto kFields = field_list(field(1, "Tasks", &SurvivorReport::tasks),
+                                             field(2, "OtherTasks", &SurvivorReport::other_tasks),
+                                             field(3, "Inventory", &SurvivorReport::inventory));
 };
 
 }  // namespace es::wire

@@ -28,14 +28,12 @@ struct Register {
   bool is_shutting_down = false;  // the node counts as down until it registers without this
   uint64_t lost_raft_id = 0;      // asks for a new one; see Membership::lost_raft_id
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Description", &Register::description), field(2, "Address", &Register::address),
-        field(3, "Incarnation", &Register::incarnation), field(4, "Starts", &Register::starts),
-        field(5, "FeatureLevel", &Register::feature_level),
-        field(6, "ShuttingDown", &Register::is_shutting_down),
-        field(7, "LostRaftID", &Register::lost_raft_id));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Description", &Register::description), field(2, "Address", &Register::address),
+      field(3, "Incarnation", &Register::incarnation), field(4, "Starts", &Register::starts),
+      field(5, "FeatureLevel", &Register::feature_level),
+      field(6, "ShuttingDown", &Register::is_shutting_down),
+      field(7, "LostRaftID", &Register::lost_raft_id));
 };
 
 // Bounds what each node is told about each manager. A board has two or three.
@@ -49,11 +47,9 @@ struct ManagerAddress {
   // or advertises the address of another machine, and outside the leader's list of managers.
   std::vector<std::string> ips = {};
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Node", &ManagerAddress::node), field(2, "RaftID", &ManagerAddress::raft_id),
-        field(3, "Address", &ManagerAddress::address), field(4, "IPs", &ManagerAddress::ips));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Node", &ManagerAddress::node), field(2, "RaftID", &ManagerAddress::raft_id),
+      field(3, "Address", &ManagerAddress::address), field(4, "IPs", &ManagerAddress::ips));
   bool operator==(const ManagerAddress&) const = default;
 };
 
@@ -72,10 +68,9 @@ struct NodeStatus {
   NodeState state = NodeState::kUnknown;
   NodeStatusReason reason = NodeStatusReason::kNone;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Node", &NodeStatus::node), field(2, "State", &NodeStatus::state),
-                      field(3, "Doubt", &NodeStatus::reason));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Node", &NodeStatus::node), field(2, "State", &NodeStatus::state),
+                 field(3, "Doubt", &NodeStatus::reason));
   bool operator==(const NodeStatus&) const = default;
 };
 
@@ -103,17 +98,18 @@ struct SessionInfo {
   uint32_t feature_level = 0;         // the cluster's; 0 from a leader below level 10
   uint32_t hash = 0;  // of all this, except the time floor; 0 from a leader below level 10
 
-  static constexpr auto fields() {
-    using S = SessionInfo;
-    return field_list(
-        field(1, "Session", &S::session), field(2, "Managers", &S::managers),
-        field(3, "GossipKeys", &S::gossip_keys), field(4, "Role", &S::role),
-        field(5, "RaftID", &S::raft_id), field(6, "TimeFloor", &S::time_floor),
-        field(7, "RemovedNodes", &S::removed_nodes), field(21, "Beliefs", &S::node_statuses),
-        field(22, "Incarnation", &S::incarnation), field(23, "TrustMark", &S::trust_bundle_hash),
-        field(24, "AbsentNodes", &S::absent_nodes), field(25, "FloatingAddr", &S::floating_address),
-        field(26, "FeatureLevel", &S::feature_level), field(27, "Hash", &S::hash));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Session", &SessionInfo::session), field(2, "Managers", &SessionInfo::managers),
+      field(3, "GossipKeys", &SessionInfo::gossip_keys), field(4, "Role", &SessionInfo::role),
+      field(5, "RaftID", &SessionInfo::raft_id), field(6, "TimeFloor", &SessionInfo::time_floor),
+      field(7, "RemovedNodes", &SessionInfo::removed_nodes),
+      field(21, "Beliefs", &SessionInfo::node_statuses),
+      field(22, "Incarnation", &SessionInfo::incarnation),
+      field(23, "TrustMark", &SessionInfo::trust_bundle_hash),
+      field(24, "AbsentNodes", &SessionInfo::absent_nodes),
+      field(25, "FloatingAddr", &SessionInfo::floating_address),
+      field(26, "FeatureLevel", &SessionInfo::feature_level),
+      field(27, "Hash", &SessionInfo::hash));
 };
 
 // A volume that the node must rename to `new_name` as soon as no container uses it.
@@ -122,11 +118,9 @@ struct ReleasedVolume {
   std::string new_name;
   VolumeMirrorId demoted_to = {};  // set after a move: it becomes this mirror instead
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &ReleasedVolume::name),
-                      field(2, "NewName", &ReleasedVolume::new_name),
-                      field(3, "DemotedTo", &ReleasedVolume::demoted_to));
-  }
+  static constexpr auto kFields = field_list(field(1, "Name", &ReleasedVolume::name),
+                                             field(2, "NewName", &ReleasedVolume::new_name),
+                                             field(3, "DemotedTo", &ReleasedVolume::demoted_to));
   bool operator==(const ReleasedVolume&) const = default;
 };
 
@@ -140,12 +134,11 @@ struct OutgoingMirror {
   std::optional<VolumeMove> move = {};  // if it is the target of a move
   std::string group = {};               // as in VolumeCopy
 
-  static constexpr auto fields() {
-    using M = OutgoingMirror;
-    return field_list(field(1, "ID", &M::id), field(2, "To", &M::to), field(3, "Name", &M::name),
-                      field(4, "CreatedAt", &M::created_at), field(5, "Settings", &M::settings),
-                      field(6, "Move", &M::move), field(7, "Group", &M::group));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &OutgoingMirror::id), field(2, "To", &OutgoingMirror::to),
+      field(3, "Name", &OutgoingMirror::name), field(4, "CreatedAt", &OutgoingMirror::created_at),
+      field(5, "Settings", &OutgoingMirror::settings), field(6, "Move", &OutgoingMirror::move),
+      field(7, "Group", &OutgoingMirror::group));
   bool operator==(const OutgoingMirror&) const = default;
 };
 
@@ -159,13 +152,12 @@ struct IncomingMirror {
   uint64_t armed_epoch = 0;      // of a failover to it that is armed, or was at the promotion
   MirrorSettings settings = {};  // only with `armed_epoch`
 
-  static constexpr auto fields() {
-    using M = IncomingMirror;
-    return field_list(field(1, "ID", &M::id), field(2, "From", &M::from),
-                      field(3, "Name", &M::name), field(4, "Discarded", &M::is_discarded),
-                      field(5, "PromotedAt", &M::promoted_at),
-                      field(6, "ArmedEpoch", &M::armed_epoch), field(7, "Settings", &M::settings));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &IncomingMirror::id), field(2, "From", &IncomingMirror::from),
+      field(3, "Name", &IncomingMirror::name), field(4, "Discarded", &IncomingMirror::is_discarded),
+      field(5, "PromotedAt", &IncomingMirror::promoted_at),
+      field(6, "ArmedEpoch", &IncomingMirror::armed_epoch),
+      field(7, "Settings", &IncomingMirror::settings));
   bool operator==(const IncomingMirror&) const = default;
 };
 
@@ -179,13 +171,11 @@ struct LeaseAssignment {
   Duration max_age = {};
   bool is_armed = false;
 
-  static constexpr auto fields() {
-    using L = LeaseAssignment;
-    return field_list(field(1, "Name", &L::name), field(2, "CreatedAt", &L::created_at),
-                      field(3, "Epoch", &L::epoch), field(4, "Mirror", &L::mirror),
-                      field(5, "Node", &L::node), field(6, "MaxAge", &L::max_age),
-                      field(7, "Armed", &L::is_armed));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &LeaseAssignment::name), field(2, "CreatedAt", &LeaseAssignment::created_at),
+      field(3, "Epoch", &LeaseAssignment::epoch), field(4, "Mirror", &LeaseAssignment::mirror),
+      field(5, "Node", &LeaseAssignment::node), field(6, "MaxAge", &LeaseAssignment::max_age),
+      field(7, "Armed", &LeaseAssignment::is_armed));
   bool operator==(const LeaseAssignment&) const = default;
 };
 
@@ -201,14 +191,15 @@ struct VolumeAssignments {
   Labels replacements = {};                 // VolumeCopy::replacement, by the name of the volume
   std::vector<std::string> discarded = {};  // the volumes to delete
 
-  static constexpr auto fields() {
-    using V = VolumeAssignments;
-    return field_list(field(1, "Volumes", &V::volumes), field(2, "Outgoing", &V::outgoing),
-                      field(3, "Incoming", &V::incoming), field(4, "Paths", &V::paths),
-                      field(5, "BoundPaths", &V::bound_paths), field(6, "Leases", &V::leases),
-                      field(7, "Replacements", &V::replacements),
-                      field(8, "Discarded", &V::discarded));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Volumes", &VolumeAssignments::volumes),
+                 field(2, "Outgoing", &VolumeAssignments::outgoing),
+                 field(3, "Incoming", &VolumeAssignments::incoming),
+                 field(4, "Paths", &VolumeAssignments::paths),
+                 field(5, "BoundPaths", &VolumeAssignments::bound_paths),
+                 field(6, "Leases", &VolumeAssignments::leases),
+                 field(7, "Replacements", &VolumeAssignments::replacements),
+                 field(8, "Discarded", &VolumeAssignments::discarded));
   bool operator==(const VolumeAssignments&) const = default;
 };
 
@@ -216,7 +207,7 @@ struct VolumeAssignments {
 struct DeviceNames {
   std::vector<std::string> names;
 
-  static constexpr auto fields() { return field_list(field(1, "Names", &DeviceNames::names)); }
+  static constexpr auto kFields = field_list(field(1, "Names", &DeviceNames::names));
   bool operator==(const DeviceNames&) const = default;
 };
 
@@ -243,17 +234,16 @@ struct Assignments {
   std::optional<ImageRetention> images = {};  // sent when it changes, like `released`
   std::optional<DeviceNames> devices = {};    // sent when it changes, like `released`
 
-  static constexpr auto fields() {
-    using A = Assignments;
-    return field_list(field(1, "Session", &A::session), field(2, "Sequence", &A::sequence),
-                      field(3, "Complete", &A::complete), field(4, "Put", &A::put),
-                      field(5, "Removed", &A::removed), field(6, "More", &A::more),
-                      field(7, "Facts", &A::network_state),
-                      field(8, "RemovedFacts", &A::removed_network_state),
-                      field(9, "Files", &A::files), field(10, "RemovedFiles", &A::removed_files),
-                      field(11, "Released", &A::released), field(12, "Images", &A::images),
-                      field(15, "Devices", &A::devices));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Session", &Assignments::session), field(2, "Sequence", &Assignments::sequence),
+      field(3, "Complete", &Assignments::complete), field(4, "Put", &Assignments::put),
+      field(5, "Removed", &Assignments::removed), field(6, "More", &Assignments::more),
+      field(7, "Facts", &Assignments::network_state),
+      field(8, "RemovedFacts", &Assignments::removed_network_state),
+      field(9, "Files", &Assignments::files),
+      field(10, "RemovedFiles", &Assignments::removed_files),
+      field(11, "Released", &Assignments::released), field(12, "Images", &Assignments::images),
+      field(15, "Devices", &Assignments::devices));
 };
 
 // Agent to leader: all assignments of the session up to this one have arrived; 0: the agent knows
@@ -263,10 +253,8 @@ struct AssignmentsAck {
   uint64_t session = 0;
   uint64_t sequence = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Session", &AssignmentsAck::session),
-                      field(2, "Sequence", &AssignmentsAck::sequence));
-  }
+  static constexpr auto kFields = field_list(field(1, "Session", &AssignmentsAck::session),
+                                             field(2, "Sequence", &AssignmentsAck::sequence));
   bool operator==(const AssignmentsAck&) const = default;
 };
 
@@ -279,10 +267,8 @@ struct TaskObservation {
   TaskId task;
   TaskStatus status;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Task", &TaskObservation::task),
-                      field(2, "Status", &TaskObservation::status));
-  }
+  static constexpr auto kFields = field_list(field(1, "Task", &TaskObservation::task),
+                                             field(2, "Status", &TaskObservation::status));
   bool operator==(const TaskObservation&) const = default;
 };
 
@@ -292,10 +278,9 @@ struct MoveReport {
   std::string name;
   std::string error = {};  // at most kMaxPassErrorBytes
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Move", &MoveReport::move), field(2, "Name", &MoveReport::name),
-                      field(3, "Error", &MoveReport::error));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Move", &MoveReport::move), field(2, "Name", &MoveReport::name),
+                 field(3, "Error", &MoveReport::error));
   bool operator==(const MoveReport&) const = default;
 };
 
@@ -303,10 +288,8 @@ struct FindingsReport {
   VolumeMirrorId mirror;
   PassFindings findings;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Mirror", &FindingsReport::mirror),
-                      field(2, "Findings", &FindingsReport::findings));
-  }
+  static constexpr auto kFields = field_list(field(1, "Mirror", &FindingsReport::mirror),
+                                             field(2, "Findings", &FindingsReport::findings));
   bool operator==(const FindingsReport&) const = default;
 };
 
@@ -321,13 +304,14 @@ struct VolumeInventory {
   std::vector<FindingsReport> findings = {};         // the same, once a pass has succeeded
   std::vector<LeaseReport> leases = {};
 
-  static constexpr auto fields() {
-    using V = VolumeInventory;
-    return field_list(field(1, "Volumes", &V::volumes), field(2, "Mirrors", &V::mirrors),
-                      field(3, "Moves", &V::moves), field(4, "HasMirrors", &V::has_mirrors),
-                      field(5, "Paths", &V::paths), field(6, "FailingMirrors", &V::failing_mirrors),
-                      field(7, "Findings", &V::findings), field(8, "Leases", &V::leases));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Volumes", &VolumeInventory::volumes),
+      field(2, "Mirrors", &VolumeInventory::mirrors), field(3, "Moves", &VolumeInventory::moves),
+      field(4, "HasMirrors", &VolumeInventory::has_mirrors),
+      field(5, "Paths", &VolumeInventory::paths),
+      field(6, "FailingMirrors", &VolumeInventory::failing_mirrors),
+      field(7, "Findings", &VolumeInventory::findings),
+      field(8, "Leases", &VolumeInventory::leases));
   bool operator==(const VolumeInventory&) const = default;
 };
 
@@ -335,7 +319,7 @@ struct VolumeInventory {
 struct ImageInventory {
   std::vector<StoredImage> images;
 
-  static constexpr auto fields() { return field_list(field(1, "Images", &ImageInventory::images)); }
+  static constexpr auto kFields = field_list(field(1, "Images", &ImageInventory::images));
   bool operator==(const ImageInventory&) const = default;
 };
 
@@ -348,13 +332,11 @@ struct StatusReport {
   std::optional<ImageInventory> images = {};      // the same, if a leader has sent a retention
   std::optional<DeviceInventory> devices = {};    // the same, if it has sent DeviceNames
 
-  static constexpr auto fields() {
-    using S = StatusReport;
-    return field_list(field(1, "Session", &S::session), field(2, "Sequence", &S::sequence),
-                      field(3, "Observations", &S::observations),
-                      field(4, "Inventory", &S::inventory), field(5, "Images", &S::images),
-                      field(6, "Devices", &S::devices));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Session", &StatusReport::session), field(2, "Sequence", &StatusReport::sequence),
+      field(3, "Observations", &StatusReport::observations),
+      field(4, "Inventory", &StatusReport::inventory), field(5, "Images", &StatusReport::images),
+      field(6, "Devices", &StatusReport::devices));
 };
 
 // Leader to agent: the report with this sequence is committed.
@@ -362,10 +344,8 @@ struct StatusAck {
   uint64_t session = 0;
   uint64_t sequence = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Session", &StatusAck::session),
-                      field(2, "Sequence", &StatusAck::sequence));
-  }
+  static constexpr auto kFields = field_list(field(1, "Session", &StatusAck::session),
+                                             field(2, "Sequence", &StatusAck::sequence));
 };
 
 // Agent to leader, from time to time: asks whether messages were lost. The transport delivers at
@@ -376,12 +356,11 @@ struct SessionCheck {
   uint64_t assignment_sequence = 0;  // repeats the last AssignmentsAck, which may be lost
   uint32_t info_hash = 0;            // of the last SessionInfo that has arrived
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Session", &SessionCheck::session),
-                      field(2, "ReportSequence", &SessionCheck::report_sequence),
-                      field(3, "AssignmentSequence", &SessionCheck::assignment_sequence),
-                      field(4, "InfoHash", &SessionCheck::info_hash));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Session", &SessionCheck::session),
+                 field(2, "ReportSequence", &SessionCheck::report_sequence),
+                 field(3, "AssignmentSequence", &SessionCheck::assignment_sequence),
+                 field(4, "InfoHash", &SessionCheck::info_hash));
 };
 
 // Leader to agent: which assignments the agent must have by now, and whether its reports have
@@ -396,13 +375,12 @@ struct SessionState {
   // When the next check should come at the latest, so that those of all nodes wake the leader once; 0: any time.
   Duration check_delay = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Session", &SessionState::session),
-                      field(2, "AssignmentSequence", &SessionState::assignment_sequence),
-                      field(3, "ReportsMissing", &SessionState::reports_missing),
-                      field(4, "CheckRequested", &SessionState::check_requested),
-                      field(5, "CheckDelay", &SessionState::check_delay));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Session", &SessionState::session),
+                 field(2, "AssignmentSequence", &SessionState::assignment_sequence),
+                 field(3, "ReportsMissing", &SessionState::reports_missing),
+                 field(4, "CheckRequested", &SessionState::check_requested),
+                 field(5, "CheckDelay", &SessionState::check_delay));
 };
 
 }  // namespace es::wire

@@ -36,23 +36,21 @@ struct TaskAccess {
   StreamPurpose purpose = StreamPurpose::kInspect;
   uint16_t port = 0;  // for kPortForward: a TCP port of the task
 
-  static constexpr auto fields() {
-    using T = TaskAccess;
-    return field_list(field(1, "Task", &T::task), field(2, "Purpose", &T::purpose),
-                      field(3, "Port", &T::port));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Task", &TaskAccess::task), field(2, "Purpose", &TaskAccess::purpose),
+                 field(3, "Port", &TaskAccess::port));
 };
 
 // The stream carries the requests of the API that export or import this volume.
 struct VolumeAccess {
   std::string volume;
 
-  static constexpr auto fields() { return field_list(field(1, "Volume", &VolumeAccess::volume)); }
+  static constexpr auto kFields = field_list(field(1, "Volume", &VolumeAccess::volume));
 };
 
 // The stream carries the requests of the API that read the node's images and the labels of its volumes.
 struct BackupAccess {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
 };
 
 // What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
@@ -73,13 +71,13 @@ struct StreamSegment {
   // With `is_reset`: a mirror takes no pass, because it is being exported.
   bool is_exported = false;
 
-  static constexpr auto fields() {
-    using S = StreamSegment;
-    return field_list(field(1, "Data", &S::data), field(2, "Acknowledged", &S::acknowledged_bytes),
-                      field(3, "End", &S::is_end), field(4, "Reset", &S::is_reset),
-                      field(5, "Error", &S::error), field(6, "Sequence", &S::sequence),
-                      field(7, "More", &S::has_more), field(8, "Exported", &S::is_exported));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Data", &StreamSegment::data),
+      field(2, "Acknowledged", &StreamSegment::acknowledged_bytes),
+      field(3, "End", &StreamSegment::is_end), field(4, "Reset", &StreamSegment::is_reset),
+      field(5, "Error", &StreamSegment::error), field(6, "Sequence", &StreamSegment::sequence),
+      field(7, "More", &StreamSegment::has_more),
+      field(8, "Exported", &StreamSegment::is_exported));
 };
 
 // From the manager to the node. `stream` is the manager's number for it.
@@ -88,11 +86,9 @@ struct StreamInput {
   StreamSegment segment;
   std::optional<StreamTarget> open = {};  // only in the first message
 
-  static constexpr auto fields() {
-    using S = StreamInput;
-    return field_list(field(1, "Stream", &S::stream), field(2, "Segment", &S::segment),
-                      field(3, "Open", &S::open));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Stream", &StreamInput::stream),
+                 field(2, "Segment", &StreamInput::segment), field(3, "Open", &StreamInput::open));
 };
 
 // From the node to the manager.
@@ -100,10 +96,8 @@ struct StreamOutput {
   uint64_t stream = 0;
   StreamSegment segment;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Stream", &StreamOutput::stream),
-                      field(2, "Segment", &StreamOutput::segment));
-  }
+  static constexpr auto kFields = field_list(field(1, "Stream", &StreamOutput::stream),
+                                             field(2, "Segment", &StreamOutput::segment));
 };
 
 // A message of a stream that carries a pass to a mirror (docs/formats/volume-pass.md). Any node may
@@ -111,7 +105,7 @@ struct StreamOutput {
 struct PassStream {
   std::variant<StreamInput, StreamOutput> message;
 
-  static constexpr auto fields() { return field_list(field(1, "Message", &PassStream::message)); }
+  static constexpr auto kFields = field_list(field(1, "Message", &PassStream::message));
 };
 
 }  // namespace es::wire

@@ -39,14 +39,12 @@ struct Part {
   std::string version = {};  // of a system
   uint32_t card_layout = 0;  // the least one that a system needs
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
-        field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
-        field(5, "Platforms", &Part::platforms), field(6, "CommitTime", &Part::commit_time),
-        field(7, "BaseLayers", &Part::base_layers), field(8, "Version", &Part::version),
-        field(9, "CardLayout", &Part::card_layout));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
+      field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
+      field(5, "Platforms", &Part::platforms), field(6, "CommitTime", &Part::commit_time),
+      field(7, "BaseLayers", &Part::base_layers), field(8, "Version", &Part::version),
+      field(9, "CardLayout", &Part::card_layout));
   bool operator==(const Part&) const = default;
 };
 
@@ -62,10 +60,9 @@ struct Manifest {
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-                      field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
+                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base));
 };
 
 struct Header {

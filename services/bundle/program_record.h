@@ -41,17 +41,16 @@ struct ProgramChange {
   std::string series_record;
   bool is_partial = false;  // the order also changes the system, so a success does not complete it
 
-  static constexpr auto fields() {
-    using C = ProgramChange;
-    return field_list(field(1, "Phase", &C::phase), field(2, "Installed", &C::installed),
-                      field(3, "Target", &C::target), field(4, "HasCrun", &C::has_crun),
-                      field(5, "InPlace", &C::is_in_place),
-                      field(6, "NeedsLeader", &C::needs_leader),
-                      field(7, "FeatureLevel", &C::feature_level), field(8, "Order", &C::order),
-                      field(9, "Bundle", &C::bundle), field(10, "Program", &C::program),
-                      field(11, "Series", &C::series), field(12, "SeriesRecord", &C::series_record),
-                      field(13, "Partial", &C::is_partial));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Phase", &ProgramChange::phase), field(2, "Installed", &ProgramChange::installed),
+      field(3, "Target", &ProgramChange::target), field(4, "HasCrun", &ProgramChange::has_crun),
+      field(5, "InPlace", &ProgramChange::is_in_place),
+      field(6, "NeedsLeader", &ProgramChange::needs_leader),
+      field(7, "FeatureLevel", &ProgramChange::feature_level),
+      field(8, "Order", &ProgramChange::order), field(9, "Bundle", &ProgramChange::bundle),
+      field(10, "Program", &ProgramChange::program), field(11, "Series", &ProgramChange::series),
+      field(12, "SeriesRecord", &ProgramChange::series_record),
+      field(13, "Partial", &ProgramChange::is_partial));
 };
 
 struct ProgramRecord {
@@ -62,12 +61,10 @@ struct ProgramRecord {
   std::string bundle;
   std::string program;
 
-  static constexpr auto fields() {
-    using R = ProgramRecord;
-    return field_list(field(1, "Change", &R::change), field(2, "Error", &R::error),
-                      field(3, "Report", &R::report), field(4, "Bundle", &R::bundle),
-                      field(5, "Program", &R::program));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Change", &ProgramRecord::change), field(2, "Error", &ProgramRecord::error),
+      field(3, "Report", &ProgramRecord::report), field(4, "Bundle", &ProgramRecord::bundle),
+      field(5, "Program", &ProgramRecord::program));
 };
 
 }  // namespace es::bundle

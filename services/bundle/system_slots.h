@@ -21,12 +21,10 @@ struct NetworkReach {
   bool has_ssh = false;                    // without it, nobody could ask for a rollback
   std::vector<std::string> channels = {};  // the names of those whose server answers, sorted
 
-  static constexpr auto fields() {
-    using N = NetworkReach;
-    return field_list(field(1, "Link", &N::has_link), field(2, "Address", &N::has_address),
-                      field(3, "Peer", &N::has_peer), field(4, "Leader", &N::has_leader),
-                      field(5, "SSH", &N::has_ssh), field(6, "Channels", &N::channels));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Link", &NetworkReach::has_link), field(2, "Address", &NetworkReach::has_address),
+      field(3, "Peer", &NetworkReach::has_peer), field(4, "Leader", &NetworkReach::has_leader),
+      field(5, "SSH", &NetworkReach::has_ssh), field(6, "Channels", &NetworkReach::channels));
 };
 
 struct SystemChange {
@@ -40,13 +38,12 @@ struct SystemChange {
   std::string error;                   // why the new system has given up
   bool is_retryable = false;           // see UpgradeReport
 
-  static constexpr auto fields() {
-    using C = SystemChange;
-    return field_list(field(1, "Slot", &C::slot), field(2, "Order", &C::order),
-                      field(3, "Bundle", &C::bundle), field(4, "Series", &C::series),
-                      field(5, "SeriesRecord", &C::series_record), field(6, "Before", &C::before),
-                      field(7, "Error", &C::error), field(8, "Retryable", &C::is_retryable));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Slot", &SystemChange::slot), field(2, "Order", &SystemChange::order),
+      field(3, "Bundle", &SystemChange::bundle), field(4, "Series", &SystemChange::series),
+      field(5, "SeriesRecord", &SystemChange::series_record),
+      field(6, "Before", &SystemChange::before), field(7, "Error", &SystemChange::error),
+      field(8, "Retryable", &SystemChange::is_retryable));
 };
 
 struct SystemRecord {
@@ -57,12 +54,10 @@ struct SystemRecord {
   std::string bundle;
   bool has_previous = false;  // the other slot still has the system from before that change
 
-  static constexpr auto fields() {
-    using R = SystemRecord;
-    return field_list(field(1, "Change", &R::change), field(2, "Error", &R::error),
-                      field(3, "Slot", &R::slot), field(4, "Bundle", &R::bundle),
-                      field(5, "HasPrevious", &R::has_previous));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Change", &SystemRecord::change), field(2, "Error", &SystemRecord::error),
+                 field(3, "Slot", &SystemRecord::slot), field(4, "Bundle", &SystemRecord::bundle),
+                 field(5, "HasPrevious", &SystemRecord::has_previous));
 };
 
 class SystemSlots {

@@ -42,15 +42,14 @@ struct ExecForm {
   bool is_privileged = false;
   std::vector<uint32_t> size;  // rows and columns, or empty
 
-  static constexpr auto fields() {
-    using E = ExecForm;
-    return field_list(
-        field(1, "Cmd", &E::command), field(2, "Env", &E::env), field(3, "User", &E::user),
-        field(4, "WorkingDir", &E::dir), field(5, "AttachStdin", &E::has_input),
-        field(6, "AttachStdout", &E::has_output), field(7, "AttachStderr", &E::has_errors),
-        field(8, "Tty", &E::has_terminal), field(9, "Detach", &E::is_detached),
-        field(10, "Privileged", &E::is_privileged), field(11, "ConsoleSize", &E::size));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Cmd", &ExecForm::command), field(2, "Env", &ExecForm::env),
+      field(3, "User", &ExecForm::user), field(4, "WorkingDir", &ExecForm::dir),
+      field(5, "AttachStdin", &ExecForm::has_input),
+      field(6, "AttachStdout", &ExecForm::has_output),
+      field(7, "AttachStderr", &ExecForm::has_errors), field(8, "Tty", &ExecForm::has_terminal),
+      field(9, "Detach", &ExecForm::is_detached), field(10, "Privileged", &ExecForm::is_privileged),
+      field(11, "ConsoleSize", &ExecForm::size));
 };
 
 struct Exec {

@@ -26,23 +26,20 @@ struct IndexEntry {
   std::vector<std::string> indexed_tags = {};
   bool is_variant = false;
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Id", &IndexEntry::id), field(2, "Tags", &IndexEntry::tags),
-        field(3, "Layers", &IndexEntry::layers), field(4, "SizeBytes", &IndexEntry::size_bytes),
-        field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms),
-        field(7, "CopiedTags", &IndexEntry::copied_tags), field(8, "Digests", &IndexEntry::digests),
-        field(9, "IsCopy", &IndexEntry::is_copy),
-        field(10, "IndexedTags", &IndexEntry::indexed_tags),
-        field(11, "IsVariant", &IndexEntry::is_variant));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Id", &IndexEntry::id), field(2, "Tags", &IndexEntry::tags),
+      field(3, "Layers", &IndexEntry::layers), field(4, "SizeBytes", &IndexEntry::size_bytes),
+      field(5, "Blobs", &IndexEntry::blobs), field(6, "Platforms", &IndexEntry::platforms),
+      field(7, "CopiedTags", &IndexEntry::copied_tags), field(8, "Digests", &IndexEntry::digests),
+      field(9, "IsCopy", &IndexEntry::is_copy), field(10, "IndexedTags", &IndexEntry::indexed_tags),
+      field(11, "IsVariant", &IndexEntry::is_variant));
   bool operator==(const IndexEntry&) const = default;
 };
 
 struct Index {
   std::vector<IndexEntry> images;  // in the order in which they were loaded
 
-  static constexpr auto fields() { return field_list(field(1, "Images", &Index::images)); }
+  static constexpr auto kFields = field_list(field(1, "Images", &Index::images));
   bool operator==(const Index&) const = default;
 };
 

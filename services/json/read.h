@@ -135,7 +135,7 @@ int field_number(std::string_view name) {
     else if (similar == 0 && equal_ignoring_case(one.name, name))
       similar = one.number;
   };
-  T::fields().for_each(compare);
+  T::kFields.for_each(compare);
   return exact != 0 ? exact : similar;
 }
 

@@ -20,13 +20,12 @@ struct AlertRequest {
   std::optional<Duration> delay;               // for which a problem must last; default: 2 minutes
   std::optional<Duration> heartbeat_interval;  // the URL gets heartbeats instead of alerts
 
-  static constexpr auto fields() {
-    using A = AlertRequest;
-    return field_list(field(1, "Name", &A::name), field(2, "URL", &A::url),
-                      field(3, "Headers", &A::headers), field(4, "Template", &A::body_template),
-                      field(5, "Site", &A::site), field(6, "Delay", &A::delay),
-                      field(7, "HeartbeatInterval", &A::heartbeat_interval));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &AlertRequest::name), field(2, "URL", &AlertRequest::url),
+                 field(3, "Headers", &AlertRequest::headers),
+                 field(4, "Template", &AlertRequest::body_template),
+                 field(5, "Site", &AlertRequest::site), field(6, "Delay", &AlertRequest::delay),
+                 field(7, "HeartbeatInterval", &AlertRequest::heartbeat_interval));
 };
 
 // GET /alerts returns a list of these.
@@ -39,13 +38,12 @@ struct AlertOverview {
   int64_t silence_s = 0;             // what is left of a silence
   std::string error;                 // of the last request; empty if that has succeeded
 
-  static constexpr auto fields() {
-    using A = AlertOverview;
-    return field_list(field(1, "Name", &A::name), field(2, "Origin", &A::origin),
-                      field(3, "Site", &A::site), field(4, "DelaySeconds", &A::delay_s),
-                      field(5, "HeartbeatSeconds", &A::heartbeat_interval_s),
-                      field(6, "SilenceSeconds", &A::silence_s), field(7, "Error", &A::error));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &AlertOverview::name), field(2, "Origin", &AlertOverview::origin),
+      field(3, "Site", &AlertOverview::site), field(4, "DelaySeconds", &AlertOverview::delay_s),
+      field(5, "HeartbeatSeconds", &AlertOverview::heartbeat_interval_s),
+      field(6, "SilenceSeconds", &AlertOverview::silence_s),
+      field(7, "Error", &AlertOverview::error));
 };
 
 // GET /history returns a list of these, the oldest first. The texts are those of a Problem.
@@ -62,13 +60,11 @@ struct HistoryEntry {
   // "node pi-2: down"
   std::string text() const { return (name.empty() ? "" : object + " " + name + ": ") + cause; }
 
-  static constexpr auto fields() {
-    using H = HistoryEntry;
-    return field_list(field(1, "Severity", &H::severity), field(2, "Kind", &H::kind),
-                      field(3, "Object", &H::object), field(4, "Name", &H::name),
-                      field(5, "Cause", &H::cause), field(6, "Command", &H::command),
-                      field(7, "BeganAt", &H::began_at), field(8, "EndedAt", &H::ended_at));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Severity", &HistoryEntry::severity), field(2, "Kind", &HistoryEntry::kind),
+      field(3, "Object", &HistoryEntry::object), field(4, "Name", &HistoryEntry::name),
+      field(5, "Cause", &HistoryEntry::cause), field(6, "Command", &HistoryEntry::command),
+      field(7, "BeganAt", &HistoryEntry::began_at), field(8, "EndedAt", &HistoryEntry::ended_at));
 };
 
 inline HistoryEntry history_entry(const wire::ProblemRecord& record) {

@@ -29,19 +29,20 @@ struct BackupOverview {
   std::optional<WallTime> next_at;   // of the next run or retry; not in the future while one runs
   std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
 
-  static constexpr auto fields() {
-    using B = BackupOverview;
-    return field_list(field(1, "Schedule", &B::schedule), field(2, "TimeZone", &B::time_zone),
-                      field(3, "Node", &B::node), field(4, "Directory", &B::directory),
-                      field(5, "Keep", &B::keep), field(6, "Images", &B::has_images),
-                      field(7, "Volumes", &B::has_volumes),
-                      field(8, "BindVolumes", &B::has_bind_volumes),
-                      field(9, "AgeSeconds", &B::age_s), field(10, "File", &B::file),
-                      field(11, "Size", &B::size_bytes), field(12, "Error", &B::error),
-                      field(13, "Warnings", &B::warnings), field(14, "Requested", &B::is_requested),
-                      field(15, "HasClock", &B::has_clock), field(16, "NextRun", &B::next_at),
-                      field(17, "OverdueSeconds", &B::overdue_s));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Schedule", &BackupOverview::schedule),
+      field(2, "TimeZone", &BackupOverview::time_zone), field(3, "Node", &BackupOverview::node),
+      field(4, "Directory", &BackupOverview::directory), field(5, "Keep", &BackupOverview::keep),
+      field(6, "Images", &BackupOverview::has_images),
+      field(7, "Volumes", &BackupOverview::has_volumes),
+      field(8, "BindVolumes", &BackupOverview::has_bind_volumes),
+      field(9, "AgeSeconds", &BackupOverview::age_s), field(10, "File", &BackupOverview::file),
+      field(11, "Size", &BackupOverview::size_bytes), field(12, "Error", &BackupOverview::error),
+      field(13, "Warnings", &BackupOverview::warnings),
+      field(14, "Requested", &BackupOverview::is_requested),
+      field(15, "HasClock", &BackupOverview::has_clock),
+      field(16, "NextRun", &BackupOverview::next_at),
+      field(17, "OverdueSeconds", &BackupOverview::overdue_s));
 };
 
 // The body of POST /backup/schedule.
@@ -49,10 +50,9 @@ struct BackupScheduleRequest {
   BackupSpec spec;
   std::string passphrase;  // 12 to 1,024 bytes, in base 64
 
-  static constexpr auto fields() {
-    using B = BackupScheduleRequest;
-    return field_list(field(1, "Spec", &B::spec), field(2, "Passphrase", &B::passphrase));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Spec", &BackupScheduleRequest::spec),
+                 field(2, "Passphrase", &BackupScheduleRequest::passphrase));
 };
 
 }  // namespace es::schema

@@ -25,11 +25,9 @@ struct BundleReport {
   std::string cause;
   std::string node;  // the host name of the manager that reports it
 
-  static constexpr auto fields() {
-    using B = BundleReport;
-    return field_list(field(1, "Name", &B::name), field(2, "Fault", &B::fault),
-                      field(3, "Cause", &B::cause), field(4, "Node", &B::node));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &BundleReport::name), field(2, "Fault", &BundleReport::fault),
+                 field(3, "Cause", &BundleReport::cause), field(4, "Node", &BundleReport::node));
 };
 
 }  // namespace es::schema

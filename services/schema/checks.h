@@ -15,11 +15,9 @@ struct ImageCopies {
   uint64_t copies = 0;              // on how many nodes each image should be
   std::vector<std::string> errors;  // one sentence for each image that is on fewer nodes
 
-  static constexpr auto fields() {
-    using I = ImageCopies;
-    return field_list(field(1, "Images", &I::images), field(2, "Copies", &I::copies),
-                      field(3, "Errors", &I::errors));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Images", &ImageCopies::images), field(2, "Copies", &ImageCopies::copies),
+                 field(3, "Errors", &ImageCopies::errors));
 };
 
 // GET /data-paths
@@ -32,14 +30,12 @@ struct DataPaths {
   PathState lan = PathState::kUnknown;            // from tasks to the LAN
   GatewayState gateway = GatewayState::kUnknown;  // from tasks to the default gateway
 
-  static constexpr auto fields() {
-    using D = DataPaths;
-    return field_list(field(1, "Pending", &D::is_pending), field(2, "Errors", &D::errors),
-                      field(3, "DataPathPort", &D::data_port),
-                      field(4, "ReachedNodes", &D::reached_nodes),
-                      field(5, "SkippedNodes", &D::skipped_nodes), field(6, "LAN", &D::lan),
-                      field(7, "Gateway", &D::gateway));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Pending", &DataPaths::is_pending), field(2, "Errors", &DataPaths::errors),
+      field(3, "DataPathPort", &DataPaths::data_port),
+      field(4, "ReachedNodes", &DataPaths::reached_nodes),
+      field(5, "SkippedNodes", &DataPaths::skipped_nodes), field(6, "LAN", &DataPaths::lan),
+      field(7, "Gateway", &DataPaths::gateway));
 };
 
 }  // namespace es::schema

@@ -18,14 +18,12 @@ struct JoinRequest {
   NodeAvailability availability = NodeAvailability::kActive;
   std::string data_path;
 
-  static constexpr auto fields() {
-    using J = JoinRequest;
-    return field_list(field(1, "token", &J::token), field(2, "addresses", &J::addresses),
-                      field(3, "advertise_address", &J::advertise_address),
-                      field(4, "listen_address", &J::listen_address),
-                      field(5, "availability", &J::availability),
-                      field(6, "data_path_address", &J::data_path));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "token", &JoinRequest::token), field(2, "addresses", &JoinRequest::addresses),
+      field(3, "advertise_address", &JoinRequest::advertise_address),
+      field(4, "listen_address", &JoinRequest::listen_address),
+      field(5, "availability", &JoinRequest::availability),
+      field(6, "data_path_address", &JoinRequest::data_path));
 };
 
 // The response to POST /join.
@@ -33,10 +31,8 @@ struct JoinResponse {
   NodeId node;
   bool is_manager = false;
 
-  static constexpr auto fields() {
-    using J = JoinResponse;
-    return field_list(field(1, "node", &J::node), field(2, "manager", &J::is_manager));
-  }
+  static constexpr auto kFields = field_list(field(1, "node", &JoinResponse::node),
+                                             field(2, "manager", &JoinResponse::is_manager));
 };
 
 }  // namespace es::schema

@@ -35,15 +35,14 @@ struct SelfOverview {
   std::vector<std::string> managers;  // their IP addresses
   std::string floating_address = {};  // with its prefix length; empty if the cluster has none
 
-  static constexpr auto fields() {
-    using S = SelfOverview;
-    return field_list(
-        field(1, "ID", &S::id), field(2, "Name", &S::name), field(3, "State", &S::state),
-        field(4, "Manager", &S::is_manager), field(5, "HasLeader", &S::has_leader),
-        field(6, "Error", &S::error), field(7, "Reason", &S::reason), field(8, "Time", &S::time),
-        field(9, "FloatingAddrError", &S::floating_address_error),
-        field(10, "Managers", &S::managers), field(11, "FloatingAddr", &S::floating_address));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &SelfOverview::id), field(2, "Name", &SelfOverview::name),
+      field(3, "State", &SelfOverview::state), field(4, "Manager", &SelfOverview::is_manager),
+      field(5, "HasLeader", &SelfOverview::has_leader), field(6, "Error", &SelfOverview::error),
+      field(7, "Reason", &SelfOverview::reason), field(8, "Time", &SelfOverview::time),
+      field(9, "FloatingAddrError", &SelfOverview::floating_address_error),
+      field(10, "Managers", &SelfOverview::managers),
+      field(11, "FloatingAddr", &SelfOverview::floating_address));
 };
 
 struct TaskOverview {
@@ -52,11 +51,9 @@ struct TaskOverview {
   uint64_t slot = 0;  // 0 for a task of a global service
   TaskState state = TaskState::kNew;
 
-  static constexpr auto fields() {
-    using T = TaskOverview;
-    return field_list(field(1, "ID", &T::id), field(2, "Service", &T::service),
-                      field(3, "Slot", &T::slot), field(4, "State", &T::state));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &TaskOverview::id), field(2, "Service", &TaskOverview::service),
+                 field(3, "Slot", &TaskOverview::slot), field(4, "State", &TaskOverview::state));
 };
 
 struct Reservations {
@@ -64,11 +61,9 @@ struct Reservations {
   int64_t memory_bytes = 0;
   std::map<std::string, int64_t> generic;  // by kind
 
-  static constexpr auto fields() {
-    using R = Reservations;
-    return field_list(field(1, "NanoCPUs", &R::cpu_nano), field(2, "MemoryBytes", &R::memory_bytes),
-                      field(3, "Generic", &R::generic));
-  }
+  static constexpr auto kFields = field_list(field(1, "NanoCPUs", &Reservations::cpu_nano),
+                                             field(2, "MemoryBytes", &Reservations::memory_bytes),
+                                             field(3, "Generic", &Reservations::generic));
 };
 
 enum class Role : uint8_t { kNone, kWorker, kManager, kLeader };
@@ -126,23 +121,24 @@ struct NodeOverview {
   std::optional<wire::NodeReadings> readings;
   std::optional<double> cpu_used;  // only in the dashboard: from 0 to 1
 
-  static constexpr auto fields() {
-    using N = NodeOverview;
-    return field_list(
-        field(1, "ID", &N::id), field(2, "Name", &N::name), field(3, "Version", &N::version),
-        field(4, "Board", &N::board), field(5, "RefusedPorts", &N::refused_ports),
-        field(6, "MemoryController", &N::has_memory_controller),
-        field(7, "TaskNetworks", &N::has_task_networks),
-        field(8, "OverlayNetworks", &N::has_overlay_networks), field(9, "Addr", &N::address),
-        field(10, "Labels", &N::labels), field(11, "Role", &N::role), field(12, "State", &N::state),
-        field(13, "Availability", &N::availability), field(14, "Reachable", &N::is_reachable),
-        field(15, "Message", &N::message), field(16, "DataPath", &N::data_path),
-        field(17, "Allocatable", &N::allocatable), field(18, "Reserved", &N::reserved),
-        field(19, "Tasks", &N::tasks), field(20, "Running", &N::running),
-        field(21, "Readings", &N::readings), field(22, "CPUUsed", &N::cpu_used),
-        field(23, "System", &N::system), field(24, "Rebooting", &N::is_rebooting),
-        field(25, "SystemError", &N::system_error));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &NodeOverview::id), field(2, "Name", &NodeOverview::name),
+      field(3, "Version", &NodeOverview::version), field(4, "Board", &NodeOverview::board),
+      field(5, "RefusedPorts", &NodeOverview::refused_ports),
+      field(6, "MemoryController", &NodeOverview::has_memory_controller),
+      field(7, "TaskNetworks", &NodeOverview::has_task_networks),
+      field(8, "OverlayNetworks", &NodeOverview::has_overlay_networks),
+      field(9, "Addr", &NodeOverview::address), field(10, "Labels", &NodeOverview::labels),
+      field(11, "Role", &NodeOverview::role), field(12, "State", &NodeOverview::state),
+      field(13, "Availability", &NodeOverview::availability),
+      field(14, "Reachable", &NodeOverview::is_reachable),
+      field(15, "Message", &NodeOverview::message), field(16, "DataPath", &NodeOverview::data_path),
+      field(17, "Allocatable", &NodeOverview::allocatable),
+      field(18, "Reserved", &NodeOverview::reserved), field(19, "Tasks", &NodeOverview::tasks),
+      field(20, "Running", &NodeOverview::running), field(21, "Readings", &NodeOverview::readings),
+      field(22, "CPUUsed", &NodeOverview::cpu_used), field(23, "System", &NodeOverview::system),
+      field(24, "Rebooting", &NodeOverview::is_rebooting),
+      field(25, "SystemError", &NodeOverview::system_error));
 };
 
 // Some slots of a service, each counted by its newest task.
@@ -151,11 +147,9 @@ struct SlotCount {
   std::string reason;  // of the first of these slots
   std::string advice;  // the command that the scheduler recommends; empty if none
 
-  static constexpr auto fields() {
-    using S = SlotCount;
-    return field_list(field(1, "Count", &S::count), field(2, "Reason", &S::reason),
-                      field(3, "Advice", &S::advice));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Count", &SlotCount::count), field(2, "Reason", &SlotCount::reason),
+                 field(3, "Advice", &SlotCount::advice));
 };
 
 struct UpdateOverview {
@@ -165,11 +159,10 @@ struct UpdateOverview {
   // For how long no task has changed, beyond the waits that the update's settings ask for.
   int64_t idle_s = 0;
 
-  static constexpr auto fields() {
-    using U = UpdateOverview;
-    return field_list(field(1, "State", &U::state), field(2, "Message", &U::message),
-                      field(3, "Updated", &U::updated), field(4, "IdleSeconds", &U::idle_s));
-  }
+  static constexpr auto kFields = field_list(field(1, "State", &UpdateOverview::state),
+                                             field(2, "Message", &UpdateOverview::message),
+                                             field(3, "Updated", &UpdateOverview::updated),
+                                             field(4, "IdleSeconds", &UpdateOverview::idle_s));
 };
 
 // By the clock of the manager that was asked.
@@ -178,11 +171,9 @@ struct JobOverview {
   bool is_running = false;
   int64_t overdue_s = 0;  // for how long the next run has been due without starting
 
-  static constexpr auto fields() {
-    using J = JobOverview;
-    return field_list(field(1, "HasClock", &J::has_clock), field(2, "Running", &J::is_running),
-                      field(3, "OverdueSeconds", &J::overdue_s));
-  }
+  static constexpr auto kFields = field_list(field(1, "HasClock", &JobOverview::has_clock),
+                                             field(2, "Running", &JobOverview::is_running),
+                                             field(3, "OverdueSeconds", &JobOverview::overdue_s));
 };
 
 enum class Mode : uint8_t { kUnknown, kReplicated, kGlobal, kReplicatedJob, kGlobalJob };
@@ -199,11 +190,9 @@ struct PortOverview {
   PortProtocol protocol = PortProtocol::kTcp;
   PublishMode mode = PublishMode::kIngress;
 
-  static constexpr auto fields() {
-    using P = PortOverview;
-    return field_list(field(1, "Port", &P::port), field(2, "Protocol", &P::protocol),
-                      field(3, "Mode", &P::mode));
-  }
+  static constexpr auto kFields = field_list(field(1, "Port", &PortOverview::port),
+                                             field(2, "Protocol", &PortOverview::protocol),
+                                             field(3, "Mode", &PortOverview::mode));
 };
 
 struct ServiceOverview {
@@ -233,21 +222,24 @@ struct ServiceOverview {
 
   bool is_job() const { return mode == Mode::kReplicatedJob || mode == Mode::kGlobalJob; }
 
-  static constexpr auto fields() {
-    using S = ServiceOverview;
-    return field_list(field(1, "ID", &S::id), field(2, "Name", &S::name),
-                      field(3, "Mode", &S::mode), field(4, "Image", &S::image),
-                      field(5, "Running", &S::running), field(6, "Desired", &S::desired),
-                      field(7, "Completed", &S::completed), field(8, "Pending", &S::pending),
-                      field(9, "CrashLooping", &S::crash_looping), field(10, "Failed", &S::failed),
-                      field(11, "Stranded", &S::stranded), field(12, "Starting", &S::starting),
-                      field(13, "Exited", &S::exited), field(14, "Update", &S::update),
-                      field(15, "Unhealthy", &S::unhealthy), field(16, "Job", &S::job),
-                      field(17, "DuplicateDevice", &S::duplicate_device),
-                      field(18, "MissingDevice", &S::missing_device), field(19, "Ports", &S::ports),
-                      field(20, "ReservedMemoryBytes", &S::reserved_memory_bytes),
-                      field(21, "Suspended", &S::is_suspended));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &ServiceOverview::id), field(2, "Name", &ServiceOverview::name),
+      field(3, "Mode", &ServiceOverview::mode), field(4, "Image", &ServiceOverview::image),
+      field(5, "Running", &ServiceOverview::running),
+      field(6, "Desired", &ServiceOverview::desired),
+      field(7, "Completed", &ServiceOverview::completed),
+      field(8, "Pending", &ServiceOverview::pending),
+      field(9, "CrashLooping", &ServiceOverview::crash_looping),
+      field(10, "Failed", &ServiceOverview::failed),
+      field(11, "Stranded", &ServiceOverview::stranded),
+      field(12, "Starting", &ServiceOverview::starting),
+      field(13, "Exited", &ServiceOverview::exited), field(14, "Update", &ServiceOverview::update),
+      field(15, "Unhealthy", &ServiceOverview::unhealthy), field(16, "Job", &ServiceOverview::job),
+      field(17, "DuplicateDevice", &ServiceOverview::duplicate_device),
+      field(18, "MissingDevice", &ServiceOverview::missing_device),
+      field(19, "Ports", &ServiceOverview::ports),
+      field(20, "ReservedMemoryBytes", &ServiceOverview::reserved_memory_bytes),
+      field(21, "Suspended", &ServiceOverview::is_suspended));
 };
 
 // A stack with its newest release.
@@ -262,13 +254,11 @@ struct StackOverview {
   // The services that still have the version of a failed release, while the others have gone back.
   std::vector<std::string> kept = {};
 
-  static constexpr auto fields() {
-    using S = StackOverview;
-    return field_list(field(1, "Name", &S::name), field(2, "Release", &S::release),
-                      field(3, "Phase", &S::phase), field(4, "CreatedAt", &S::created_at),
-                      field(5, "Origin", &S::origin), field(6, "Stopped", &S::is_stopped),
-                      field(7, "Cause", &S::cause), field(8, "Kept", &S::kept));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &StackOverview::name), field(2, "Release", &StackOverview::release),
+      field(3, "Phase", &StackOverview::phase), field(4, "CreatedAt", &StackOverview::created_at),
+      field(5, "Origin", &StackOverview::origin), field(6, "Stopped", &StackOverview::is_stopped),
+      field(7, "Cause", &StackOverview::cause), field(8, "Kept", &StackOverview::kept));
 };
 
 enum class Severity : uint8_t { kError, kWarning };
@@ -287,13 +277,11 @@ struct Problem {
   std::string command;  // the advice: a command that shows more, or repairs the problem
   std::optional<NodeId> node = {};  // the ID of the object, if that is a node; names may repeat
 
-  static constexpr auto fields() {
-    using P = Problem;
-    return field_list(field(1, "Severity", &P::severity), field(2, "Kind", &P::kind),
-                      field(3, "Object", &P::object), field(4, "Name", &P::name),
-                      field(5, "Cause", &P::cause), field(6, "Command", &P::command),
-                      field(7, "NodeID", &P::node));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Severity", &Problem::severity), field(2, "Kind", &Problem::kind),
+                 field(3, "Object", &Problem::object), field(4, "Name", &Problem::name),
+                 field(5, "Cause", &Problem::cause), field(6, "Command", &Problem::command),
+                 field(7, "NodeID", &Problem::node));
 };
 
 enum class Scope : uint8_t { kNode, kCluster };
@@ -325,21 +313,19 @@ struct Overview {
   std::optional<BackupOverview> backup;          // absent if no backups are scheduled
   std::vector<StackOverview> stacks;             // those that have a release
 
-  static constexpr auto fields() {
-    using O = Overview;
-    return field_list(field(1, "Scope", &O::scope), field(2, "Self", &O::self),
-                      field(3, "FaultTolerance", &O::fault_tolerance),
-                      field(4, "FaultToleranceAdvice", &O::fault_tolerance_advice),
-                      field(5, "ManagersKept", &O::managers_kept),
-                      field(6, "Restoring", &O::is_restoring), field(7, "Upgrade", &O::upgrade),
-                      field(8, "StaleSeconds", &O::stale_s),
-                      field(9, "ClusterError", &O::cluster_error),
-                      field(10, "ClusterReason", &O::cluster_reason), field(11, "Nodes", &O::nodes),
-                      field(12, "Services", &O::services), field(13, "Volumes", &O::volumes),
-                      field(14, "Healthy", &O::is_healthy), field(15, "Problems", &O::problems),
-                      field(16, "Alerts", &O::alerts), field(17, "Backup", &O::backup),
-                      field(18, "Bundles", &O::bundles), field(19, "Stacks", &O::stacks));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Scope", &Overview::scope), field(2, "Self", &Overview::self),
+      field(3, "FaultTolerance", &Overview::fault_tolerance),
+      field(4, "FaultToleranceAdvice", &Overview::fault_tolerance_advice),
+      field(5, "ManagersKept", &Overview::managers_kept),
+      field(6, "Restoring", &Overview::is_restoring), field(7, "Upgrade", &Overview::upgrade),
+      field(8, "StaleSeconds", &Overview::stale_s),
+      field(9, "ClusterError", &Overview::cluster_error),
+      field(10, "ClusterReason", &Overview::cluster_reason), field(11, "Nodes", &Overview::nodes),
+      field(12, "Services", &Overview::services), field(13, "Volumes", &Overview::volumes),
+      field(14, "Healthy", &Overview::is_healthy), field(15, "Problems", &Overview::problems),
+      field(16, "Alerts", &Overview::alerts), field(17, "Backup", &Overview::backup),
+      field(18, "Bundles", &Overview::bundles), field(19, "Stacks", &Overview::stacks));
 };
 
 }  // namespace es::schema

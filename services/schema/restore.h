@@ -18,13 +18,13 @@ struct RestoreProgress {
   std::vector<std::string> unconfirmed;  // the nodes of the backup that have not
   std::string backup;                    // identifies the file
 
-  static constexpr auto fields() {
-    using R = RestoreProgress;
-    return field_list(field(1, "Cluster", &R::cluster), field(2, "InProgress", &R::is_in_progress),
-                      field(3, "SelfConfirmed", &R::is_self_confirmed),
-                      field(4, "Confirmed", &R::confirmed),
-                      field(5, "Unconfirmed", &R::unconfirmed), field(6, "Backup", &R::backup));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Cluster", &RestoreProgress::cluster),
+                 field(2, "InProgress", &RestoreProgress::is_in_progress),
+                 field(3, "SelfConfirmed", &RestoreProgress::is_self_confirmed),
+                 field(4, "Confirmed", &RestoreProgress::confirmed),
+                 field(5, "Unconfirmed", &RestoreProgress::unconfirmed),
+                 field(6, "Backup", &RestoreProgress::backup));
 };
 
 // GET /restore/volumes/{name}
@@ -34,11 +34,9 @@ struct RestorePlan {
   std::string hostname;
   bool is_done = false;  // an interrupted restore has also bound it
 
-  static constexpr auto fields() {
-    using R = RestorePlan;
-    return field_list(field(1, "Node", &R::node), field(2, "Imported", &R::is_imported),
-                      field(3, "Hostname", &R::hostname), field(4, "Done", &R::is_done));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Node", &RestorePlan::node), field(2, "Imported", &RestorePlan::is_imported),
+      field(3, "Hostname", &RestorePlan::hostname), field(4, "Done", &RestorePlan::is_done));
 };
 
 }  // namespace es::schema

@@ -15,11 +15,9 @@ struct RunningTask {
   std::string node;       // the host name
   bool is_local = false;  // the task is on the node that was asked
 
-  static constexpr auto fields() {
-    using R = RunningTask;
-    return field_list(field(1, "ID", &R::id), field(2, "Name", &R::name),
-                      field(3, "Node", &R::node), field(4, "Local", &R::is_local));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &RunningTask::id), field(2, "Name", &RunningTask::name),
+                 field(3, "Node", &RunningTask::node), field(4, "Local", &RunningTask::is_local));
 };
 
 }  // namespace es::schema

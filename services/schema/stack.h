@@ -26,11 +26,9 @@ struct StackObject {
   // only `DockerNames`, the names that it may have under Docker Compose.
   json::Json spec;
 
-  static constexpr auto fields() {
-    using O = StackObject;
-    return field_list(field(1, "Kind", &O::kind), field(2, "Name", &O::name),
-                      field(3, "Location", &O::location), field(4, "Spec", &O::spec));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &StackObject::kind), field(2, "Name", &StackObject::name),
+      field(3, "Location", &StackObject::location), field(4, "Spec", &StackObject::spec));
 };
 
 // When the name of an image is resolved to a digest.
@@ -57,13 +55,12 @@ struct ReleaseRequest {
   bool is_dry_run = false;
   bool is_partial = false;  // stores the contents that the request has, although others are missing
 
-  static constexpr auto fields() {
-    using R = ReleaseRequest;
-    return field_list(field(1, "Stacks", &R::stacks), field(2, "Origin", &R::origin),
-                      field(3, "Prune", &R::prunes), field(4, "Resolve", &R::resolve),
-                      field(5, "Pins", &R::pins), field(6, "Logins", &R::logins),
-                      field(7, "DryRun", &R::is_dry_run), field(8, "Partial", &R::is_partial));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Stacks", &ReleaseRequest::stacks), field(2, "Origin", &ReleaseRequest::origin),
+      field(3, "Prune", &ReleaseRequest::prunes), field(4, "Resolve", &ReleaseRequest::resolve),
+      field(5, "Pins", &ReleaseRequest::pins), field(6, "Logins", &ReleaseRequest::logins),
+      field(7, "DryRun", &ReleaseRequest::is_dry_run),
+      field(8, "Partial", &ReleaseRequest::is_partial));
 };
 
 // The response to POST /releases and POST /stacks/{name}/rollback.
@@ -74,11 +71,10 @@ struct ReleaseResponse {
   // "config NAME" for each content that the cluster lacks. If there is one, no release has begun.
   std::vector<std::string> missing = {};
 
-  static constexpr auto fields() {
-    using R = ReleaseResponse;
-    return field_list(field(1, "RequestID", &R::request_id), field(2, "Lines", &R::lines),
-                      field(3, "Warnings", &R::warnings), field(4, "Missing", &R::missing));
-  }
+  static constexpr auto kFields = field_list(field(1, "RequestID", &ReleaseResponse::request_id),
+                                             field(2, "Lines", &ReleaseResponse::lines),
+                                             field(3, "Warnings", &ReleaseResponse::warnings),
+                                             field(4, "Missing", &ReleaseResponse::missing));
 };
 
 struct ServiceLine {
@@ -86,11 +82,9 @@ struct ServiceLine {
   std::string text;                     // "1/2 running; preparing"
   std::vector<std::string> notes = {};  // sentences that the client prints once, at the end
 
-  static constexpr auto fields() {
-    using L = ServiceLine;
-    return field_list(field(1, "State", &L::state), field(2, "Text", &L::text),
-                      field(3, "Notes", &L::notes));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "State", &ServiceLine::state), field(2, "Text", &ServiceLine::text),
+                 field(3, "Notes", &ServiceLine::notes));
   bool operator==(const ServiceLine&) const = default;
 };
 
@@ -104,12 +98,12 @@ struct ReleaseProgress {
   std::string aftermath;                        // what has gone back after a failure
   std::map<std::string, ServiceLine> services;  // by name; only those that have changed
 
-  static constexpr auto fields() {
-    using P = ReleaseProgress;
-    return field_list(field(1, "Title", &P::title), field(2, "Phase", &P::phase),
-                      field(3, "Cause", &P::cause), field(4, "FailedTask", &P::failed_task),
-                      field(5, "Aftermath", &P::aftermath), field(6, "Services", &P::services));
-  }
+  static constexpr auto kFields = field_list(field(1, "Title", &ReleaseProgress::title),
+                                             field(2, "Phase", &ReleaseProgress::phase),
+                                             field(3, "Cause", &ReleaseProgress::cause),
+                                             field(4, "FailedTask", &ReleaseProgress::failed_task),
+                                             field(5, "Aftermath", &ReleaseProgress::aftermath),
+                                             field(6, "Services", &ReleaseProgress::services));
   bool operator==(const ReleaseProgress&) const = default;
 };
 
@@ -126,15 +120,12 @@ struct Release {
   std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
   Labels images = {};                // by the name of the service
 
-  static constexpr auto fields() {
-    using R = Release;
-    return field_list(field(1, "Number", &R::number), field(2, "CreatedAt", &R::created_at),
-                      field(3, "Outcome", &R::phase),
-                      field(4, "RestoredNumber", &R::restored_number),
-                      field(5, "Images", &R::images), field(6, "Missing", &R::missing),
-                      field(7, "RolledBack", &R::was_rolled_back), field(8, "Origin", &R::origin),
-                      field(9, "Cause", &R::cause));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Number", &Release::number), field(2, "CreatedAt", &Release::created_at),
+      field(3, "Outcome", &Release::phase), field(4, "RestoredNumber", &Release::restored_number),
+      field(5, "Images", &Release::images), field(6, "Missing", &Release::missing),
+      field(7, "RolledBack", &Release::was_rolled_back), field(8, "Origin", &Release::origin),
+      field(9, "Cause", &Release::cause));
 };
 
 // The response to PUT /volumes/{name}/merge-preview, whose body lists the files of a project's
@@ -147,13 +138,13 @@ struct MergePreview {
   std::vector<std::string> left_out;  // the paths of the first 20, data files last
   std::string replaced_directory;     // where the node keeps the files that it has replaced
 
-  static constexpr auto fields() {
-    using M = MergePreview;
-    return field_list(
-        field(1, "ChangedFiles", &M::changed_files), field(3, "ReplacedFiles", &M::replaced_files),
-        field(4, "ObsoleteFiles", &M::obsolete_files), field(5, "LeftOutCount", &M::left_out_count),
-        field(6, "LeftOut", &M::left_out), field(8, "ReplacedDirectory", &M::replaced_directory));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ChangedFiles", &MergePreview::changed_files),
+                 field(3, "ReplacedFiles", &MergePreview::replaced_files),
+                 field(4, "ObsoleteFiles", &MergePreview::obsolete_files),
+                 field(5, "LeftOutCount", &MergePreview::left_out_count),
+                 field(6, "LeftOut", &MergePreview::left_out),
+                 field(8, "ReplacedDirectory", &MergePreview::replaced_directory));
 };
 
 // GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for
@@ -163,11 +154,9 @@ struct LoadedImage {
   std::string digest;
   std::string content_digest;  // of its configuration and layers; empty if this node lacks them
 
-  static constexpr auto fields() {
-    using L = LoadedImage;
-    return field_list(field(1, "Name", &L::name), field(2, "Digest", &L::digest),
-                      field(3, "ContentDigest", &L::content_digest));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &LoadedImage::name), field(2, "Digest", &LoadedImage::digest),
+                 field(3, "ContentDigest", &LoadedImage::content_digest));
 };
 
 }  // namespace es::schema

@@ -40,14 +40,13 @@ struct UpgradeNode {
   std::string system = {};   // the version of the card image's system; empty: it runs another one
   uint32_t card_layout = 0;  // 0: its system cannot be updated
 
-  static constexpr auto fields() {
-    using U = UpgradeNode;
-    return field_list(field(1, "Name", &U::name), field(2, "Version", &U::version),
-                      field(3, "Architecture", &U::architecture), field(4, "Variant", &U::variant),
-                      field(5, "Manager", &U::is_manager), field(6, "Bundle", &U::bundle),
-                      field(7, "Step", &U::step), field(8, "CommitTime", &U::commit_time),
-                      field(9, "System", &U::system), field(10, "CardLayout", &U::card_layout));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &UpgradeNode::name), field(2, "Version", &UpgradeNode::version),
+      field(3, "Architecture", &UpgradeNode::architecture),
+      field(4, "Variant", &UpgradeNode::variant), field(5, "Manager", &UpgradeNode::is_manager),
+      field(6, "Bundle", &UpgradeNode::bundle), field(7, "Step", &UpgradeNode::step),
+      field(8, "CommitTime", &UpgradeNode::commit_time), field(9, "System", &UpgradeNode::system),
+      field(10, "CardLayout", &UpgradeNode::card_layout));
 };
 
 // GET /upgrade. POST /upgrade returns only its ID.
@@ -62,14 +61,14 @@ struct UpgradeOverview {
   std::vector<UpgradeNode> nodes;                 // empty in the overview
   std::vector<std::string> pending_reboots = {};  // nodes that are down, and still lack its system
 
-  static constexpr auto fields() {
-    using U = UpgradeOverview;
-    return field_list(field(1, "ID", &U::id), field(2, "Name", &U::name),
-                      field(3, "Rollback", &U::is_rollback), field(4, "State", &U::state),
-                      field(5, "Error", &U::error), field(6, "Activity", &U::activity),
-                      field(7, "FeatureLevel", &U::feature_level), field(8, "Nodes", &U::nodes),
-                      field(9, "PendingReboots", &U::pending_reboots));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &UpgradeOverview::id), field(2, "Name", &UpgradeOverview::name),
+      field(3, "Rollback", &UpgradeOverview::is_rollback),
+      field(4, "State", &UpgradeOverview::state), field(5, "Error", &UpgradeOverview::error),
+      field(6, "Activity", &UpgradeOverview::activity),
+      field(7, "FeatureLevel", &UpgradeOverview::feature_level),
+      field(8, "Nodes", &UpgradeOverview::nodes),
+      field(9, "PendingReboots", &UpgradeOverview::pending_reboots));
 };
 
 // The body of POST /upgrade.
@@ -78,11 +77,9 @@ struct UpgradeRequest {
   std::string name;    // of the bundle
   bool is_rollback = false;
 
-  static constexpr auto fields() {
-    using U = UpgradeRequest;
-    return field_list(field(1, "Bundle", &U::bundle), field(2, "Name", &U::name),
-                      field(3, "Rollback", &U::is_rollback));
-  }
+  static constexpr auto kFields = field_list(field(1, "Bundle", &UpgradeRequest::bundle),
+                                             field(2, "Name", &UpgradeRequest::name),
+                                             field(3, "Rollback", &UpgradeRequest::is_rollback));
 };
 
 }  // namespace es::schema

@@ -21,14 +21,13 @@ struct MirrorOverview {
   std::optional<std::string> difference = {};  // that the last comparison has found
   bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
 
-  static constexpr auto fields() {
-    using M = MirrorOverview;
-    return field_list(field(1, "ID", &M::id), field(2, "NodeID", &M::node_id),
-                      field(3, "Node", &M::node), field(4, "Complete", &M::is_complete),
-                      field(5, "FullReadReason", &M::full_read_reason),
-                      field(6, "Comparison", &M::comparison),
-                      field(7, "Difference", &M::difference), field(8, "OfOwner", &M::is_of_owner));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &MirrorOverview::id), field(2, "NodeID", &MirrorOverview::node_id),
+      field(3, "Node", &MirrorOverview::node), field(4, "Complete", &MirrorOverview::is_complete),
+      field(5, "FullReadReason", &MirrorOverview::full_read_reason),
+      field(6, "Comparison", &MirrorOverview::comparison),
+      field(7, "Difference", &MirrorOverview::difference),
+      field(8, "OfOwner", &MirrorOverview::is_of_owner));
 };
 
 // GET /volumes/{name}/copies returns a list of these.
@@ -65,25 +64,30 @@ struct VolumeOverview {
   std::optional<std::string> damage;  // of the volume whose mirror this was, and on which disk
   bool is_being_restored = false;
 
-  static constexpr auto fields() {
-    using V = VolumeOverview;
-    return field_list(
-        field(1, "Name", &V::name), field(2, "NodeID", &V::node_id), field(3, "Node", &V::node),
-        field(4, "State", &V::state), field(5, "Exists", &V::exists),
-        field(6, "FormerMirror", &V::is_former_mirror), field(7, "MaxAgeSeconds", &V::max_age_s),
-        field(8, "FreezeTimeoutSeconds", &V::freeze_timeout_s), field(9, "Mirrors", &V::mirrors),
-        field(10, "MovingTo", &V::moving_to), field(11, "MovePhase", &V::move_phase),
-        field(12, "MoveError", &V::move_error), field(13, "Mirror", &V::mirror),
-        field(14, "MirrorComplete", &V::is_mirror_complete),
-        field(15, "MirrorError", &V::mirror_error), field(16, "MirrorAgeSeconds", &V::mirror_age_s),
-        field(17, "SetAside", &V::is_set_aside), field(18, "Absent", &V::is_absent),
-        field(19, "RequestedComparisons", &V::requested_comparisons),
-        field(20, "FailoverArmed", &V::is_failover_armed),
-        field(21, "FailoverObstacle", &V::failover_obstacle),
-        field(22, "FailedOverFrom", &V::failed_over_from),
-        field(23, "LostSpanSeconds", &V::lost_span_s), field(24, "Fault", &V::fault),
-        field(25, "Damage", &V::damage), field(26, "Restoring", &V::is_being_restored));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
+      field(3, "Node", &VolumeOverview::node), field(4, "State", &VolumeOverview::state),
+      field(5, "Exists", &VolumeOverview::exists),
+      field(6, "FormerMirror", &VolumeOverview::is_former_mirror),
+      field(7, "MaxAgeSeconds", &VolumeOverview::max_age_s),
+      field(8, "FreezeTimeoutSeconds", &VolumeOverview::freeze_timeout_s),
+      field(9, "Mirrors", &VolumeOverview::mirrors),
+      field(10, "MovingTo", &VolumeOverview::moving_to),
+      field(11, "MovePhase", &VolumeOverview::move_phase),
+      field(12, "MoveError", &VolumeOverview::move_error),
+      field(13, "Mirror", &VolumeOverview::mirror),
+      field(14, "MirrorComplete", &VolumeOverview::is_mirror_complete),
+      field(15, "MirrorError", &VolumeOverview::mirror_error),
+      field(16, "MirrorAgeSeconds", &VolumeOverview::mirror_age_s),
+      field(17, "SetAside", &VolumeOverview::is_set_aside),
+      field(18, "Absent", &VolumeOverview::is_absent),
+      field(19, "RequestedComparisons", &VolumeOverview::requested_comparisons),
+      field(20, "FailoverArmed", &VolumeOverview::is_failover_armed),
+      field(21, "FailoverObstacle", &VolumeOverview::failover_obstacle),
+      field(22, "FailedOverFrom", &VolumeOverview::failed_over_from),
+      field(23, "LostSpanSeconds", &VolumeOverview::lost_span_s),
+      field(24, "Fault", &VolumeOverview::fault), field(25, "Damage", &VolumeOverview::damage),
+      field(26, "Restoring", &VolumeOverview::is_being_restored));
 };
 
 }  // namespace es::schema

@@ -50,7 +50,7 @@ class Page:
     def __init__(self):
         self.own = definitions(headers("services/schema"))
         self.known = definitions(headers("core/base", "core/model", "core/wire")) | self.own
-        self.pending = [name for name, (_, body, _) in self.own.items() if "fields()" in body] + ["Reason"]
+        self.pending = [name for name, (_, body, _) in self.own.items() if "kFields" in body] + ["Reason"]
 
     def type_text(self, kind):
         if wrapper := re.fullmatch(r"std::(optional|vector|map)<(?:std::string, )?(.*)>", kind):
@@ -86,7 +86,7 @@ class Page:
     def sections(self):
         for name in self.pending:  # grows with each type that a member has
             comment, body, text = self.known[name]
-            rows = self.struct_rows(body) if "fields()" in body else self.enum_rows(name, body, text)
+            rows = self.struct_rows(body) if "kFields" in body else self.enum_rows(name, body, text)
             yield f"### {name}\n\n" + (comment + "\n\n" if comment else "") + "\n".join(rows) + "\n"
 
 

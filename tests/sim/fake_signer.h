@@ -81,10 +81,8 @@ class FakeSigner final : public ports::Signer {
     PeerIdentity subject;
     WallTime not_after;
 
-    static constexpr auto fields() {
-      return field_list(field(1, "Subject", &Certificate::subject),
-                        field(2, "NotAfter", &Certificate::not_after));
-    }
+    static constexpr auto kFields = field_list(field(1, "Subject", &Certificate::subject),
+                                               field(2, "NotAfter", &Certificate::not_after));
   };
 
   static constexpr std::string_view kRequest = "request";

@@ -13,7 +13,7 @@ constexpr const char* kStaleMirrorsRecord = "stale-mirrors";
 struct StaleMirrors {
   std::vector<VolumeMirrorId> ids;
 
-  static constexpr auto fields() { return field_list(field(1, "IDs", &StaleMirrors::ids)); }
+  static constexpr auto kFields = field_list(field(1, "IDs", &StaleMirrors::ids));
 };
 
 }  // namespace

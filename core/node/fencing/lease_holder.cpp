@@ -13,7 +13,7 @@ constexpr const char* kPromisesRecord = "leases";
 struct Promises {
   std::vector<wire::LeaseAssignment> leases;
 
-  static constexpr auto fields() { return field_list(field(1, "Leases", &Promises::leases)); }
+  static constexpr auto kFields = field_list(field(1, "Leases", &Promises::leases));
 };
 
 }  // namespace

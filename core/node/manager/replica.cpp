@@ -17,10 +17,9 @@ struct Lost {
   uint64_t term = 0;
   bool vote_kept = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Index", &Lost::index), field(2, "Term", &Lost::term),
-                      field(3, "VoteKept", &Lost::vote_kept));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Index", &Lost::index), field(2, "Term", &Lost::term),
+                 field(3, "VoteKept", &Lost::vote_kept));
 };
 
 // See wire::ManagerAddress::ips.

@@ -27,10 +27,8 @@ struct Starts {
   // registration does not change objects that a client has just read. 0: draw one.
   uint64_t first_incarnation = 0;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Count", &Starts::count),
-                      field(2, "FirstIncarnation", &Starts::first_incarnation));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Count", &Starts::count), field(2, "FirstIncarnation", &Starts::first_incarnation));
 };
 
 class LocalMembership {

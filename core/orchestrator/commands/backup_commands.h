@@ -20,10 +20,9 @@ struct SetBackupSchedule {
   std::optional<BackupSpec> spec = {};  // nothing: removes the schedule
   std::string passphrase = {};
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Spec", &SetBackupSchedule::spec),
-                      field(2, "Passphrase", &SetBackupSchedule::passphrase));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Spec", &SetBackupSchedule::spec),
+                 field(2, "Passphrase", &SetBackupSchedule::passphrase));
   bool operator==(const SetBackupSchedule&) const = default;
 };
 
@@ -32,7 +31,7 @@ struct SetBackupSchedule {
 struct RequestBackup {
   static constexpr uint32_t kSince = SetBackupSchedule::kSince;
 
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const RequestBackup&) const = default;
 };
 
@@ -43,10 +42,8 @@ struct RecordBackup {
   uint64_t revision = 0;  // of the schedule when the run began
   BackupRun run = {};     // the leader sets `ended_at`
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Revision", &RecordBackup::revision),
-                      field(2, "Run", &RecordBackup::run));
-  }
+  static constexpr auto kFields = field_list(field(1, "Revision", &RecordBackup::revision),
+                                             field(2, "Run", &RecordBackup::run));
   bool operator==(const RecordBackup&) const = default;
 };
 

@@ -23,7 +23,7 @@ namespace es::orchestrator {
 struct CreateService {
   ServiceSpec spec;
 
-  static constexpr auto fields() { return field_list(field(1, "Spec", &CreateService::spec)); }
+  static constexpr auto kFields = field_list(field(1, "Spec", &CreateService::spec));
   bool operator==(const CreateService&) const = default;
 };
 
@@ -33,18 +33,16 @@ struct UpdateService {
   ServiceSpec spec;
   bool rollback = false;  // go back to the previous spec; `spec` is ignored
 
-  static constexpr auto fields() {
-    using U = UpdateService;
-    return field_list(field(1, "ID", &U::id), field(2, "Version", &U::version),
-                      field(3, "Spec", &U::spec), field(4, "Rollback", &U::rollback));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &UpdateService::id), field(2, "Version", &UpdateService::version),
+      field(3, "Spec", &UpdateService::spec), field(4, "Rollback", &UpdateService::rollback));
   bool operator==(const UpdateService&) const = default;
 };
 
 struct RemoveService {
   ServiceId id;
 
-  static constexpr auto fields() { return field_list(field(1, "ID", &RemoveService::id)); }
+  static constexpr auto kFields = field_list(field(1, "ID", &RemoveService::id));
   bool operator==(const RemoveService&) const = default;
 };
 
@@ -53,10 +51,9 @@ struct UpdateNode {
   Version version;
   NodeSpec spec;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &UpdateNode::id), field(2, "Version", &UpdateNode::version),
-                      field(3, "Spec", &UpdateNode::spec));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &UpdateNode::id), field(2, "Version", &UpdateNode::version),
+                 field(3, "Spec", &UpdateNode::spec));
   bool operator==(const UpdateNode&) const = default;
 };
 
@@ -64,9 +61,8 @@ struct RemoveNode {
   NodeId id;
   bool force = false;  // even if it is ready
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &RemoveNode::id), field(2, "Force", &RemoveNode::force));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &RemoveNode::id), field(2, "Force", &RemoveNode::force));
   bool operator==(const RemoveNode&) const = default;
 };
 
@@ -77,34 +73,32 @@ struct UpdateCluster {
   std::string fresh_unlock_key = {};  // empty: keep it; needed to turn autolock on
   RootCa fresh_ca = {};               // needed to change spec.force_rotate
 
-  static constexpr auto fields() {
-    using U = UpdateCluster;
-    return field_list(field(1, "Version", &U::version), field(2, "Spec", &U::spec),
-                      field(3, "FreshSecrets", &U::fresh_secrets),
-                      field(4, "FreshUnlockKey", &U::fresh_unlock_key),
-                      field(5, "FreshCA", &U::fresh_ca));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Version", &UpdateCluster::version), field(2, "Spec", &UpdateCluster::spec),
+      field(3, "FreshSecrets", &UpdateCluster::fresh_secrets),
+      field(4, "FreshUnlockKey", &UpdateCluster::fresh_unlock_key),
+      field(5, "FreshCA", &UpdateCluster::fresh_ca));
   bool operator==(const UpdateCluster&) const = default;
 };
 
 struct CreateNetwork {
   NetworkSpec spec;
 
-  static constexpr auto fields() { return field_list(field(1, "Spec", &CreateNetwork::spec)); }
+  static constexpr auto kFields = field_list(field(1, "Spec", &CreateNetwork::spec));
   bool operator==(const CreateNetwork&) const = default;
 };
 
 struct RemoveNetwork {
   NetworkId id;
 
-  static constexpr auto fields() { return field_list(field(1, "ID", &RemoveNetwork::id)); }
+  static constexpr auto kFields = field_list(field(1, "ID", &RemoveNetwork::id));
   bool operator==(const RemoveNetwork&) const = default;
 };
 
 struct CreateFile {
   FileSpec spec;
 
-  static constexpr auto fields() { return field_list(field(1, "Spec", &CreateFile::spec)); }
+  static constexpr auto kFields = field_list(field(1, "Spec", &CreateFile::spec));
   bool operator==(const CreateFile&) const = default;
 };
 
@@ -113,10 +107,9 @@ struct LabelFile {
   Version version;
   Labels labels;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &LabelFile::id), field(2, "Version", &LabelFile::version),
-                      field(3, "Labels", &LabelFile::labels));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &LabelFile::id), field(2, "Version", &LabelFile::version),
+                 field(3, "Labels", &LabelFile::labels));
   bool operator==(const LabelFile&) const = default;
 };
 
@@ -127,18 +120,16 @@ struct RenameFile {
   std::string name;
   Labels labels;
 
-  static constexpr auto fields() {
-    using R = RenameFile;
-    return field_list(field(1, "ID", &R::id), field(2, "Version", &R::version),
-                      field(3, "Name", &R::name), field(4, "Labels", &R::labels));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &RenameFile::id), field(2, "Version", &RenameFile::version),
+                 field(3, "Name", &RenameFile::name), field(4, "Labels", &RenameFile::labels));
   bool operator==(const RenameFile&) const = default;
 };
 
 struct RemoveFile {
   FileId id;
 
-  static constexpr auto fields() { return field_list(field(1, "ID", &RemoveFile::id)); }
+  static constexpr auto kFields = field_list(field(1, "ID", &RemoveFile::id));
   bool operator==(const RemoveFile&) const = default;
 };
 
@@ -150,10 +141,8 @@ struct ReleaseVolume {
   // several, those on nodes that are down, drained or removed.
   std::string node;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &ReleaseVolume::name),
-                      field(2, "Node", &ReleaseVolume::node));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &ReleaseVolume::name), field(2, "Node", &ReleaseVolume::node));
   bool operator==(const ReleaseVolume&) const = default;
 };
 
@@ -164,10 +153,9 @@ struct MoveVolume {
   std::string to;
   std::string from = {};  // needed if there are several copies
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &MoveVolume::name), field(2, "To", &MoveVolume::to),
-                      field(3, "From", &MoveVolume::from));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &MoveVolume::name), field(2, "To", &MoveVolume::to),
+                 field(3, "From", &MoveVolume::from));
   bool operator==(const MoveVolume&) const = default;
 };
 
@@ -176,10 +164,8 @@ struct PromoteVolume {
   std::string name;
   std::string node = {};  // the lost one; needed if there are several copies
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &PromoteVolume::name),
-                      field(2, "Node", &PromoteVolume::node));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &PromoteVolume::name), field(2, "Node", &PromoteVolume::node));
   bool operator==(const PromoteVolume&) const = default;
 };
 
@@ -194,15 +180,13 @@ struct UpdateVolume {
   std::string replacement = {};
   bool discards = false;  // the volume was set aside, and is deleted
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Name", &UpdateVolume::name),
-                      field(2, "Labels", &UpdateVolume::labels),
-                      field(3, "Pass", &UpdateVolume::requests_pass, since(10)),
-                      field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)),
-                      field(5, "AcceptsLoss", &UpdateVolume::accepts_loss, since(11)),
-                      field(6, "Replacement", &UpdateVolume::replacement, since(11)),
-                      field(7, "Discards", &UpdateVolume::discards, since(11)));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &UpdateVolume::name), field(2, "Labels", &UpdateVolume::labels),
+                 field(3, "Pass", &UpdateVolume::requests_pass, since(10)),
+                 field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)),
+                 field(5, "AcceptsLoss", &UpdateVolume::accepts_loss, since(11)),
+                 field(6, "Replacement", &UpdateVolume::replacement, since(11)),
+                 field(7, "Discards", &UpdateVolume::discards, since(11)));
   bool operator==(const UpdateVolume&) const = default;
 };
 
@@ -210,7 +194,7 @@ struct UpdateVolume {
 struct RebalanceService {
   ServiceId id;  // empty: all services whose tasks can move
 
-  static constexpr auto fields() { return field_list(field(1, "ID", &RebalanceService::id)); }
+  static constexpr auto kFields = field_list(field(1, "ID", &RebalanceService::id));
   bool operator==(const RebalanceService&) const = default;
 };
 
@@ -219,7 +203,7 @@ struct RebalanceService {
 struct RunJob {
   ServiceId id;
 
-  static constexpr auto fields() { return field_list(field(1, "ID", &RunJob::id)); }
+  static constexpr auto kFields = field_list(field(1, "ID", &RunJob::id));
   bool operator==(const RunJob&) const = default;
 };
 
@@ -230,17 +214,15 @@ struct RestoreVolume {
   NodeId from;
   NodeId to;
 
-  static constexpr auto fields() {
-    using R = RestoreVolume;
-    return field_list(field(1, "Name", &R::name), field(2, "From", &R::from),
-                      field(3, "To", &R::to));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &RestoreVolume::name), field(2, "From", &RestoreVolume::from),
+                 field(3, "To", &RestoreVolume::to));
   bool operator==(const RestoreVolume&) const = default;
 };
 
 // Clears Cluster::is_restoring.
 struct FinishRestore {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const FinishRestore&) const = default;
 };
 
@@ -251,11 +233,9 @@ struct StartUpgrade {
   std::string name;          // for messages
   bool is_rollback = false;  // the other members are then ignored
 
-  static constexpr auto fields() {
-    using S = StartUpgrade;
-    return field_list(field(1, "Bundle", &S::bundle), field(2, "Name", &S::name),
-                      field(3, "Rollback", &S::is_rollback));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Bundle", &StartUpgrade::bundle), field(2, "Name", &StartUpgrade::name),
+                 field(3, "Rollback", &StartUpgrade::is_rollback));
   bool operator==(const StartUpgrade&) const = default;
 };
 
@@ -269,11 +249,9 @@ struct SubmitRelease {
   bool prunes = false;    // remove the services that a release does not name
   Labels locations = {};  // the prefix for messages about a service, by its name
 
-  static constexpr auto fields() {
-    using S = SubmitRelease;
-    return field_list(field(1, "Releases", &S::releases), field(2, "Prunes", &S::prunes),
-                      field(3, "Locations", &S::locations));
-  }
+  static constexpr auto kFields = field_list(field(1, "Releases", &SubmitRelease::releases),
+                                             field(2, "Prunes", &SubmitRelease::prunes),
+                                             field(3, "Locations", &SubmitRelease::locations));
   bool operator==(const SubmitRelease&) const = default;
 };
 
@@ -285,11 +263,9 @@ struct RollBackStack {
   uint64_t number = 0;  // 0: see rollback_target()
   ReleaseOrigin origin = {};
 
-  static constexpr auto fields() {
-    using R = RollBackStack;
-    return field_list(field(1, "Stack", &R::stack), field(2, "Number", &R::number),
-                      field(3, "Origin", &R::origin));
-  }
+  static constexpr auto kFields = field_list(field(1, "Stack", &RollBackStack::stack),
+                                             field(2, "Number", &RollBackStack::number),
+                                             field(3, "Origin", &RollBackStack::origin));
   bool operator==(const RollBackStack&) const = default;
 };
 
@@ -300,9 +276,8 @@ struct StopStack {
   std::string stack;
   bool starts = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Stack", &StopStack::stack), field(2, "Starts", &StopStack::starts));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Stack", &StopStack::stack), field(2, "Starts", &StopStack::starts));
   bool operator==(const StopStack&) const = default;
 };
 
@@ -315,10 +290,9 @@ struct RunOneOff {
   std::string name = {};
   std::vector<std::string> args = {};  // in place of those of the service; empty: these stay
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &RunOneOff::id), field(2, "Name", &RunOneOff::name),
-                      field(3, "Args", &RunOneOff::args));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &RunOneOff::id), field(2, "Name", &RunOneOff::name),
+                 field(3, "Args", &RunOneOff::args));
   bool operator==(const RunOneOff&) const = default;
 };
 
@@ -330,11 +304,9 @@ struct UpdateAlerts {
   std::string removed = {};              // the name of a receiver
   std::optional<Duration> silence = {};  // from now; 0 ends it
 
-  static constexpr auto fields() {
-    using U = UpdateAlerts;
-    return field_list(field(1, "Added", &U::added), field(2, "Removed", &U::removed),
-                      field(3, "Silence", &U::silence));
-  }
+  static constexpr auto kFields = field_list(field(1, "Added", &UpdateAlerts::added),
+                                             field(2, "Removed", &UpdateAlerts::removed),
+                                             field(3, "Silence", &UpdateAlerts::silence));
   bool operator==(const UpdateAlerts&) const = default;
 };
 
@@ -363,10 +335,8 @@ struct CommandResult {
   std::string id;  // of the object that was created, changed or removed
   std::vector<std::string> warnings;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "ID", &CommandResult::id),
-                      field(2, "Warnings", &CommandResult::warnings));
-  }
+  static constexpr auto kFields = field_list(field(1, "ID", &CommandResult::id),
+                                             field(2, "Warnings", &CommandResult::warnings));
   bool operator==(const CommandResult&) const = default;
 };
 

@@ -19,11 +19,9 @@ struct JournalRecord {
   std::vector<wire::NetworkStateId> removed = {};
   std::vector<NodeId> lost_nodes = {};  // all of them
 
-  static constexpr auto fields() {
-    using J = JournalRecord;
-    return field_list(field(1, "Put", &J::put), field(2, "Removed", &J::removed),
-                      field(3, "LostNodes", &J::lost_nodes));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Put", &JournalRecord::put), field(2, "Removed", &JournalRecord::removed),
+                 field(3, "LostNodes", &JournalRecord::lost_nodes));
   bool operator==(const JournalRecord&) const = default;
 };
 

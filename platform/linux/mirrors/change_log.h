@@ -24,10 +24,8 @@ struct LoggedPass {
   std::vector<Record> changes;  // as they have arrived
   MirrorState state;            // after them
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Changes", &LoggedPass::changes),
-                      field(2, "State", &LoggedPass::state));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Changes", &LoggedPass::changes), field(2, "State", &LoggedPass::state));
 };
 
 // Returns the passes up to the first that is torn; none without a log. Errors: kIo.

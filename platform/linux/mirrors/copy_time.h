@@ -24,11 +24,9 @@ struct CopyTime {
   // Not set after a reboot, unless the clock was and is synchronized.
   std::optional<Duration> age() const;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "BootID", &CopyTime::boot_id),
-                      field(2, "SinceBoot", &CopyTime::since_boot),
-                      field(3, "Wall", &CopyTime::wall));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "BootID", &CopyTime::boot_id),
+                 field(2, "SinceBoot", &CopyTime::since_boot), field(3, "Wall", &CopyTime::wall));
 };
 
 }  // namespace es::mirrors

@@ -15,10 +15,9 @@ struct Hello {
   std::string key;         // as in TreeIndex
   std::string generation;  // as in TreeIndex
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Origin", &Hello::origin), field(2, "Key", &Hello::key),
-                      field(3, "Generation", &Hello::generation));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Origin", &Hello::origin), field(2, "Key", &Hello::key),
+                 field(3, "Generation", &Hello::generation));
 };
 
 }  // namespace es::mirrors

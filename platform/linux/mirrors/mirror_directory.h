@@ -33,11 +33,9 @@ struct Origin {
   WallTime data_born_at;     // of its "_data"; 0: the file system does not tell
   bool is_restored = false;  // `volume restore` has brought that directory
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Volume", &Origin::volume), field(2, "Node", &Origin::node),
-                      field(3, "DataBornAt", &Origin::data_born_at),
-                      field(4, "Restored", &Origin::is_restored));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Volume", &Origin::volume), field(2, "Node", &Origin::node),
+      field(3, "DataBornAt", &Origin::data_born_at), field(4, "Restored", &Origin::is_restored));
   bool operator==(const Origin&) const = default;
 };
 
@@ -53,13 +51,11 @@ struct MirrorState {
   bool is_complete() const { return !generation.empty(); }
   static std::string new_generation();
 
-  static constexpr auto fields() {
-    using M = MirrorState;
-    return field_list(field(1, "Origin", &M::origin), field(2, "Generation", &M::generation),
-                      field(3, "CopiedAt", &M::copied_at), field(4, "Stamp", &M::stamp),
-                      field(5, "Coordinator", &M::coordinator),
-                      field(6, "Transaction", &M::transaction));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Origin", &MirrorState::origin), field(2, "Generation", &MirrorState::generation),
+      field(3, "CopiedAt", &MirrorState::copied_at), field(4, "Stamp", &MirrorState::stamp),
+      field(5, "Coordinator", &MirrorState::coordinator),
+      field(6, "Transaction", &MirrorState::transaction));
 };
 
 struct LoggedPass;

@@ -26,12 +26,10 @@ struct Attributes {
   WallTime accessed_at = {};
   Labels xattrs = {};
 
-  static constexpr auto fields() {
-    using A = Attributes;
-    return field_list(field(1, "Mode", &A::mode), field(2, "UID", &A::uid),
-                      field(3, "GID", &A::gid), field(4, "ModifiedAt", &A::modified_at),
-                      field(5, "AccessedAt", &A::accessed_at), field(6, "Xattrs", &A::xattrs));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Mode", &Attributes::mode), field(2, "UID", &Attributes::uid),
+      field(3, "GID", &Attributes::gid), field(4, "ModifiedAt", &Attributes::modified_at),
+      field(5, "AccessedAt", &Attributes::accessed_at), field(6, "Xattrs", &Attributes::xattrs));
 };
 
 // The type of a further name of a file. All other types are those of stat(2), such as S_IFREG.
@@ -42,10 +40,8 @@ struct Stamp {
   uint64_t number = 0;           // see VolumeSummary::stamp
   WallTime settled_before = {};  // a file with an earlier ctime was as in the mirror, and durable
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Number", &Stamp::number),
-                      field(2, "SettledBefore", &Stamp::settled_before));
-  }
+  static constexpr auto kFields = field_list(field(1, "Number", &Stamp::number),
+                                             field(2, "SettledBefore", &Stamp::settled_before));
   bool operator==(const Stamp&) const = default;
 };
 
@@ -94,14 +90,12 @@ struct Record {
 
   bool is_change() const { return kind >= kRename && kind <= kSetAttributes; }
 
-  static constexpr auto fields() {
-    using R = Record;
-    return field_list(field(1, "Kind", &R::kind), field(2, "Path", &R::path),
-                      field(3, "Target", &R::target), field(4, "Type", &R::type),
-                      field(5, "Offset", &R::offset), field(6, "Length", &R::length),
-                      field(7, "Data", &R::data), field(8, "Attributes", &R::attributes),
-                      field(9, "Unexplained", &R::is_unexplained), field(10, "Stamp", &R::stamp));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Record::kind), field(2, "Path", &Record::path),
+      field(3, "Target", &Record::target), field(4, "Type", &Record::type),
+      field(5, "Offset", &Record::offset), field(6, "Length", &Record::length),
+      field(7, "Data", &Record::data), field(8, "Attributes", &Record::attributes),
+      field(9, "Unexplained", &Record::is_unexplained), field(10, "Stamp", &Record::stamp));
 };
 
 using RecordSink = std::function<Status(Record)>;

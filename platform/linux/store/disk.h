@@ -28,12 +28,10 @@ struct Wear {
   uint64_t checkpoints = 0;
   uint64_t repairs = 0;  // times that corruption was found and removed
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "WrittenBytes", &Wear::written_bytes), field(2, "Blocks4k", &Wear::blocks_4k),
-        field(3, "Pages16k", &Wear::pages_16k), field(4, "Flushes", &Wear::flushes),
-        field(5, "Checkpoints", &Wear::checkpoints), field(6, "Repairs", &Wear::repairs));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "WrittenBytes", &Wear::written_bytes), field(2, "Blocks4k", &Wear::blocks_4k),
+      field(3, "Pages16k", &Wear::pages_16k), field(4, "Flushes", &Wear::flushes),
+      field(5, "Checkpoints", &Wear::checkpoints), field(6, "Repairs", &Wear::repairs));
   bool operator==(const Wear&) const = default;
 };
 

@@ -23,18 +23,16 @@ std::string_view tag_of(std::string_view sealed);
 
 // Sum of tags modulo 2^128. It identifies a set of records in any order.
 class TagSum {
+  uint64_t high_ = 0;
+  uint64_t low_ = 0;
+
  public:
   void add(std::string_view tag);
   void subtract(std::string_view tag);
   bool operator==(const TagSum&) const = default;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "High", &TagSum::high_), field(2, "Low", &TagSum::low_));
-  }
-
- private:
-  uint64_t high_ = 0;
-  uint64_t low_ = 0;
+  static constexpr auto kFields =
+      field_list(field(1, "High", &TagSum::high_), field(2, "Low", &TagSum::low_));
 };
 
 struct SnapshotRef {
@@ -44,12 +42,10 @@ struct SnapshotRef {
   uint64_t plain_bytes = 0;
   std::string last_tag;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Slot", &SnapshotRef::slot), field(2, "Index", &SnapshotRef::index),
-                      field(3, "Term", &SnapshotRef::term),
-                      field(4, "PlainBytes", &SnapshotRef::plain_bytes),
-                      field(5, "LastLink", &SnapshotRef::last_tag));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Slot", &SnapshotRef::slot), field(2, "Index", &SnapshotRef::index),
+      field(3, "Term", &SnapshotRef::term), field(4, "PlainBytes", &SnapshotRef::plain_bytes),
+      field(5, "LastLink", &SnapshotRef::last_tag));
 };
 
 struct Root {
@@ -72,16 +68,14 @@ struct Root {
   // Term of entry last_index, or of a later entry that was truncated.
   uint64_t last_term = 0;
 
-  static constexpr auto fields() {
-    return field_list(
-        field(1, "Format", &Root::format), field(2, "Transactions", &Root::transactions),
-        field(3, "Term", &Root::term), field(4, "Vote", &Root::vote),
-        field(5, "FirstIndex", &Root::first_index), field(6, "LastIndex", &Root::last_index),
-        field(7, "BaseLink", &Root::base_tag), field(8, "LastLink", &Root::last_tag),
-        field(9, "Snapshot", &Root::snapshot), field(10, "FactCount", &Root::record_count),
-        field(11, "FactSum", &Root::record_sum), field(12, "LostIndex", &Root::lost_index),
-        field(13, "LostTerm", &Root::lost_term), field(14, "LastTerm", &Root::last_term));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Format", &Root::format), field(2, "Transactions", &Root::transactions),
+      field(3, "Term", &Root::term), field(4, "Vote", &Root::vote),
+      field(5, "FirstIndex", &Root::first_index), field(6, "LastIndex", &Root::last_index),
+      field(7, "BaseLink", &Root::base_tag), field(8, "LastLink", &Root::last_tag),
+      field(9, "Snapshot", &Root::snapshot), field(10, "FactCount", &Root::record_count),
+      field(11, "FactSum", &Root::record_sum), field(12, "LostIndex", &Root::lost_index),
+      field(13, "LostTerm", &Root::lost_term), field(14, "LastTerm", &Root::last_term));
 };
 
 // Returns the value of the column `mark` beside the root (docs/formats/store.md).

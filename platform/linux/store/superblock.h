@@ -24,12 +24,10 @@ struct CommitSummary {
   std::string metadata;  // PageStore::commit()
   Wear wear;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "PageBytes", &CommitSummary::page_bytes),
-                      field(2, "PageCount", &CommitSummary::page_count),
-                      field(3, "Note", &CommitSummary::metadata),
-                      field(4, "Wear", &CommitSummary::wear));
-  }
+  static constexpr auto kFields = field_list(field(1, "PageBytes", &CommitSummary::page_bytes),
+                                             field(2, "PageCount", &CommitSummary::page_count),
+                                             field(3, "Note", &CommitSummary::metadata),
+                                             field(4, "Wear", &CommitSummary::wear));
 };
 
 struct Superblock {
@@ -41,13 +39,11 @@ struct Superblock {
   // kMinFeatureLevel, and is refused.
   bool is_log_patterned = false;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Generation", &Superblock::generation),
-                      field(2, "Summary", &Superblock::summary),
-                      field(3, "AlignmentBytes", &Superblock::alignment_bytes),
-                      field(4, "LogBytes", &Superblock::log_bytes),
-                      field(5, "LogPatterned", &Superblock::is_log_patterned));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Generation", &Superblock::generation), field(2, "Summary", &Superblock::summary),
+      field(3, "AlignmentBytes", &Superblock::alignment_bytes),
+      field(4, "LogBytes", &Superblock::log_bytes),
+      field(5, "LogPatterned", &Superblock::is_log_patterned));
 };
 
 struct NewestSuperblock {

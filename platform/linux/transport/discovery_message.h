@@ -28,10 +28,9 @@ struct DiscoveryQuery {
   std::string digest_prefix;
   std::string nonce;  // 16 bytes
 
-  static constexpr auto fields() {
-    return field_list(field(1, "DigestPrefix", &DiscoveryQuery::digest_prefix),
-                      field(2, "Nonce", &DiscoveryQuery::nonce));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "DigestPrefix", &DiscoveryQuery::digest_prefix),
+                 field(2, "Nonce", &DiscoveryQuery::nonce));
 };
 
 struct DiscoveryReply {
@@ -39,11 +38,9 @@ struct DiscoveryReply {
   std::string digest;  // of the cluster's CA certificate
   std::vector<SocketAddress> managers;
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Nonce", &DiscoveryReply::nonce),
-                      field(2, "Digest", &DiscoveryReply::digest),
-                      field(3, "Managers", &DiscoveryReply::managers));
-  }
+  static constexpr auto kFields = field_list(field(1, "Nonce", &DiscoveryReply::nonce),
+                                             field(2, "Digest", &DiscoveryReply::digest),
+                                             field(3, "Managers", &DiscoveryReply::managers));
 };
 
 DiscoveryQuery make_query(const crypto::Digest& ca_digest);

@@ -26,9 +26,8 @@ struct Hello {
   uint32_t version = kProtocolVersion;
   Channel channel = Channel::kControl;  // chosen by the side that dials
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Version", &Hello::version), field(2, "Channel", &Hello::channel));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Version", &Hello::version), field(2, "Channel", &Hello::channel));
   bool operator==(const Hello&) const = default;
 };
 

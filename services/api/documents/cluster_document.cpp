@@ -15,48 +15,41 @@ struct RaftForm {
   uint64_t log_entries_for_slow_followers = 500;
   int64_t election_tick = 10;
   int64_t heartbeat_tick = 1;
-  static constexpr auto fields() {
-    using R = RaftForm;
-    return field_list(field(1, "SnapshotInterval", &R::snapshot_interval),
-                      field(2, "KeepOldSnapshots", &R::keep_old_snapshots),
-                      field(3, "LogEntriesForSlowFollowers", &R::log_entries_for_slow_followers),
-                      field(4, "ElectionTick", &R::election_tick),
-                      field(5, "HeartbeatTick", &R::heartbeat_tick));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "SnapshotInterval", &RaftForm::snapshot_interval),
+                 field(2, "KeepOldSnapshots", &RaftForm::keep_old_snapshots),
+                 field(3, "LogEntriesForSlowFollowers", &RaftForm::log_entries_for_slow_followers),
+                 field(4, "ElectionTick", &RaftForm::election_tick),
+                 field(5, "HeartbeatTick", &RaftForm::heartbeat_tick));
   bool operator==(const RaftForm&) const = default;
 };
 struct DispatcherForm {
   Duration heartbeat_period;  // 0: the default
-  static constexpr auto fields() {
-    return field_list(field(1, "HeartbeatPeriod", &DispatcherForm::heartbeat_period));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "HeartbeatPeriod", &DispatcherForm::heartbeat_period));
   bool operator==(const DispatcherForm&) const = default;
 };
 struct OrchestrationForm {
   std::optional<int64_t> task_history;
-  static constexpr auto fields() {
-    return field_list(field(1, "TaskHistoryRetentionLimit", &OrchestrationForm::task_history));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "TaskHistoryRetentionLimit", &OrchestrationForm::task_history));
   bool operator==(const OrchestrationForm&) const = default;
 };
 struct CaConfigForm {
   Duration node_expiry;  // 0: the default
   uint64_t force_rotate = 0;
-  static constexpr auto fields() {
-    return field_list(field(1, "NodeCertExpiry", &CaConfigForm::node_expiry),
-                      field(2, "ForceRotate", &CaConfigForm::force_rotate));
-  }
+  static constexpr auto kFields = field_list(field(1, "NodeCertExpiry", &CaConfigForm::node_expiry),
+                                             field(2, "ForceRotate", &CaConfigForm::force_rotate));
   bool operator==(const CaConfigForm&) const = default;
 };
 struct EncryptionForm {
   bool auto_lock = false;
-  static constexpr auto fields() {
-    return field_list(field(1, "AutoLockManagers", &EncryptionForm::auto_lock));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "AutoLockManagers", &EncryptionForm::auto_lock));
   bool operator==(const EncryptionForm&) const = default;
 };
 struct TaskDefaultsForm {
-  static constexpr auto fields() { return field_list(); }
+  static constexpr auto kFields = field_list();
   bool operator==(const TaskDefaultsForm&) const = default;
 };
 struct ClusterSpecForm {
@@ -68,14 +61,14 @@ struct ClusterSpecForm {
   CaConfigForm ca;
   TaskDefaultsForm task_defaults;
   EncryptionForm encryption;
-  static constexpr auto fields() {
-    using C = ClusterSpecForm;
-    return field_list(field(1, "Name", &C::name), field(2, "Labels", &C::labels),
-                      field(3, "Orchestration", &C::orchestration), field(4, "Raft", &C::raft),
-                      field(5, "Dispatcher", &C::dispatcher), field(6, "CAConfig", &C::ca),
-                      field(7, "TaskDefaults", &C::task_defaults),
-                      field(8, "EncryptionConfig", &C::encryption));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &ClusterSpecForm::name), field(2, "Labels", &ClusterSpecForm::labels),
+      field(3, "Orchestration", &ClusterSpecForm::orchestration),
+      field(4, "Raft", &ClusterSpecForm::raft),
+      field(5, "Dispatcher", &ClusterSpecForm::dispatcher),
+      field(6, "CAConfig", &ClusterSpecForm::ca),
+      field(7, "TaskDefaults", &ClusterSpecForm::task_defaults),
+      field(8, "EncryptionConfig", &ClusterSpecForm::encryption));
 };
 
 // Go clients send 0 for settings that are not set.

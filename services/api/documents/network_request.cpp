@@ -18,19 +18,16 @@ struct RangeForm {
   std::string subnet;
   std::string gateway;
   std::string ip_range;
-  static constexpr auto fields() {
-    return field_list(field(1, "Subnet", &RangeForm::subnet),
-                      field(2, "Gateway", &RangeForm::gateway),
-                      field(3, "IPRange", &RangeForm::ip_range));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Subnet", &RangeForm::subnet), field(2, "Gateway", &RangeForm::gateway),
+                 field(3, "IPRange", &RangeForm::ip_range));
 };
 
 struct IpamForm {
   std::string driver;
   std::vector<RangeForm> config;
-  static constexpr auto fields() {
-    return field_list(field(1, "Driver", &IpamForm::driver), field(2, "Config", &IpamForm::config));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Driver", &IpamForm::driver), field(2, "Config", &IpamForm::config));
 };
 
 struct NetworkForm {
@@ -44,14 +41,12 @@ struct NetworkForm {
   Labels options;
   bool ipv6 = false;
   std::optional<bool> ipv4;
-  static constexpr auto fields() {
-    using N = NetworkForm;
-    return field_list(field(1, "Name", &N::name), field(2, "Driver", &N::driver),
-                      field(3, "Scope", &N::scope), field(4, "Labels", &N::labels),
-                      field(5, "Attachable", &N::attachable), field(6, "IPAM", &N::ipam),
-                      field(7, "Internal", &N::internal), field(8, "Options", &N::options),
-                      field(9, "EnableIPv6", &N::ipv6), field(10, "EnableIPv4", &N::ipv4));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &NetworkForm::name), field(2, "Driver", &NetworkForm::driver),
+      field(3, "Scope", &NetworkForm::scope), field(4, "Labels", &NetworkForm::labels),
+      field(5, "Attachable", &NetworkForm::attachable), field(6, "IPAM", &NetworkForm::ipam),
+      field(7, "Internal", &NetworkForm::internal), field(8, "Options", &NetworkForm::options),
+      field(9, "EnableIPv6", &NetworkForm::ipv6), field(10, "EnableIPv4", &NetworkForm::ipv4));
 };
 
 }  // namespace

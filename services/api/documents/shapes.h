@@ -21,18 +21,15 @@ using json::Json;
 // Mount: the options of each type are in a separate object.
 struct BindOptionsForm {
   std::optional<MountPropagation> propagation;
-  static constexpr auto fields() {
-    return field_list(field(1, "Propagation", &BindOptionsForm::propagation));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Propagation", &BindOptionsForm::propagation));
   bool operator==(const BindOptionsForm&) const = default;
 };
 struct TmpfsOptionsForm {
   int64_t size_bytes = 0;
   uint32_t mode = 0;  // 0: the default
-  static constexpr auto fields() {
-    return field_list(field(1, "SizeBytes", &TmpfsOptionsForm::size_bytes),
-                      field(2, "Mode", &TmpfsOptionsForm::mode));
-  }
+  static constexpr auto kFields = field_list(field(1, "SizeBytes", &TmpfsOptionsForm::size_bytes),
+                                             field(2, "Mode", &TmpfsOptionsForm::mode));
   bool operator==(const TmpfsOptionsForm&) const = default;
 };
 struct MountForm {
@@ -43,30 +40,25 @@ struct MountForm {
   std::optional<BindOptionsForm> bind;
   std::optional<TmpfsOptionsForm> tmpfs;
   VolumeOptions volume;
-  static constexpr auto fields() {
-    using M = MountForm;
-    return field_list(field(1, "Type", &M::type), field(2, "Source", &M::source),
-                      field(3, "Target", &M::target), field(4, "ReadOnly", &M::read_only),
-                      field(5, "BindOptions", &M::bind), field(6, "TmpfsOptions", &M::tmpfs),
-                      field(7, "VolumeOptions", &M::volume));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Type", &MountForm::type), field(2, "Source", &MountForm::source),
+      field(3, "Target", &MountForm::target), field(4, "ReadOnly", &MountForm::read_only),
+      field(5, "BindOptions", &MountForm::bind), field(6, "TmpfsOptions", &MountForm::tmpfs),
+      field(7, "VolumeOptions", &MountForm::volume));
 };
 
 // Resources: generic resources are a list of objects with one member each.
 struct DiscreteResourceForm {
   std::string kind;
   int64_t value = 0;
-  static constexpr auto fields() {
-    return field_list(field(1, "Kind", &DiscreteResourceForm::kind),
-                      field(2, "Value", &DiscreteResourceForm::value));
-  }
+  static constexpr auto kFields = field_list(field(1, "Kind", &DiscreteResourceForm::kind),
+                                             field(2, "Value", &DiscreteResourceForm::value));
   bool operator==(const DiscreteResourceForm&) const = default;
 };
 struct GenericResourceForm {
   std::optional<DiscreteResourceForm> discrete;
-  static constexpr auto fields() {
-    return field_list(field(1, "DiscreteResourceSpec", &GenericResourceForm::discrete));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "DiscreteResourceSpec", &GenericResourceForm::discrete));
   bool operator==(const GenericResourceForm&) const = default;
 };
 struct ResourcesForm {
@@ -74,21 +66,19 @@ struct ResourcesForm {
   int64_t memory_bytes = 0;
   int64_t pids = 0;
   std::vector<GenericResourceForm> generic;
-  static constexpr auto fields() {
-    using R = ResourcesForm;
-    return field_list(field(1, "NanoCPUs", &R::cpu_nano), field(2, "MemoryBytes", &R::memory_bytes),
-                      field(3, "Pids", &R::pids), field(4, "GenericResources", &R::generic));
-  }
+  static constexpr auto kFields = field_list(field(1, "NanoCPUs", &ResourcesForm::cpu_nano),
+                                             field(2, "MemoryBytes", &ResourcesForm::memory_bytes),
+                                             field(3, "Pids", &ResourcesForm::pids),
+                                             field(4, "GenericResources", &ResourcesForm::generic));
 };
 
 // Limits and reservations: an empty object differs from a missing one.
 struct ResourceRequirementsForm {
   std::optional<Resources> limits;
   std::optional<Resources> reservations;
-  static constexpr auto fields() {
-    using R = ResourceRequirementsForm;
-    return field_list(field(1, "Limits", &R::limits), field(2, "Reservations", &R::reservations));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Limits", &ResourceRequirementsForm::limits),
+                 field(2, "Reservations", &ResourceRequirementsForm::reservations));
 };
 
 // UpdateConfig: the ratio is a fraction, and missing members are zero, even the parallelism.
@@ -99,13 +89,13 @@ struct UpdateConfigForm {
   Duration monitor;  // 0: the default
   double max_failure_ratio = 0;
   UpdateOrder order = UpdateOrder::kStopFirst;
-  static constexpr auto fields() {
-    using U = UpdateConfigForm;
-    return field_list(
-        field(1, "Parallelism", &U::parallelism), field(2, "Delay", &U::delay),
-        field(3, "FailureAction", &U::failure_action), field(4, "Monitor", &U::monitor),
-        field(5, "MaxFailureRatio", &U::max_failure_ratio), field(6, "Order", &U::order));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Parallelism", &UpdateConfigForm::parallelism),
+                 field(2, "Delay", &UpdateConfigForm::delay),
+                 field(3, "FailureAction", &UpdateConfigForm::failure_action),
+                 field(4, "Monitor", &UpdateConfigForm::monitor),
+                 field(5, "MaxFailureRatio", &UpdateConfigForm::max_failure_ratio),
+                 field(6, "Order", &UpdateConfigForm::order));
 };
 
 }  // namespace es::api

@@ -21,7 +21,7 @@ constexpr const char* kTemplateDriver = "golang";
 
 struct DriverForm {
   std::string name;
-  static constexpr auto fields() { return field_list(field(1, "Name", &DriverForm::name)); }
+  static constexpr auto kFields = field_list(field(1, "Name", &DriverForm::name));
 };
 struct FileForm {
   std::string name;
@@ -29,12 +29,10 @@ struct FileForm {
   std::string data;  // in base 64
   DriverForm driver;
   DriverForm templating;
-  static constexpr auto fields() {
-    using F = FileForm;
-    return field_list(field(1, "Name", &F::name), field(2, "Labels", &F::labels),
-                      field(3, "Data", &F::data), field(4, "Driver", &F::driver),
-                      field(5, "Templating", &F::templating));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &FileForm::name), field(2, "Labels", &FileForm::labels),
+                 field(3, "Data", &FileForm::data), field(4, "Driver", &FileForm::driver),
+                 field(5, "Templating", &FileForm::templating));
 };
 
 Json file_document(const StoredFile& file) {

@@ -24,27 +24,24 @@ struct InitForm : InitOptions {
   uint32_t prefix_bits = 0;  // 0: the default
   std::vector<std::string> pools;
   bool auto_lock = false;
-  static constexpr auto fields() {
-    using I = InitForm;
-    return field_list(
-        field(1, "ListenAddr", &I::listen_address),
-        field(2, "AdvertiseAddr", &I::advertise_address),
-        field(3, "ForceNewCluster", &I::force_new_cluster),
-        field(4, "Availability", &I::availability), field(5, "DataPathAddr", &I::data_path),
-        field(6, "DataPathPort", &I::data_port), field(7, "SubnetSize", &I::prefix_bits),
-        field(8, "DefaultAddrPool", &I::pools), field(9, "AutoLockManagers", &I::auto_lock));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ListenAddr", &InitForm::listen_address),
+      field(2, "AdvertiseAddr", &InitForm::advertise_address),
+      field(3, "ForceNewCluster", &InitForm::force_new_cluster),
+      field(4, "Availability", &InitForm::availability),
+      field(5, "DataPathAddr", &InitForm::data_path),
+      field(6, "DataPathPort", &InitForm::data_port),
+      field(7, "SubnetSize", &InitForm::prefix_bits), field(8, "DefaultAddrPool", &InitForm::pools),
+      field(9, "AutoLockManagers", &InitForm::auto_lock));
 };
 
 struct JoinForm : JoinOptions {
-  static constexpr auto fields() {
-    using J = JoinForm;
-    return field_list(field(1, "ListenAddr", &J::listen_address),
-                      field(2, "AdvertiseAddr", &J::advertise_address),
-                      field(3, "RemoteAddrs", &J::remote_addresses),
-                      field(4, "JoinToken", &J::token), field(5, "Availability", &J::availability),
-                      field(6, "DataPathAddr", &J::data_path));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "ListenAddr", &JoinForm::listen_address),
+      field(2, "AdvertiseAddr", &JoinForm::advertise_address),
+      field(3, "RemoteAddrs", &JoinForm::remote_addresses), field(4, "JoinToken", &JoinForm::token),
+      field(5, "Availability", &JoinForm::availability),
+      field(6, "DataPathAddr", &JoinForm::data_path));
 };
 
 Error already_in_swarm() {

@@ -25,11 +25,9 @@ struct VolumeForm {
   std::string driver;
   Labels options;
   Labels labels;
-  static constexpr auto fields() {
-    using V = VolumeForm;
-    return field_list(field(1, "Name", &V::name), field(2, "Driver", &V::driver),
-                      field(3, "DriverOpts", &V::options), field(4, "Labels", &V::labels));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &VolumeForm::name), field(2, "Driver", &VolumeForm::driver),
+      field(3, "DriverOpts", &VolumeForm::options), field(4, "Labels", &VolumeForm::labels));
 };
 
 // As with Docker, tasks that have ended count while they are in the history. So do those that wait

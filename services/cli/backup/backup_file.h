@@ -37,12 +37,10 @@ struct Part {
   Labels labels = {};    // of the volume
   bool is_bind = false;  // it is the directory of a volume with o=bind
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
-                      field(3, "Node", &Part::node), field(4, "Hostname", &Part::hostname),
-                      field(5, "ReadAt", &Part::read_at), field(6, "Labels", &Part::labels),
-                      field(7, "Bind", &Part::is_bind));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &Part::kind), field(2, "Name", &Part::name), field(3, "Node", &Part::node),
+      field(4, "Hostname", &Part::hostname), field(5, "ReadAt", &Part::read_at),
+      field(6, "Labels", &Part::labels), field(7, "Bind", &Part::is_bind));
   bool operator==(const Part&) const = default;
 };
 

@@ -22,10 +22,8 @@ struct SavedLog {
   std::vector<wire::LogRecord> records;  // if they are not all of the output, the first says so
   uint64_t last_offset = 0;              // of the last record in the task's log; 0 in a copy
 
-  static constexpr auto fields() {
-    return field_list(field(1, "Records", &SavedLog::records),
-                      field(2, "LastOffset", &SavedLog::last_offset));
-  }
+  static constexpr auto kFields = field_list(field(1, "Records", &SavedLog::records),
+                                             field(2, "LastOffset", &SavedLog::last_offset));
 };
 
 // Keeps the last records of a stream: those that contain its last kSavedLogBytes.

@@ -32,11 +32,9 @@ struct TimeRole {
   std::vector<std::string> clients;  // who may ask
   uint32_t local_stratum = 0;        // 0: it does not offer its own clock
 
-  static constexpr auto fields() {
-    using R = TimeRole;
-    return field_list(field(1, "Sources", &R::sources), field(2, "Clients", &R::clients),
-                      field(3, "LocalStratum", &R::local_stratum));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Sources", &TimeRole::sources), field(2, "Clients", &TimeRole::clients),
+                 field(3, "LocalStratum", &TimeRole::local_stratum));
   bool operator==(const TimeRole&) const = default;
 };
 

@@ -12,10 +12,9 @@ struct Inner {
   uint16_t small = 0;
   std::string kept;
   std::string hidden;
-  static constexpr auto fields() {
-    return field_list(field(1, "Small", &Inner::small), field(2, "Kept", &Inner::kept),
-                      field(3, "Hidden", &Inner::hidden));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "Small", &Inner::small), field(2, "Kept", &Inner::kept),
+                 field(3, "Hidden", &Inner::hidden));
   bool operator==(const Inner&) const = default;
 };
 
@@ -23,10 +22,9 @@ struct Outer {
   std::vector<Inner> list;
   std::optional<bool> flag;
   Meta meta;
-  static constexpr auto fields() {
-    return field_list(field(1, "List", &Outer::list), field(2, "Flag", &Outer::flag),
-                      field(3, "Meta", &Outer::meta));
-  }
+  static constexpr auto kFields =
+      field_list(field(1, "List", &Outer::list), field(2, "Flag", &Outer::flag),
+                 field(3, "Meta", &Outer::meta));
   bool operator==(const Outer&) const = default;
 };
 

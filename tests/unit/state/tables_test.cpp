@@ -467,9 +467,7 @@ Change tasks_from(const Service& service, uint64_t first, size_t count) {
 // Has the encoding of a snapshot's last field.
 struct MoreTasks {
   std::vector<TaskOfService> tasks;
-  static constexpr auto fields() {
-    return field_list(field(6, "TasksOfServices", &MoreTasks::tasks));
-  }
+  static constexpr auto kFields = field_list(field(6, "TasksOfServices", &MoreTasks::tasks));
 };
 
 // Fills the tables with `count` tasks of one service.

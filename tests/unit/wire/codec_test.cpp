@@ -14,7 +14,7 @@ enum class Colour : uint8_t { kRed = 0, kGreen = 1 };
 struct Inner {
   int32_t number = 7;
 
-  static constexpr auto fields() { return field_list(field(1, "Number", &Inner::number)); }
+  static constexpr auto kFields = field_list(field(1, "Number", &Inner::number));
   bool operator==(const Inner&) const = default;
 };
 
@@ -22,7 +22,7 @@ struct Newer {
   static constexpr uint32_t kSince = 2;
   bool set = false;
 
-  static constexpr auto fields() { return field_list(field(1, "Set", &Newer::set)); }
+  static constexpr auto kFields = field_list(field(1, "Set", &Newer::set));
   bool operator==(const Newer&) const = default;
 };
 
@@ -44,15 +44,14 @@ struct Everything {
   std::optional<Either> either;
   std::string late;
 
-  static constexpr auto fields() {
-    using E = Everything;
-    return field_list(
-        field(1, "Count", &E::count), field(2, "Offset", &E::offset), field(3, "Flag", &E::flag),
-        field(4, "Colour", &E::colour), field(5, "Wait", &E::wait), field(6, "Text", &E::text),
-        field(7, "ID", &E::id), field(8, "Inner", &E::inner), field(9, "Shared", &E::shared),
-        field(10, "Maybe", &E::maybe), field(11, "List", &E::list), field(12, "Map", &E::map),
-        field(13, "Either", &E::either), field(20, "Late", &E::late, since(2)));
-  }
+  static constexpr auto kFields = field_list(
+      field(1, "Count", &Everything::count), field(2, "Offset", &Everything::offset),
+      field(3, "Flag", &Everything::flag), field(4, "Colour", &Everything::colour),
+      field(5, "Wait", &Everything::wait), field(6, "Text", &Everything::text),
+      field(7, "ID", &Everything::id), field(8, "Inner", &Everything::inner),
+      field(9, "Shared", &Everything::shared), field(10, "Maybe", &Everything::maybe),
+      field(11, "List", &Everything::list), field(12, "Map", &Everything::map),
+      field(13, "Either", &Everything::either), field(20, "Late", &Everything::late, since(2)));
   bool operator==(const Everything&) const = default;
 };
 
