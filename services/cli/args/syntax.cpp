@@ -199,10 +199,10 @@ void Syntax::refuse(std::string_view names, std::string_view why) {
       [message = std::string(why)](const std::string&) -> Status { return unsupported(message); });
 }
 
-void Syntax::arguments(std::vector<std::string>& values, size_t min, size_t max) {
-  arguments_ = &values;
+std::vector<std::string>& Syntax::arguments(size_t min, size_t max) {
   min_arguments_ = min;
   max_arguments_ = max;
+  return arguments_;
 }
 
 void Syntax::stop_at_first_argument() { stops_at_first_ = true; }
@@ -235,7 +235,7 @@ std::optional<int> Syntax::parse() {
   // A container's command can have empty arguments.
   if (empty != rest.end() && !stops_at_first_)
     return usage_error("argument " + std::to_string(empty - rest.begin() + 1) + " is empty");
-  if (arguments_ != nullptr) *arguments_ = std::move(rest);
+  arguments_ = std::move(rest);
   if (const Status selected = apply_context(call_); !selected.ok()) {
     call_.console.err("edgeswarm: " + one_line(selected.error().message) + "\n");
     return kExitFailure;

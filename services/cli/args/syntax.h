@@ -43,8 +43,8 @@ class Syntax {
   // Declares an unsupported Docker flag. Using it fails with the message `why`; --help omits it.
   void refuse(std::string_view names, std::string_view why);
 
-  // Binds the positional arguments, of which there must be `min` to `max`.
-  void arguments(std::vector<std::string>& values, size_t min, size_t max);
+  // Declares `min` to `max` positional arguments. Returns their list, which parse() fills.
+  std::vector<std::string>& arguments(size_t min, size_t max);
   // Treats all words after the first argument as arguments: they are a command for a container.
   void stop_at_first_argument();
 
@@ -82,7 +82,7 @@ class Syntax {
   std::vector<std::string> examples_;
   std::vector<Option> options_;
   std::vector<FlagHelp> flag_help_;
-  std::vector<std::string>* arguments_ = nullptr;
+  std::vector<std::string> arguments_;
   size_t min_arguments_ = 0;
   size_t max_arguments_ = 0;
   bool stops_at_first_ = false;

@@ -30,7 +30,6 @@ Result<std::vector<schema::AlertOverview>> fetch_alerts(EngineClient& engine) {
 
 Result<int> alert_add(Call& call) {
   schema::AlertRequest request;
-  std::vector<std::string> names;
   Syntax syntax(call, {"alert add team --site farm --url https://chat.example.com/hooks/a",
                        "alert add phone --url @url.txt --template '{{.Text}}'",
                        "alert add alive --heartbeat 5m --url https://example.com/ping/a"});
@@ -46,7 +45,7 @@ Result<int> alert_add(Call& call) {
   syntax.texts(request.headers, "header", "LINE|@FILE", "Send a header: \"Name: value\"");
   syntax.text(request.body_template, "template", "TEXT|@FILE",
               "A Go template for the body (default: JSON for Slack and Mattermost)");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (request.url.empty()) return syntax.usage_error("--url is missing");
 
@@ -96,9 +95,8 @@ Result<int> alert_ls(Call& call) {
 Result<int> alert_rm(Call& call) { return remove_objects(call, {"alert rm team"}, kAlertsTarget); }
 
 Result<int> alert_test(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"alert test", "alert test team"});
-  syntax.arguments(names, 0, SIZE_MAX);
+  auto& names = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);
@@ -115,9 +113,8 @@ Result<int> alert_test(Call& call) {
 }
 
 Result<int> alert_silence(Call& call) {
-  std::vector<std::string> words;
   Syntax syntax(call, {"alert silence 2h", "alert silence 0"});
-  syntax.arguments(words, 1, 1);
+  auto& words = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   const Result<Duration> length = parse_duration(words[0]);
   if (!length.ok()) return syntax.usage_error(length.error().message);

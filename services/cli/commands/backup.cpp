@@ -111,7 +111,6 @@ Result<int> backup_create(Call& call) {
   std::string key_file;
   std::string directory;
   backup::Selection selection;
-  std::vector<std::string> paths;
   Syntax syntax(call, {"backup --images --volumes /media/usb/site.backup",
                        "backup -k site.key - | ssh nas 'cat > site.backup'",
                        "backup --data-dir /mnt/var/lib/edgeswarm rescued.backup",
@@ -123,7 +122,7 @@ Result<int> backup_create(Call& call) {
               "Also add the directories of volumes with o=bind");
   syntax.text(directory, "data-dir", "DIR",
               "Read the data directory of a manager whose daemon does not start");
-  syntax.arguments(paths, 1, 1);
+  auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
     return syntax.usage_error("--bind-volumes needs --volumes, and does not work with --data-dir");
@@ -169,10 +168,9 @@ Result<int> backup_create(Call& call) {
 
 Result<int> backup_inspect(Call& call) {
   std::string key_file;
-  std::vector<std::string> paths;
   Syntax syntax(call, {"backup inspect /media/usb/site.backup"});
   backup::declare_key_file(syntax, key_file);
-  syntax.arguments(paths, 1, 1);
+  auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
@@ -187,12 +185,11 @@ Result<int> backup_inspect(Call& call) {
 Result<int> backup_extract(Call& call) {
   std::string key_file;
   std::string node;
-  std::vector<std::string> words;
   Syntax syntax(call, {"backup extract site.backup shop_db shop_db.tar",
                        "backup extract -k site.key site.backup shop_db | tar -t"});
   backup::declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to extract, if there are several");
-  syntax.arguments(words, 2, 3);
+  auto& words = syntax.arguments(2, 3);
   if (const auto code = syntax.parse()) return *code;
   const bool is_standard_output = words.size() == 2 || words[2] == "-";
   if (is_standard_output && call.console.is_terminal)
@@ -216,13 +213,12 @@ Result<int> volume_restore(Call& call) {
   std::string key_file;
   std::string node;
   bool is_from_volume = false;
-  std::vector<std::string> words;
   Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db",
                        "volume restore --from-volume shop_db.mirror-4fjq8c1x shop_db"});
   backup::declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
   syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
-  syntax.arguments(words, 2, 2);
+  auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
   const auto restore = [&](backup::BackupReader& reader) {
     return backup::restore_volume(call, words[1], node, reader.parts().back().part.labels, reader);
@@ -236,7 +232,6 @@ Result<int> volume_restore(Call& call) {
 Result<int> backup_restore(Call& call) {
   std::string key_file;
   backup::RestoreOptions options;
-  std::vector<std::string> paths;
   Syntax syntax(
       call, {"restore /media/usb/site.backup", "-H ssh://pi-4 restore -k site.key site.backup"});
   backup::declare_key_file(syntax, key_file);
@@ -252,7 +247,7 @@ Result<int> backup_restore(Call& call) {
                });
   syntax.flag(options.keeps_going, "keep-going",
               "Finish even if an image or a volume cannot be restored");
-  syntax.arguments(paths, 1, 1);
+  auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(os::FileHandle given, open_backup(paths[0], key_file));

@@ -88,14 +88,13 @@ Result<int> backup_schedule(Call& call) {
   std::string node;
   std::string key_file;
   bool detaches = false;
-  std::vector<std::string> words;
   Syntax syntax(call, {"backup schedule --node pi-2 --dir /media/usb --volumes @daily",
                        "backup schedule", "backup schedule none"});
   syntax.text(node, "node", "NODE", "The node that stores the backups");
   declare_backup_spec(syntax, spec);
   backup::declare_key_file(syntax, key_file);
   syntax.flag(detaches, "d,detach", kDetachBackupHelp);
-  syntax.arguments(words, 0, 1);
+  auto& words = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

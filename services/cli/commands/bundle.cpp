@@ -127,9 +127,8 @@ Status read_apply_settings(const Console& console, const std::string& path,
 }  // namespace
 
 Result<int> bundle_key(Call& call) {
-  std::vector<std::string> paths;
   Syntax syntax(call, {"bundle key >> /media/boot/edgeswarm.conf"});
-  syntax.arguments(paths, 0, 1);
+  auto& paths = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (paths.empty() && user_config_directory().empty())
     return syntax.usage_error("missing FILE, and $HOME is not set");
@@ -155,7 +154,6 @@ Result<int> bundle_create(Call& call) {
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
   bundle::StackOptions stacks;
-  std::vector<std::string> paths;
   Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
                        "bundle create -p build/aarch64/edgeswarm b.bundle"});
   syntax.text(key_file, "k,key", "FILE",
@@ -182,7 +180,7 @@ Result<int> bundle_create(Call& call) {
                  ES_TRY(manifest.sequence, parse_count(text));
                  return {};
                });
-  syntax.arguments(paths, 1, 1);
+  auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty() && !os::exists(key_file = default_key_file()))
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
@@ -213,10 +211,9 @@ Result<int> bundle_create(Call& call) {
 
 Result<int> bundle_inspect(Call& call) {
   std::string config;
-  std::vector<std::string> paths;
   Syntax syntax(call, {"bundle inspect /mnt/a.bundle"});
   declare_config(syntax, config);
-  syntax.arguments(paths, 1, 1);
+  auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
@@ -233,7 +230,6 @@ Result<int> bundle_inspect(Call& call) {
 Result<int> bundle_apply(Call& call) {
   std::string config;
   std::string name;
-  std::vector<std::string> sources;
   channel::ChannelOptions options;
   bundle::InstallOptions& install = options.install;
   Syntax syntax(call, {"bundle apply /mnt/a.bundle",
@@ -245,7 +241,7 @@ Result<int> bundle_apply(Call& call) {
   syntax.flag(options.is_scheduled, "scheduled",
               "For the timer: check each bundle-url, only on a manager and inside bundle-window");
   declare_config(syntax, config);
-  syntax.arguments(sources, 0, 1);
+  auto& sources = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (options.is_scheduled && (!sources.empty() || install.reapply))
     return syntax.usage_error("--scheduled takes neither a bundle nor --again");
@@ -281,9 +277,8 @@ Result<int> bundle_apply(Call& call) {
 }
 
 Result<int> bundle_dismiss(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"bundle dismiss default"});
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

@@ -97,11 +97,10 @@ void complete(Call& call, const std::vector<std::string>& words) {
 }  // namespace
 
 Result<int> completion(Call& call) {
-  std::vector<std::string> words;
   Syntax syntax(call, {"completion bash > /etc/bash_completion.d/edgeswarm",
                        "completion zsh > /usr/local/share/zsh/site-functions/_edgeswarm",
                        "completion fish > ~/.config/fish/completions/edgeswarm.fish"});
-  syntax.arguments(words, 1, SIZE_MAX);
+  auto& words = syntax.arguments(1, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
 

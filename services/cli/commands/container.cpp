@@ -47,9 +47,8 @@ Result<int> container_ls(Call& call) {
 }
 
 Result<int> container_top(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"top web", "top web.2"});
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const auto tasks, find_tasks(call.endpoint, names[0]));
@@ -73,7 +72,6 @@ Result<int> container_stop_kill_wait(Call& call) {
   const std::string verb(call.command.alias);
   std::string signal;
   std::string timeout;
-  std::vector<std::string> names;
   Syntax syntax(call, {verb + (verb == "restart" ? " web" : " 3kx9")});
   if (verb != "wait")
     syntax.text(signal, "s,signal", "SIGNAL",
@@ -82,7 +80,7 @@ Result<int> container_stop_kill_wait(Call& call) {
   if (verb == "stop" || verb == "restart")
     syntax.text(timeout, "t,timeout", "SECONDS",
                 "Time before SIGKILL (default: the service's grace period)");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

@@ -135,10 +135,9 @@ Status copy_to_container(EngineClient& engine, const CopyLocation& from, const C
 }  // namespace
 
 Result<int> container_cp(Call& call) {
-  std::vector<std::string> words;
   Syntax syntax(
       call, {"cp web.1:/var/log/app .", "cp site.conf web.2:/etc/", "cp shop_db:/data - | tar -t"});
-  syntax.arguments(words, 2, 2);
+  auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
   CopyLocation from(words[0]);
   CopyLocation to(words[1]);

@@ -152,10 +152,9 @@ struct ExecSession {
 // Passes whole lines, so that Ctrl-C ends this program and not the task.
 Result<int> container_attach(Call& call) {
   bool ignores_input = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"attach 3kx9"});
   syntax.flag(ignores_input, "no-stdin", "Do not pass standard input to the container");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   const std::string path = "/containers/" + path_escape(names[0]);
@@ -179,7 +178,6 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
   std::string user;
   std::string dir;
   std::vector<std::string> env;
-  std::vector<std::string> words;
   syntax.flag(has_input, "i,interactive", "Pass standard input to the command");
   syntax.flag(has_terminal, "t,tty", "Allocate a pseudo-terminal");
   if (!is_one_off) syntax.flag(detach, "d,detach", "Run the command in the background");
@@ -196,7 +194,7 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
                  env.insert(env.begin(), variables.begin(), variables.end());
                  return {};
                });
-  syntax.arguments(words, is_one_off ? 1 : 2, SIZE_MAX);
+  auto& words = syntax.arguments(is_one_off ? 1 : 2, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
   if (has_input && has_terminal && isatty(STDIN_FILENO) != 1)

@@ -97,11 +97,10 @@ std::vector<std::string> stats_row(const std::string& name, const Json& before, 
 Result<int> container_stats(Call& call) {
   bool once = false;
   std::string format;
-  std::vector<std::string> names;
   Syntax syntax(call, {"stats", "stats web", "stats --no-stream web.2 shop_db"});
   syntax.flag(once, "no-stream", "Print one sample and exit");
   declare_format(syntax, format);
-  syntax.arguments(names, 0, SIZE_MAX);
+  auto& names = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(std::vector<TaskTarget> tasks, find_sampled_tasks(call.endpoint, names));

@@ -16,11 +16,10 @@ namespace es::cli {
 namespace {
 
 Result<int> store_context(Call& call, Syntax& syntax, bool is_new) {
-  std::vector<std::string> words;
   bool resets = false;
   if (!is_new)
     syntax.flag(resets, "reset", "Trust the cluster and the managers that its boards have now");
-  syntax.arguments(words, is_new ? 2 : 1, SIZE_MAX);
+  auto& words = syntax.arguments(is_new ? 2 : 1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (words.size() == 1 && !resets) return syntax.usage_error("name its boards, or use --reset");
   const std::string& name = words.front();
@@ -100,9 +99,8 @@ Result<int> context_ls(Call& call) {
 }
 
 Result<int> context_use(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"context use home", "context use default"});
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(Contexts contexts, Contexts::load());
@@ -115,9 +113,8 @@ Result<int> context_use(Call& call) {
 }
 
 Result<int> context_rm(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"context rm home"});
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(Contexts contexts, Contexts::load());

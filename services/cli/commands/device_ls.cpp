@@ -10,10 +10,9 @@ namespace es::cli {
 
 Result<int> device_ls(Call& call) {
   std::string format;
-  std::vector<std::string> hostnames;
   Syntax syntax(call, {"device ls", "device ls pi-2"});
   declare_format(syntax, format);
-  syntax.arguments(hostnames, 0, SIZE_MAX);
+  auto& hostnames = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   Listing listing;

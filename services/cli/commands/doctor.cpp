@@ -75,7 +75,6 @@ Result<int> doctor(Call& call) {
   bool checks_site = false;
   bool reports = false;
   std::string path;
-  std::vector<std::string> files;
   Syntax syntax(call, {"doctor", "doctor --fix", "doctor --site", "doctor --report"});
   syntax.flag(fixes, "fix",
               "Enable the memory controller on the kernel command line, "
@@ -86,7 +85,7 @@ Result<int> doctor(Call& call) {
               "Write the checks, the log and the speed of the card to FILE, without secrets, for a "
               "bug report (default: edgeswarm-report.txt)");
   declare_config(syntax, path);
-  syntax.arguments(files, 0, 1);
+  auto& files = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (fixes + checks_site + reports > 1)
     return syntax.usage_error("use only one of --fix, --site and --report");

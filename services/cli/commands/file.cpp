@@ -20,12 +20,11 @@ Result<int> file_create(Call& call) {
   const std::string example = kind + " create backend ./backend.txt";
   std::vector<std::string> labels;
   std::string template_driver;
-  std::vector<std::string> words;
   Syntax syntax(call, {example});
   syntax.texts(labels, "l,label", "KEY=VALUE", "Add a label");
   syntax.text(template_driver, "template-driver", "DRIVER",
               "Template driver; \"golang\" expands placeholders such as {{.Task.Slot}} per task");
-  syntax.arguments(words, 2, 2);
+  auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
 
   // Must exceed the daemon's limits for secrets and configs, so that it rejects truncated input.

@@ -58,12 +58,11 @@ void show_upload(const Console& console, uint64_t sent_bytes, std::string& shown
 
 Result<int> image_ls(Call& call) {
   ListOptions options;
-  std::vector<std::string> references;
   Syntax syntax(call,
                 {"image ls", "image ls busybox", "image ls --format '{{.Repository}}:{{.Tag}}'"});
   options.declare(syntax);
   syntax.flag(options.no_trunc, "no-trunc", "Do not shorten IDs");
-  syntax.arguments(references, 0, 1);
+  auto& references = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (!references.empty()) options.filters.push_back("reference=" + references.front());
 
@@ -99,10 +98,9 @@ Result<int> image_ls(Call& call) {
 
 Result<int> image_history(Call& call) {
   std::string format;
-  std::vector<std::string> names;
   Syntax syntax(call, {"image history app:2", "image history --format '{{.CreatedBy}}' app:2"});
   declare_format(syntax, format);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const Json steps,
@@ -123,13 +121,12 @@ Result<int> image_history(Call& call) {
 Result<int> image_pull(Call& call) {
   bool quiet = false;
   std::string platform;
-  std::vector<std::string> names;
   Syntax syntax(call, {"image pull nginx:alpine",
                        "image pull --platform linux/arm/v7 registry.lan:5000/app:2"});
   syntax.flag(quiet, "q,quiet", "Do not show progress");
   syntax.text(platform, "platform", "PLATFORM",
               "Pull the image for this platform, such as linux/arm/v7");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(const std::string image, parse_image(names[0]));
@@ -190,11 +187,10 @@ Result<int> image_load(Call& call) {
 
 Result<int> image_save(Call& call) {
   std::string output;
-  std::vector<std::string> names;
   Syntax syntax(call,
                 {"image save -o /media/usb/app.tar app:2", "image save app:2 | gzip > app.tar.gz"});
   syntax.text(output, "o,output", "FILE", "Write to FILE (default: standard output)");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (output.empty() && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; use -o FILE");
@@ -206,9 +202,8 @@ Result<int> image_save(Call& call) {
 }
 
 Result<int> image_tag(Call& call) {
-  std::vector<std::string> names;
   Syntax syntax(call, {"image tag busybox:latest tools:1", "image tag 3f2a1b app"});
-  syntax.arguments(names, 2, 2);
+  auto& names = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
 
   const ImageName target = split_image_name(names[1]);
@@ -220,10 +215,9 @@ Result<int> image_tag(Call& call) {
 
 Result<int> image_rm(Call& call) {
   bool force = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"image rm busybox:latest"});
   syntax.flag(force, "f,force", "Remove the image even if it has several tags");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

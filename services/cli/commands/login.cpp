@@ -13,13 +13,12 @@ namespace es::cli {
 Result<int> login(Call& call) {
   std::string user;
   bool reads_input = false;
-  std::vector<std::string> words;
   Syntax syntax(call, {"login registry.lan:5000", "login -u alice --password-stdin < token.txt"});
   syntax.text(user, "u,username", "NAME", "User name");
   syntax.flag(reads_input, "password-stdin", "Read the password from standard input");
   syntax.refuse("p,password",
                 "other users could read it in the process list; use --password-stdin");
-  syntax.arguments(words, 0, 1);
+  auto& words = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
   if (user.empty() && !reads_input) user = prompt(call.console, "Username: ", false);
@@ -40,9 +39,8 @@ Result<int> login(Call& call) {
 }
 
 Result<int> logout(Call& call) {
-  std::vector<std::string> words;
   Syntax syntax(call, {"logout registry.lan:5000"});
-  syntax.arguments(words, 0, 1);
+  auto& words = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_CHECK(store_credentials(images::registry_of_address(words.empty() ? "" : words[0]), "", ""));

@@ -52,9 +52,8 @@ std::string page_of(const Command& command, const Description& description) {
 }  // namespace
 
 Result<int> manual(Call& call) {
-  std::vector<std::string> words;
   Syntax syntax(call, {"manual /usr/local/share/man/man1"});
-  syntax.arguments(words, 1, 1);
+  auto& words = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_CHECK(os::make_directories(words[0], 0755));

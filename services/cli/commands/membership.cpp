@@ -141,7 +141,6 @@ Result<int> init(Call& call) {
 
 Result<int> join(Call& call) {
   schema::JoinRequest body;
-  std::vector<std::string> words;
   Syntax syntax(call,
                 {"join ESWTKN-1-…", "join ESWTKN-1-… 192.168.1.10:2377", "join - < token.txt"});
   std::string token_file;
@@ -154,7 +153,7 @@ Result<int> join(Call& call) {
   syntax.text(token_file, "token-file", "FILE",
               "Read the token from FILE, to keep it out of the process list "
               "(TOKEN \"-\": read standard input)");
-  syntax.arguments(words, 0, kMaxAddresses + 1);
+  auto& words = syntax.arguments(0, kMaxAddresses + 1);
   if (const auto code = syntax.parse()) return *code;
   if (!token_file.empty()) {
     ES_TRY(body.token, read_token(token_file));
@@ -185,11 +184,10 @@ Result<int> join(Call& call) {
 Result<int> join_token(Call& call) {
   bool quiet = false;
   bool rotate = false;
-  std::vector<std::string> roles;
   Syntax syntax(call, {"join-token worker", "join-token --rotate manager", "join-token -q worker"});
   syntax.flag(quiet, "q,quiet", "Show only the token");
   syntax.flag(rotate, "rotate", "Replace the token; the old one stops working");
-  syntax.arguments(roles, 1, 1);
+  auto& roles = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   const std::string role = roles.front();
   if (role != "worker" && role != "manager")

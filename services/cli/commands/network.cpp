@@ -23,7 +23,6 @@ Result<int> network_create(Call& call) {
   bool internal = false;
   bool ipv6 = false;
   std::vector<std::string> labels;
-  std::vector<std::string> names;
   bool attachable = false;
   Syntax syntax(call, {"network create backend", "network create --subnet 10.9.0.0/24 backend",
                        "network create --opt encrypted backend"});
@@ -38,7 +37,7 @@ Result<int> network_create(Call& call) {
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
   syntax.flag(attachable, "attachable",
               "Accepted for compatibility with Docker; all tasks can be attached");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   Json body{{"Name", names[0]},
@@ -82,11 +81,10 @@ Result<int> network_ls(Call& call) {
 Result<int> network_inspect(Call& call) {
   InspectOptions options;
   bool verbose = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"network inspect backend", "network inspect --format '{{.Id}}' backend"});
   options.declare(syntax, false);
   syntax.flag(verbose, "v,verbose", "Also show the network's nodes, services and tasks");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);

@@ -85,8 +85,7 @@ Status edit_spec(const NodeEdits& edits, Json& spec) {
 }
 
 Result<int> set_role(Call& call, Syntax& syntax, const std::string& role) {
-  std::vector<std::string> names;
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   EngineClient engine(call.endpoint);
   return for_each_name(call.console, names, [&](const std::string& name) -> Status {
@@ -171,11 +170,10 @@ Result<int> node_ls(Call& call) {
 
 Result<int> node_inspect(Call& call) {
   InspectOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"node inspect self", "node inspect --pretty pi-3",
                        "node inspect --format '{{.Spec.Availability}}' pi-3"});
   options.declare(syntax, true);
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);
@@ -200,11 +198,10 @@ Result<int> node_inspect(Call& call) {
 
 Result<int> node_ps(Call& call) {
   ListOptions options;
-  std::vector<std::string> nodes;
   Syntax syntax(call,
                 {"node ps", "node ps pi-3", "node ps --filter desired-state=running pi-1 pi-2"});
   options.declare_for_tasks(syntax);
-  syntax.arguments(nodes, 0, SIZE_MAX);
+  auto& nodes = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (nodes.empty()) nodes.emplace_back("self");
 
@@ -216,7 +213,6 @@ Result<int> node_ps(Call& call) {
 
 Result<int> node_update(Call& call) {
   NodeEdits edits;
-  std::vector<std::string> names;
   Syntax syntax(
       call, {"node update --availability drain pi-3", "node update --label-add rack=kitchen pi-3"});
   declare_availability(syntax, edits.availability);
@@ -229,7 +225,7 @@ Result<int> node_update(Call& call) {
                                                               : Status();
                });
   syntax.texts(edits.labels_removed, "label-rm", "KEY", "Remove a label");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
@@ -254,10 +250,9 @@ Result<int> node_demote(Call& call) {
 
 Result<int> node_rm(Call& call) {
   bool force = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"node rm pi-5", "node rm --force pi-5"});
   syntax.flag(force, "f,force", "Remove the node even if it is not down");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

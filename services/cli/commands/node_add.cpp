@@ -196,7 +196,6 @@ Status NodeAddition::run() {
 
 Result<int> node_add(Call& call) {
   NodeAddOptions options;
-  std::vector<std::string> boards;
   Syntax syntax(call, {"node add pi@pi-1", "node add --manager pi@pi-2",
                        "node add --package ~/Downloads root@192.168.1.14:2222"});
   syntax.flag(options.is_manager, "manager", "Add it as a manager; the first board is always one");
@@ -205,7 +204,7 @@ Result<int> node_add(Call& call) {
               "architecture (default: ., build/packages, or this program's directory)");
   syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
               "Address at which other nodes reach the board (default: detected)");
-  syntax.arguments(boards, 1, 1);
+  auto& boards = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   auto url = SshUrl::parse((is_ssh_endpoint(boards[0]) ? "" : std::string(kSshScheme)) + boards[0]);
   if (!url.ok()) return syntax.usage_error("\"" + boards[0] + "\": " + url.error().message);

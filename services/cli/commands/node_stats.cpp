@@ -74,11 +74,10 @@ bool is_node_named(const schema::Overview& overview, const NodeOverview& node,
 
 Result<int> node_stats(Call& call) {
   std::string format;
-  std::vector<std::string> names;
   Syntax syntax(call, {"node stats", "node stats pi-1 pi-2",
                        "node stats --format '{{.Hostname}} {{.Temperature}}'"});
   declare_format(syntax, format);
-  syntax.arguments(names, 0, SIZE_MAX);
+  auto& names = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

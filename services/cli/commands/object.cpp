@@ -17,10 +17,9 @@ Result<int> object_inspect(Call& call) {
   const std::string example =
       kind + " inspect --format '{{.Created" + (is_local ? "" : "At") + "}}' backend";
   InspectOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {example});
   options.declare(syntax, false);
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);

@@ -33,10 +33,9 @@ Status forward_connection(const std::string& endpoint, const std::string& name, 
 
 Result<int> port_forward(Call& call) {
   SocketAddress local{"127.0.0.1", 0};
-  std::vector<std::string> words;
   Syntax syntax(call, {"port-forward shop_db 5432", "port-forward web.2 8080:80"});
   syntax.text(local.ip, "address", "IP", "Local address to listen on (default 127.0.0.1)");
-  syntax.arguments(words, 2, 2);
+  auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
   const auto [first, second] = cut_at(words[1], ':');
   const uint64_t local_port = parse_count(first).value_or(UINT64_MAX);

@@ -89,7 +89,6 @@ Result<int> service_create(Call& call) {
   SpecEdits edits;
   WaitOptions options;
   ImageOptions image;
-  std::vector<std::string> words;
   Syntax syntax(call, {"service create --mode global --network host busybox httpd -f",
                        "service create --replicas 3 --network host --limit-memory 128m app",
                        "service create --network host --constraint node.role==worker agent",
@@ -97,7 +96,7 @@ Result<int> service_create(Call& call) {
   edits.declare_create(syntax);
   options.declare(syntax);
   image.declare(syntax);
-  syntax.arguments(words, 1, SIZE_MAX);
+  auto& words = syntax.arguments(1, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
 
@@ -118,7 +117,6 @@ Result<int> service_update(Call& call) {
   WaitOptions options;
   bool roll_back = false;
   ImageOptions image;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service update --image app:2 app",
                        "service update --env-add LEVEL=debug --env-rm TRACE app",
                        "service update --constraint-add node.labels.rack==kitchen app",
@@ -127,7 +125,7 @@ Result<int> service_update(Call& call) {
   options.declare(syntax);
   syntax.flag(roll_back, "rollback", "Revert the service to its previous specification");
   image.declare(syntax);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (roll_back && !edits.empty())
     return syntax.usage_error(
@@ -155,10 +153,9 @@ Result<int> service_update(Call& call) {
 
 Result<int> service_scale(Call& call) {
   WaitOptions options;
-  std::vector<std::string> words;
   Syntax syntax(call, {"service scale web=5", "service scale web=5 db=1"});
   options.declare(syntax);
-  syntax.arguments(words, 1, SIZE_MAX);
+  auto& words = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   const auto requests = parse_scale_requests(words);
   if (!requests.ok()) return syntax.usage_error(requests.error().message);
@@ -186,10 +183,9 @@ Result<int> service_scale(Call& call) {
 
 Result<int> service_rollback(Call& call) {
   WaitOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service rollback web"});
   options.declare(syntax);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
@@ -203,10 +199,9 @@ Result<int> service_rollback(Call& call) {
 
 Result<int> service_rebalance(Call& call) {
   WaitOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service rebalance", "service rebalance web"});
   options.declare(syntax);
-  syntax.arguments(names, 0, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
@@ -232,10 +227,9 @@ Result<int> service_rebalance(Call& call) {
 
 Result<int> service_run(Call& call) {
   WaitOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service run backup"});
   options.declare(syntax);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

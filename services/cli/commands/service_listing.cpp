@@ -264,11 +264,10 @@ Result<int> service_ls(Call& call) {
 
 Result<int> service_ps(Call& call) {
   ListOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service ps web", "service ps --no-trunc web",
                        "service ps --filter desired-state=running web"});
   options.declare_for_tasks(syntax);
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);
@@ -287,11 +286,10 @@ Result<int> service_ps(Call& call) {
 
 Result<int> service_inspect(Call& call) {
   InspectOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"service inspect web", "service inspect --pretty web",
                        "service inspect --format '{{json .Spec.Labels}}' web"});
   options.declare(syntax, true);
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);

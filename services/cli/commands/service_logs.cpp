@@ -261,7 +261,6 @@ Status follow_logs(Call& call, const LogSource& source, LogsOptions options) {
 
 Result<int> service_logs(Call& call) {
   LogsOptions options;
-  std::vector<std::string> names;
   const bool is_container = call.command.group() == "container";
   const std::string command(call.command.name);
   const bool is_stack = call.command.group() == "stack";
@@ -290,7 +289,7 @@ Result<int> service_logs(Call& call) {
     syntax.flag(options.prefix.no_resolve, "no-resolve", "Show IDs instead of names");
     syntax.flag(options.prefix.no_trunc, "no-trunc", "Do not shorten IDs");
   }
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);

@@ -224,11 +224,10 @@ Status create_site(const Console& console, SiteRequest& request) {
 Result<int> site_create(Call& call) {
   SiteRequest request;
   request.plan.manager_count = 0;
-  std::vector<std::string> words;
   Syntax syntax(call, {"site create -s shop=compose.yaml -i app.tar shop pi-1 pi-2 pi-3",
                        "site create --settings wifi.conf barn a=10.0.0.2/24 b=10.0.0.3/24"});
   declare_site_flags(syntax, request);
-  syntax.arguments(words, 2, SIZE_MAX);
+  auto& words = syntax.arguments(2, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   request.name = words.front();
   if (const Status valid = check_context_name(request.name); !valid.ok())

@@ -204,7 +204,6 @@ Status remove_stack(const Console& console, EngineClient& engine, const std::str
 
 Result<int> stack_deploy(Call& call) {
   ProjectOptions source;
-  std::vector<std::string> names;
   DeployOptions options;
   schema::ReleaseRequest& request = options.request;
   std::string resolve = "always";
@@ -228,7 +227,7 @@ Result<int> stack_deploy(Call& call) {
                });
   syntax.flag(request.is_dry_run, "dry-run", "Show what would change, and change nothing");
   syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
-  syntax.arguments(names, 0, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
   if (!from_string(resolve, request.resolve) || request.resolve == schema::ResolveImage::kLoaded)
@@ -293,10 +292,9 @@ Result<int> stack_ls(Call& call) {
 
 Result<int> stack_ps(Call& call) {
   ListOptions options;
-  std::vector<std::string> names;
   Syntax syntax(call, {"stack ps shop", "stack ps --filter desired-state=running shop"});
   options.declare_for_tasks(syntax);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);
@@ -309,10 +307,9 @@ Result<int> stack_ps(Call& call) {
 
 Result<int> stack_rm(Call& call) {
   bool detach = true;
-  std::vector<std::string> names;
   Syntax syntax(call, {"stack rm shop"});
   syntax.flag(detach, "d,detach", "With --detach=false, wait until no task of the stack runs");
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

@@ -44,11 +44,10 @@ std::string source_text(const schema::Release& release) {
 }
 
 Result<int> stop_or_start_stack(Call& call, const std::string& action) {
-  std::vector<std::string> names;
   WaitOptions wait;
   Syntax syntax(call, {action == "stop" ? "stack stop shop" : "stack start shop"});
   wait.declare(syntax);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   EngineClient engine(call.endpoint);
   ES_CHECK(engine.post(stack_path(names[0]) + "/" + action));
@@ -63,10 +62,9 @@ Result<int> stop_or_start_stack(Call& call, const std::string& action) {
 
 Result<int> stack_history(Call& call) {
   std::string format;
-  std::vector<std::string> names;
   Syntax syntax(call, {"stack history shop"});
   declare_format(syntax, format);
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine = reading_client(call);
@@ -94,11 +92,10 @@ Result<int> stack_history(Call& call) {
 }
 
 Result<int> stack_rollback(Call& call) {
-  std::vector<std::string> words;
   WaitOptions wait;
   Syntax syntax(call, {"stack rollback shop", "stack rollback shop 3"});
   wait.declare(syntax);
-  syntax.arguments(words, 1, 2);
+  auto& words = syntax.arguments(1, 2);
   if (const auto code = syntax.parse()) return *code;
 
   const std::string& stack = words[0];

@@ -109,9 +109,8 @@ Result<int> time_ls(Call& call) {
 }
 
 Result<int> time_set(Call& call) {
-  std::vector<std::string> given;
   Syntax syntax(call, {"time set", "time set 2027-03-01T14:30:00+01:00"});
-  syntax.arguments(given, 0, 1);
+  auto& given = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   ReferenceTime reference;
   if (!given.empty()) {

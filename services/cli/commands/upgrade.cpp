@@ -47,13 +47,12 @@ Status check_one_version(EngineClient& engine) {
 Result<int> upgrade_cluster(Call& call) {
   bool is_rollback = false;
   bool detaches = false;
-  std::vector<std::string> paths;
   Syntax syntax(call, {"upgrade edgeswarm-1.2.bundle",
                        "upgrade edgeswarm-1.2.bundle < unlock-key.txt", "upgrade --rollback"});
   syntax.flag(is_rollback, "rollback",
               "Go back to the programs and systems from before the last upgrade");
   syntax.flag(detaches, "d,detach", "Do not wait for the nodes; `edgeswarm status` shows the rest");
-  syntax.arguments(paths, 0, 1);
+  auto& paths = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (paths.empty() != is_rollback)
     return syntax.usage_error("give either a bundle from `edgeswarm bundle create`, or --rollback");

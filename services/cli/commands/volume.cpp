@@ -88,14 +88,13 @@ Result<int> volume_create(Call& call) {
   std::string driver;
   std::vector<std::string> options;
   std::vector<std::string> labels;
-  std::vector<std::string> names;
   Syntax syntax(
       call, {"volume create data", "volume create -o type=none -o o=bind -o device=/mnt/usb data",
              "volume create -o type=tmpfs -o o=size=16m cache"});
   syntax.text(driver, "d,driver", "DRIVER", "Volume driver; only \"local\" is supported");
   syntax.texts(options, "o,opt", "KEY=VALUE", "Set type, device or o, as for mount(8)");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
-  syntax.arguments(names, 0, 1);
+  auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
   const Json body{{"Name", names.empty() ? "" : names[0]},
@@ -139,7 +138,6 @@ Result<int> volume_ls(Call& call) {
 Result<int> volume_update(Call& call) {
   std::vector<std::string> added;
   std::vector<std::string> removed;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume update --mirror 5m --failover 30s shop_db",
                        "volume update --label-add edgeswarm.volume.freeze-timeout=9s shop_db",
                        "volume update --label-rm edgeswarm.volume.mirror shop_db"});
@@ -158,7 +156,7 @@ Result<int> volume_update(Call& call) {
               "Go on with a volume that is older than its mirror, and set that aside");
   syntax.texts(added, "label-add", "KEY=VALUE", "Set one of the labels of the examples");
   syntax.texts(removed, "label-rm", "KEY", "Set one of them back to its default");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (added.empty() && removed.empty() && !accepts_loss)
     return syntax.usage_error("give --mirror, --failover, --label-add or --label-rm");
@@ -176,11 +174,10 @@ Result<int> volume_update(Call& call) {
 Result<int> volume_move(Call& call) {
   std::string from;
   bool is_detached = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume move shop_db pi-2"});
   syntax.flag(is_detached, "d,detach", "Do not wait until the volume has moved");
   syntax.text(from, "from", "NODE", "The node whose copy to move, if there are several");
-  syntax.arguments(names, 2, 2);
+  auto& names = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
@@ -205,10 +202,9 @@ Result<int> volume_move(Call& call) {
 
 Result<int> volume_promote(Call& call) {
   std::string node;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume promote shop_db"});
   syntax.text(node, "node", "NODE", "The lost node, if several nodes have a copy");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   return change_volume(call, names.front(), "/promote" + query({{"node", node}}));
@@ -216,10 +212,9 @@ Result<int> volume_promote(Call& call) {
 
 Result<int> volume_release(Call& call) {
   std::string node;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume release shop_db", "volume release --node pi-2 shop_db"});
   syntax.text(node, "node", "NODE", "The node whose copy to release, if there are several");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   return change_volume(call, names.front(), "/release" + query({{"node", node}}));
@@ -228,13 +223,12 @@ Result<int> volume_release(Call& call) {
 // `volume export` and `volume import`
 Result<int> volume_export(Call& call) {
   std::string node;
-  std::vector<std::string> arguments;
   Syntax syntax(call, {"volume export shop_db db.tar", "volume export shop_db | gzip > db.tar.gz"});
   syntax.text(node, "node", "NODE",
               "Export the volume of this node (default: the node that it is bound to)");
   bool takes_mirror = false;
   syntax.flag(takes_mirror, "mirror", "Export the mirror on this node as it is; needs no manager");
-  syntax.arguments(arguments, 1, 2);
+  auto& arguments = syntax.arguments(1, 2);
   if (const auto code = syntax.parse()) return *code;
   const std::string path = archive_file_in(arguments);
   if (path.empty() && call.console.is_terminal)
@@ -254,10 +248,9 @@ Result<int> volume_export(Call& call) {
 Result<int> volume_verify(Call& call) {
   constexpr int kPollIntervalMs = 500;
   bool detaches = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume verify shop_db"});
   syntax.flag(detaches, "d,detach", "Do not wait; `edgeswarm status` reports a difference");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   const std::string path = "/edgeswarm/v1/volumes/" + path_escape(names.front());
@@ -306,12 +299,11 @@ Result<int> volume_verify(Call& call) {
 
 Result<int> volume_failover(Call& call) {
   bool is_off = false;
-  std::vector<std::string> names;
   Syntax syntax(call, {"volume failover --off shop_db"});
   syntax.flag(is_off, "off",
               "Run its tasks on this board without a lease, until a leader arms it again. "
               "Make sure first that the other boards are off");
-  syntax.arguments(names, 1, 1);
+  auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (!is_off)
     return syntax.usage_error(
@@ -326,13 +318,12 @@ Result<int> volume_failover(Call& call) {
 Result<int> volume_import(Call& call) {
   std::string node;
   std::vector<std::string> labels;
-  std::vector<std::string> arguments;
   Syntax syntax(
       call, {"volume import shop_db db.tar.gz", "volume import --node pi-2 photos < photos.tar"});
   syntax.text(node, "node", "NODE",
               "Create the volume on this node (default: the node that is asked)");
   syntax.texts(labels, "label", "KEY=VALUE", "Add a label");
-  syntax.arguments(arguments, 1, 2);
+  auto& arguments = syntax.arguments(1, 2);
   if (const auto code = syntax.parse()) return *code;
   os::FileHandle file;
   if (const std::string path = archive_file_in(arguments); !path.empty()) {

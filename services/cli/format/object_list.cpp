@@ -40,7 +40,6 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   Syntax syntax(call, examples);
   options.declare(syntax);
   bool all = false;
-  std::vector<std::string> stacks;
   if (source.all_help != nullptr) syntax.flag(all, "a,all", source.all_help);
   std::string last;
   if (source.has_last) {
@@ -51,7 +50,8 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
                    return {};
                  });
   }
-  if (call.command.group() == "stack") syntax.arguments(stacks, 1, 1);
+  const size_t count = call.command.group() == "stack" ? 1 : 0;
+  auto& stacks = syntax.arguments(count, count);
   if (const auto code = syntax.parse()) return *code;
   for (const std::string& stack : stacks) options.filters.push_back(stack_filter(stack));
 
@@ -90,9 +90,8 @@ std::string stack_filter(const std::string& stack) {
 
 Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,
                            const std::string& path) {
-  std::vector<std::string> names;
   Syntax syntax(call, examples);
-  syntax.arguments(names, 1, SIZE_MAX);
+  auto& names = syntax.arguments(1, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);

@@ -26,14 +26,13 @@ EditResult edit(const char* command, const Words& words, const char* spec) {
   Recorder recorder;
   Call call{*find_command(command), words, recorder.console, ""};
   SpecEdits edits;
-  Words rest;
   Syntax syntax(call, {});
   const bool creates = std::string_view(command) == "service create";
   if (creates)
     edits.declare_create(syntax);
   else
     edits.declare_update(syntax);
-  syntax.arguments(rest, 0, SIZE_MAX);
+  syntax.arguments(0, SIZE_MAX);
   if (creates) syntax.stop_at_first_argument();
   EditResult edited;
   edited.code = syntax.parse();
