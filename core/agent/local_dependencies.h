@@ -3,8 +3,6 @@
 // about the others (docs/decisions/0049).
 
 #include <map>
-#include <optional>
-#include <string>
 
 #include "core/agent/local_task.h"
 

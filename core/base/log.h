@@ -8,7 +8,6 @@
 // limits and prints them (services/daemon/log_writer.h). Never log a secret, a key or a token.
 
 #include <concepts>
-#include <cstdint>
 #include <functional>
 #include <initializer_list>
 #include <optional>

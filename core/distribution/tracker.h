@@ -3,7 +3,6 @@
 // could be out of date, or that a new leader would lack. To a node that searches for a digest, it
 // assigns a source (tree.h); if there is none, that node pulls from the registry.
 
-#include <cstdint>
 #include <list>
 #include <set>
 #include <string>

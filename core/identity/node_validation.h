@@ -11,7 +11,6 @@
 #include "core/model/limits.h"
 #include "core/model/node.h"
 #include "core/model/task.h"
-#include "core/model/volume.h"
 #include "core/model/volume_copy.h"
 #include "core/wire/session.h"
 

@@ -7,13 +7,10 @@
 #include <string>
 #include <string_view>
 #include <variant>
-#include <vector>
 
 #include "core/base/fields.h"
-#include "core/base/id.h"
 #include "core/identity/authorization.h"
 #include "core/model/address.h"
-#include "core/model/node.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/raft/message.h"
 #include "core/wire/join.h"

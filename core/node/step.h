@@ -2,7 +2,6 @@
 // Step: data that the parts of a node share while they process one event.
 
 #include <list>
-#include <utility>
 
 #include "core/base/prng.h"
 #include "core/base/time.h"

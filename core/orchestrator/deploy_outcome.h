@@ -2,7 +2,6 @@
 // Judges from the tables whether a specification works. Nothing is written for this, so a service
 // that has started stays silent (docs/decisions/0063).
 
-#include "core/model/stack_release.h"
 #include "core/state/draft.h"
 
 namespace es::orchestrator {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/ascii.h"
 #include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/new_task.h"

@@ -9,8 +9,6 @@
 #include <deque>
 #include <map>
 #include <optional>
-#include <set>
-#include <utility>
 #include <vector>
 
 #include "core/orchestrator/restart.h"

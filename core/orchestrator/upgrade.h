@@ -6,8 +6,6 @@
 // is left out, and gets its turn when it returns. But one that goes down during its trial keeps the
 // turn, because the program may be the cause. The first failure stops the roll-out for good.
 
-#include <string>
-
 #include "core/orchestrator/commands/command.h"
 
 namespace es::orchestrator {

@@ -4,7 +4,6 @@
 
 #include <map>
 #include <string>
-#include <vector>
 
 #include "core/base/prng.h"
 #include "core/base/result.h"

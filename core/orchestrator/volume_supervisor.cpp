@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "core/orchestrator/slot.h"
 #include "core/orchestrator/volume_failover.h"
 #include "core/orchestrator/volume_groups.h"
 #include "core/state/image_catalog.h"

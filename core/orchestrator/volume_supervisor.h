@@ -8,7 +8,6 @@
 #include "core/base/backoff.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/volume_moves.h"
-#include "core/state/event.h"
 
 namespace es::orchestrator {
 

@@ -3,7 +3,6 @@
 // loop's thread. Errors of all: kIo; kLimit if too many requests wait.
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <string>
 #include <vector>

@@ -12,7 +12,6 @@
 
 #include <map>
 #include <set>
-#include <string>
 
 #include "core/base/time.h"
 #include "core/placement/pending_reason.h"

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "core/model/task_devices.h"
 #include "core/state/draft.h"
 
 namespace es::state {

@@ -6,7 +6,6 @@
 // Writing an object that has not changed is not a write, unless a client has updated it. If all
 // objects of a draft equal those in the tables, it has no actions.
 
-#include <cstdint>
 #include <set>
 #include <string_view>
 #include <tuple>

@@ -3,7 +3,6 @@
 // the time, so they are fetched on demand and never enter the Raft log. The node's step function
 // never sees these messages (core/driver/envelope.h).
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <map>

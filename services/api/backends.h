@@ -3,7 +3,6 @@
 // knows nothing about other nodes, disks or clocks. All functions are called on the loop's thread
 // and never block. They call `done` exactly once, possibly before they return.
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>

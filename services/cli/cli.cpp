@@ -7,7 +7,6 @@
 #include "core/base/printable.h"
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
-#include "services/cli/args/syntax.h"
 #include "services/cli/client/endpoint.h"
 #include "services/cli/commands.h"
 #include "services/version/version.h"

@@ -2,7 +2,6 @@
 // PartReader: makes the parts of blobs from the store, and from images that are still arriving. It
 // blocks, so it runs in a job.
 
-#include <cstdint>
 #include <list>
 #include <map>
 #include <memory>

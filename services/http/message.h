@@ -2,7 +2,6 @@
 // HTTP/1.1 requests and responses as values.
 
 #include <cstddef>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

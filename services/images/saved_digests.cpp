@@ -6,7 +6,6 @@
 #include "core/base/base64.h"
 #include "core/model/image_reference.h"
 #include "core/wire/codec.h"
-#include "services/images/image_config.h"
 #include "services/images/image_index.h"
 #include "services/images/reference.h"
 #include "services/images/variants.h"

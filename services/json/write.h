@@ -17,7 +17,6 @@
 #include "core/base/id.h"
 #include "core/base/shared.h"
 #include "core/base/time.h"
-#include "services/json/json.h"
 #include "services/json/shape.h"
 #include "services/json/time_text.h"
 

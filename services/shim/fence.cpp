@@ -1,6 +1,5 @@
 #include "services/shim/modes.h"
 #include "services/shim/system_call.h"
-#include "services/shim/text.h"
 
 namespace es::shim {
 

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <map>
-#include <string>
 
 #include "core/agent/agent.h"
 #include "core/base/rate_limiter.h"

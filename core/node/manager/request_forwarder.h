@@ -5,7 +5,6 @@
 // always read their own writes.
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <variant>
 

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "core/orchestrator/commands/command.h"
-#include "core/orchestrator/commands/preconditions.h"
 
 namespace es::orchestrator {
 

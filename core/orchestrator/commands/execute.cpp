@@ -14,7 +14,6 @@
 #include "core/orchestrator/commands/alert_commands.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
-#include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/restore.h"

@@ -2,7 +2,6 @@
 // The version check and the errors that the commands of all kinds of objects share.
 
 #include <string>
-#include <utility>
 
 #include "core/base/result.h"
 #include "core/state/draft.h"

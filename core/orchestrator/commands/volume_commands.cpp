@@ -8,7 +8,6 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/volume_moves.h"
-#include "core/state/bounds.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {

@@ -6,7 +6,6 @@
 #include "core/model/restart_policy.h"
 #include "core/orchestrator/releases/service_progress.h"
 #include "core/orchestrator/slot.h"
-#include "core/state/new_task.h"
 
 namespace es::orchestrator {
 

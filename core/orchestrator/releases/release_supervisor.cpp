@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/image_inventory.h"

@@ -6,7 +6,6 @@
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/placement/data_group.h"
 #include "core/placement/filter.h"
-#include "core/state/constraint.h"
 #include "core/state/new_task.h"
 
 namespace es::orchestrator {

@@ -6,7 +6,6 @@
 #include "core/base/utf8.h"
 #include "platform/linux/layers/decompressor.h"
 #include "platform/linux/layers/rooted_dir.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/write_pacer.h"
 

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "platform/linux/mirrors/tree_reader.h"
 #include "platform/linux/os/os_error.h"
 
 namespace es::mirrors {

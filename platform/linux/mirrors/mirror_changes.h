@@ -2,8 +2,6 @@
 // What turns mirrors into volumes, and volumes into mirrors. These functions block, and only the
 // thread that may use the store calls them.
 
-#include <optional>
-
 #include "core/ports/mirrors.h"
 #include "platform/linux/mirrors/mirror_directory.h"
 #include "platform/linux/volumes/volume_store.h"

@@ -19,7 +19,6 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
-#include "platform/linux/os/remove_tree.h"
 #include "platform/linux/volumes/host_paths.h"
 #include "platform/linux/volumes/volume_merge.h"
 

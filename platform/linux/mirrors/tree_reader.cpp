@@ -8,7 +8,6 @@
 #include <cerrno>
 
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"

@@ -4,7 +4,6 @@
 
 #include <sys/stat.h>
 
-#include <optional>
 #include <string>
 
 #include "platform/linux/layers/rooted_dir.h"

@@ -1,8 +1,6 @@
 #pragma once
 // Creates the members of an OCI bundle that give a container its devices.
 
-#include <string>
-
 #include "core/base/json_writer.h"
 #include "platform/linux/runtime/oci_config.h"
 

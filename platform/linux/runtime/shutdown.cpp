@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "platform/linux/cgroup/tree.h"
-#include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
 #include "platform/linux/runtime/running_container.h"

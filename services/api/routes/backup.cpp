@@ -5,7 +5,6 @@
 #include "core/orchestrator/commands/restore.h"
 #include "core/state/bounds.h"
 #include "core/state/volume_bindings.h"
-#include "services/api/access.h"
 #include "services/api/lookup.h"
 #include "services/api/routes/routes.h"
 #include "services/api/streams/socket_stream.h"

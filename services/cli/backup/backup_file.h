@@ -3,7 +3,6 @@
 // (docs/formats/backup.md). They are written and read as a stream.
 
 #include <array>
-#include <optional>
 #include <string>
 #include <vector>
 

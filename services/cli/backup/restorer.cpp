@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/unlock_key.h"
 #include "core/state/change.h"

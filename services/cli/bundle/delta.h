@@ -4,7 +4,6 @@
 
 #include <vector>
 
-#include "platform/linux/os/file_handle.h"
 #include "services/bundle/bundle_file.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/client/engine_client.h"

@@ -14,8 +14,6 @@
 #include "services/bundle/series.h"
 #include "services/bundle/system_slots.h"
 #include "services/bundle/systems.h"
-#include "services/cli/args/cluster_settings.h"
-#include "services/cli/args/values.h"
 #include "services/cli/bundle/delta.h"
 #include "services/cli/bundle/packing.h"
 #include "services/cli/client/archives.h"
@@ -28,7 +26,6 @@
 #include "services/cli/stack/deployment.h"
 #include "services/images/platform_match.h"
 #include "services/json/json.h"
-#include "services/schema/bundle.h"
 
 namespace es::cli::bundle {
 namespace {

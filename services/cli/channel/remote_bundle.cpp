@@ -17,7 +17,6 @@
 #include "platform/linux/os/write_pacer.h"
 #include "services/bundle/manifest.h"
 #include "services/bundle/transfer.h"
-#include "services/cli/format/human.h"
 
 namespace es::cli::channel {
 

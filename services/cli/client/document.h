@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "services/cli/format/human.h"
-#include "services/json/json.h"
 #include "services/json/lenient.h"
 #include "services/json/read.h"
 

@@ -15,7 +15,6 @@
 #include "services/cli/client/archive_upload.h"
 #include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/output_file.h"
 
 namespace es::cli {

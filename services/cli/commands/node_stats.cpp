@@ -3,7 +3,6 @@
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/board_text.h"
 #include "services/cli/format/listing.h"
 #include "services/cli/progress/wait.h"
 #include "services/cli/status/overview.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/client/document.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "core/base/text.h"
-#include "core/model/health.h"
 #include "core/model/task_settings.h"
 #include "services/cli/client/document.h"
 #include "services/cli/compose/keys.h"

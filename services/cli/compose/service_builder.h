@@ -5,9 +5,7 @@
 #include <span>
 #include <string>
 
-#include "core/model/stack.h"
 #include "services/cli/compose/project.h"
-#include "services/json/json.h"
 #include "services/schema/stack.h"
 
 namespace es::cli::compose {

@@ -5,7 +5,6 @@
 #include "core/base/amount.h"
 #include "core/base/ascii.h"
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"

@@ -1,7 +1,6 @@
 #pragma once
 // Stack: the objects that a project needs in the cluster, as requests of Docker's API.
 
-#include <string>
 #include <vector>
 
 #include "services/cli/compose/service_builder.h"

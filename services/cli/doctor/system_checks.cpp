@@ -15,7 +15,6 @@
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/cli/doctor/report.h"
-#include "services/cli/format/board_text.h"
 #include "services/json/time_text.h"
 #include "services/version/version.h"
 

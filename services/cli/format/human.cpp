@@ -4,7 +4,6 @@
 #include <cstdio>
 
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 
 namespace es::cli {
 

@@ -4,7 +4,6 @@
 // order) and a payload. A payload without a newline continues in the next frame of the same stream
 // and task.
 
-#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>

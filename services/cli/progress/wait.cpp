@@ -4,7 +4,6 @@
 #include <ctime>
 #include <set>
 
-#include "core/base/printable.h"
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/client/document.h"

@@ -3,7 +3,6 @@
 // unless --detach is set.
 
 #include <string>
-#include <vector>
 
 #include "core/base/time.h"
 #include "services/cli/client/engine_client.h"

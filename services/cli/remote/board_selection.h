@@ -2,7 +2,6 @@
 // Selects the board of a context to which a command is sent (decision 0050).
 
 #include <string>
-#include <vector>
 
 #include "services/cli/command.h"
 

@@ -11,7 +11,6 @@
 #include "services/cli/args/values.h"
 #include "services/cli/client/document.h"
 #include "services/cli/spec/flag.h"
-#include "services/json/json.h"
 #include "services/json/lenient.h"
 
 namespace es::cli {

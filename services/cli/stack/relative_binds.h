@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "services/cli/client/engine_client.h"
-#include "services/cli/compose/stack.h"
 #include "services/cli/console.h"
 #include "services/cli/stack/merge_preview.h"
 

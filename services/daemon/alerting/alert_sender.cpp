@@ -4,7 +4,6 @@
 
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
-#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/registry/web_client.h"

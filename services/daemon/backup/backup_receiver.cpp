@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/wire/backup_stream.h"
 #include "platform/linux/layers/byte_source.h"

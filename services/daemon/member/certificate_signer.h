@@ -3,7 +3,6 @@
 // this node leads.
 
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 

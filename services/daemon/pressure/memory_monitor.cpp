@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "core/base/amount.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/cgroup/pressure.h"
 

@@ -9,7 +9,6 @@
 #include <set>
 #include <string>
 
-#include "core/ports/runtime.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/os/mount_table.h"

@@ -2,7 +2,6 @@
 // TimeSync: keeps this board's chronyd in the role that the cluster gives it (docs/decisions/0070).
 // Without a chronyd, it only looks whether one has started.
 
-#include <optional>
 #include <string>
 
 #include "core/base/log.h"

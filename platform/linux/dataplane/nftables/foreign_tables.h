@@ -4,7 +4,6 @@
 // rule, as with firewalld), and none of its rules is known to accept ours
 // (platform/linux/dataplane/nftables/rule_evaluation.h).
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
