@@ -6,6 +6,8 @@
 #include <optional>
 #include <string_view>
 
+#include "core/base/ascii.h"
+
 namespace es {
 
 // By number, without "CAP_".
@@ -23,6 +25,15 @@ constexpr uint64_t kAllCapabilities = (uint64_t{1} << kCapabilityNames.size()) -
 
 // Accepts Docker's names: "NET_ADMIN", "cap_net_admin", "ALL". Bit n is capability n. Returns
 // nothing for other names.
-std::optional<uint64_t> capability_bits(std::string_view name);
+inline std::optional<uint64_t> capability_bits(std::string_view name) {
+  constexpr std::string_view kPrefix = "CAP_";
+  if (equal_ignoring_case(name.substr(0, kPrefix.size()), kPrefix))
+    name.remove_prefix(kPrefix.size());
+  if (equal_ignoring_case(name, "ALL")) return kAllCapabilities;
+  for (size_t i = 0; i < kCapabilityNames.size(); ++i) {
+    if (equal_ignoring_case(kCapabilityNames[i], name)) return uint64_t{1} << i;
+  }
+  return std::nullopt;
+}
 
 }  // namespace es

@@ -4,6 +4,7 @@
 // has a maximum length. If it is full, the oldest entry is dropped. Then no node knows the dropped
 // node any longer, and its certificate counts as that of an unknown node.
 
+#include <algorithm>
 #include <cstddef>
 #include <vector>
 
@@ -15,7 +16,16 @@ namespace es {
 constexpr size_t kMaxRemovedNodes = 1'000;
 
 // Moves a node to the end if it is already in the list.
-void add_removed(std::vector<NodeId>& removed, NodeId node);
-bool is_removed(const std::vector<NodeId>& removed, NodeId node);
+inline void add_removed(std::vector<NodeId>& removed, NodeId node) {
+  std::erase(removed, node);
+  removed.push_back(node);
+  if (removed.size() > kMaxRemovedNodes) {
+    const auto excess = static_cast<std::ptrdiff_t>(removed.size() - kMaxRemovedNodes);
+    removed.erase(removed.begin(), removed.begin() + excess);
+  }
+}
+inline bool is_removed(const std::vector<NodeId>& removed, NodeId node) {
+  return std::find(removed.begin(), removed.end(), node) != removed.end();
+}
 
 }  // namespace es

@@ -8,6 +8,7 @@
 // detect this later. Therefore, the leader announces its index and state hash, and each manager
 // compares them with its own.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -26,10 +27,20 @@ class StateHashLog {
   enum class Comparison : uint8_t { kEqual, kDiffers, kNotYet, kUnknown };
 
   // Call this after each change of the tables. `restored`: they were replaced by a snapshot.
-  void record(const state::Tables& tables, bool restored = false);
+  void record(const state::Tables& tables, bool restored = false) {
+    if (restored) hashes_.clear();
+    if (hashes_.size() == kMaxStateHashes) hashes_.pop_front();
+    hashes_.emplace_back(tables.index(), tables.state_hash());
+  }
   // Compares `state_hash` with the state hash of these tables at `index`. kNotYet: the tables have
   // not reached it; kUnknown: it is not remembered.
-  Comparison compare(uint64_t index, uint64_t state_hash) const;
+  Comparison compare(uint64_t index, uint64_t state_hash) const {
+    if (hashes_.empty() || index < hashes_.front().first) return Comparison::kUnknown;
+    if (index > hashes_.back().first) return Comparison::kNotYet;
+    const auto at = std::lower_bound(hashes_.begin(), hashes_.end(), std::pair{index, uint64_t{0}});
+    // If this manager changed nothing at this index, its state hash differs, too.
+    return *at == std::pair{index, state_hash} ? Comparison::kEqual : Comparison::kDiffers;
+  }
 
  private:
   std::deque<std::pair<uint64_t, uint64_t>> hashes_;  // index and state hash, oldest first
