@@ -99,7 +99,8 @@ Status convert_jobs_to_services(Project& project) {
     if (project.document["services"].find(job.key) != nullptr)
       return job.make_error("a service has the same name; rename one of them");
     ES_CHECK(convert_job(project, job));
-    member_to_fill(project.document, "services").children.push_back(std::move(job));
+    Value& slot = member_to_fill(member_to_fill(project.document, "services"), job.key);
+    slot = std::move(job);
   }
   return {};
 }

@@ -73,7 +73,7 @@ def test_no_room_for_the_bundle(lab):
     directory = f"{board.data_dir}/upgrade"
     board.machine.run("sh", "-ec", f"mkdir -p {directory}; mount -t tmpfs -o size=32m tmpfs {directory}")
     try:
-        board.expect_refusal("are free; see `edgeswarm system df`", "upgrade", lab.systems.system_bundle(lab.systems.system()))
+        board.expect_refusal("but the disk is almost full", "upgrade", lab.systems.system_bundle(lab.systems.system()))
     finally:
         board.machine.run("umount", directory)
     assert (board.header(3), board.state()) == ({}, (2, 0, 0))

@@ -36,13 +36,15 @@ def sh(lab):
     lab["w1"].machine.run("mount", "-t", "overlay", "-o", f"lowerdir={lab.directory}/etc:/etc", "none", "/etc")
     with laptop_engine(lab) as environment:
         def run(script, code=0):
-            script = f'edgeswarm() {{ {lab.binary} -H unix://{board.socket_path} "$@"; }}; ' + script.replace("docker compose", "docker-compose")
+            script = f'edgeswarm() {{ {lab.binary} -H unix://{board.socket_path} "$@"; }}; ' + script
+            script = script.replace("docker compose", "docker-compose")
             result = subprocess.run(["bash", "-ec", script.replace("sudo ", "")], cwd=project, env=environment, text=True, timeout=180,
                                     stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
             assert result.returncode == code, result.stdout
             return result.stdout.strip()
         # This Docker cannot read OCI archives, but it can read what edgeswarm saves.
-        run(f"edgeswarm image load -i {make_image(lab, 'library/postgres:15-alpine')}; edgeswarm image save postgres:15-alpine | docker load; "
+        run(f"edgeswarm image load -i {make_image(lab, 'library/postgres:15-alpine')}; "
+            "edgeswarm image save postgres:15-alpine | docker load; "
             "edgeswarm image rm postgres:15-alpine; docker compose up -d")
         yield run
 
@@ -66,7 +68,7 @@ def test_refusals(lab, sh):
     lab.write("shop/external.yaml", "volumes: {db: {external: true}}")
     assert "it is external" in sh("edgeswarm stack deploy -c compose.yaml -c external.yaml shop", 1)
     sh("docker compose stop")
-    lab.write("shop/home.yaml", "services: {papers: {volumes: [/root/consume:/consume]}}")
+    lab.write("shop/home.yaml", "services: {papers: {volumes: [%s/consume:/consume]}}" % lab.directory)
     assert "under Docker it binds" in sh("edgeswarm stack deploy --adopt -c compose.yaml -c home.yaml", 1)
     small = f"{lab['m1'].data_dir}/volumes"
     assert "no room" in sh(f"mkdir -p {small}; export -f edgeswarm; unshare -m bash -c "
@@ -82,7 +84,8 @@ def test_way_in(lab, sh):
     assert sql(sh, "edgeswarm exec shop_db", "insert into t values (0); select count(*) from t") == "501"
     assert sh(state) == before
     assert sh("edgeswarm stack deploy shop").count("is unchanged") == 2
-    assert sh("touch consume/letter; edgeswarm exec shop_papers find /cache /consume -type f").split() == ["/cache/index", "/consume/letter"]
+    found = sh("touch consume/letter; edgeswarm exec shop_papers find /cache /consume -type f")
+    assert found.split() == ["/cache/index", "/consume/letter"]
     assert "runs in place" in sh("cp -r . ../copy; cd ../copy; edgeswarm stack deploy shop", 1)
 
 

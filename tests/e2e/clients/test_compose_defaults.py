@@ -60,7 +60,8 @@ def test_not_created(lab, board, source, bind):
 def test_files_stay_on_managers(lab, board):
     lab.write("private/blob", os.urandom(2 << 20))
     lab.write("private/passwords", "door-4711")
-    assert deploy(board, "p", {"a": {"volumes": ["./private:/p"], "deploy": {"placement": {"constraints": ["node.role==manager"]}}}})[0] == 0
+    on_managers = {"placement": {"constraints": ["node.role==manager"]}}
+    assert deploy(board, "p", {"a": {"volumes": ["./private:/p"], "deploy": on_managers}})[0] == 0
     expect_unchanged("the worker's images", lambda: lab["w1"].es("image", "ls", "-q"), 3)
     assert not lab["w1"].files_with("door-4711")
 

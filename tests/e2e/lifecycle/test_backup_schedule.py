@@ -131,7 +131,7 @@ def test_full_disk(lab):
     usage = shutil.disk_usage(lab.disk.path)
     with open(lab.disk.path / "filler", "wb") as filler:
         os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total // 10 - (2 << 20))
-    expect_failure(lab, "the disk is full")
+    expect_failure(lab, "the disk is almost full")
     (lab.disk.path / "filler").unlink()
     (lab.volume / "large").unlink()
 

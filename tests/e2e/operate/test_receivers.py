@@ -83,8 +83,9 @@ def test_certificates(lab, hooks, name):
     keys, sent, trusted, error = CHAINS[name]
     for number, key in enumerate(keys):
         issuer = f"-CA {number - 1}.crt -CAkey {number - 1}.key" if number else ""
-        subprocess.run(f"openssl req -x509 -nodes -config /dev/null -subj /CN={number} -newkey {key} -keyout {number}.key -out {number}.crt "
-                       f"{issuer} -addext basicConstraints=CA:{str(number != sent[0]).upper()} -addext subjectAltName=IP:{SWITCH_ADDRESS}".split(),
+        subprocess.run(f"openssl req -x509 -nodes -config /dev/null -subj /CN={number} -newkey {key} -keyout {number}.key "
+                       f"-out {number}.crt {issuer} -addext basicConstraints=CA:{str(number != sent[0]).upper()} "
+                       f"-addext subjectAltName=IP:{SWITCH_ADDRESS}".split(),
                        cwd=lab.directory, check=True, capture_output=True)
     texts = [pathlib.Path(lab.directory, f"{number}.crt").read_text() for number in range(len(keys))]
     pathlib.Path(hooks.certificate).write_text("" if trusted is None else texts[trusted])

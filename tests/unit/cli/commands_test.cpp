@@ -206,10 +206,12 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
         .out;
   };
   CHECK(deploy("one", "--dry-run") ==
+        "Service s_a follows Swarm\n"
         "Would create network s_default\nWould create secret s_k\nWould create service s_a\n");
   deploy("one");
-  CHECK(deploy("one", "--dry-run") == "Nothing would change.\n");
+  CHECK(deploy("one", "--dry-run") == "Service s_a follows Swarm\nNothing would change.\n");
   CHECK(deploy("two", "--dry-run") ==
+        "Service s_a follows Swarm\n"
         "Would update secret s_k\n  new content\nWould update service s_a\n  secret s_k\n");
   CHECK(versions() == 1);
   deploy("two");
@@ -242,6 +244,7 @@ TEST_CASE("a changed network or mode is refused before anything changes") {
     CHECK(output.out == "");
   }
   CHECK(deploy_text(cluster, "services: {a: {image: a, deploy: {replicas: 2}}}", "--dry-run").out ==
+        "Service s_a follows Swarm\n"
         "Would update service s_a\n  Mode.Replicated.Replicas: 1 -> 2\n");
   CHECK(cluster.run({"stack", "logs", "other"}).err ==
         "edgeswarm: nothing found in stack: other\n");

@@ -140,8 +140,9 @@ TEST_CASE("keys become other settings of the task") {
                      "/TaskTemplate" + std::string(one.pointer)) == one.expected);
   }
   const std::string binds = "image: a, volumes: ['/a:/a', '/b:/b:ro', '/run/c:/c', '/d:/d']";
-  CHECK(translated(binds, "/HostPaths") == "null");
-  CHECK(translated(binds + ", restart: always", "/HostPaths") == R"("/a,/d")");
+  const std::string label = "/TaskTemplate/ContainerSpec/Labels/edgeswarm.create-host-paths";
+  CHECK(translated(binds + ", deploy: {placement: {max_replicas_per_node: 1}}", label) == "null");
+  CHECK(translated(binds, label) == R"("/a,/b,/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
 }

@@ -219,7 +219,7 @@ TEST_CASE("a mirror never fills its disk") {
   const std::string disk = tree.directory.path() + "/disk";
   REQUIRE(mount("tmpfs", disk.c_str(), "tmpfs", 0, "size=8m") == 0);
   write_at(tree.source + "/file", 0, noise(random, 9 << 20));
-  CHECK(tree.pass().find("the data disk is too full") != std::string::npos);
+  CHECK(tree.pass().find("the disk is almost full") != std::string::npos);
   CHECK(!tree.is_complete());
   CHECK(std::filesystem::space(disk).available >= (8 << 20) / 20);
 
@@ -230,7 +230,7 @@ TEST_CASE("a mirror never fills its disk") {
   // The first does not fit into the journal. The second does, but cannot be applied.
   for (const std::string& more : {noise(random, 6 << 20), std::string(6 << 20, 'x')}) {
     write_at(tree.source + "/more", 0, more);
-    CHECK(tree.pass().find("the data disk is too full") != std::string::npos);
+    CHECK(tree.pass().find("the disk is almost full") != std::string::npos);
     CHECK(tree.copy() == previous);
     CHECK(std::filesystem::space(disk).available > 4 << 20);
   }
