@@ -134,7 +134,7 @@ struct MergePreview {
   int64_t changed_files = 0;  // that would be added or replaced
   int64_t replaced_files = 0;
   int64_t obsolete_files = 0;  // that only an earlier deploy had, and that no container has changed
-  int64_t left_out_count = 0;  // see volumes::MergePlan
+  int64_t left_out_count = 0;  // files of the project that the merge did not write
   std::vector<std::string> left_out;  // the paths of the first 20, data files last
   std::string replaced_directory;     // where the node keeps the files that it has replaced
 
