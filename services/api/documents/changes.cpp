@@ -11,7 +11,7 @@ namespace es::api {
 namespace {
 
 std::string changed_value_text(const Json& value) {
-  return value.is_null() ? "none" : value.is_string() ? json::text_of(value) : json::print(value);
+  return value.is_null() ? "unset" : value.is_string() ? json::text_of(value) : json::print(value);
 }
 
 // Names the variables that differ. Their values may be secret.

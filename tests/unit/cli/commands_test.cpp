@@ -230,7 +230,8 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
 TEST_CASE("a changed network or mode is refused before anything changes") {
   const Cluster cluster(
       [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
-  REQUIRE(deploy_text(cluster, "services: {a: {image: a}}", "-d").code == kExitSuccess);
+  REQUIRE(deploy_text(cluster, "services: {a: {image: a, deploy: {replicas: 1}}}", "-d").code ==
+          kExitSuccess);
   const std::pair<const char*, const char*> cases[] = {
       {"services: {a: {image: b}}\nnetworks: {default: {internal: true, labels: [a=b]}}",
        "network s_default exists, and differs in labels, internal;"},
