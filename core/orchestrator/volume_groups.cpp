@@ -3,6 +3,7 @@
 #include "core/model/host_path.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/volume_moves.h"
+#include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
 

@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/text.h"
 #include "core/model/stack.h"
 #include "core/placement/candidate.h"
 #include "core/placement/data_group.h"

@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 #include "core/base/amount.h"
+#include "core/base/utf8.h"
 #include "core/model/label_registry.h"
 #include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/frozen_tasks.h"

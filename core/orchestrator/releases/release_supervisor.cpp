@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"

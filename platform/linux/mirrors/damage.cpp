@@ -11,6 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
 
 namespace es::mirrors {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/printable.h"
 #include "platform/linux/crypto/random.h"
 #include "services/cli/client/document.h"
 #include "services/cli/client/engine_client.h"

@@ -3,6 +3,8 @@
 #include <sys/stat.h>
 
 #include "core/base/amount.h"
+#include "core/base/printable.h"
+#include "core/base/text.h"
 #include "core/model/mount.h"
 #include "core/model/stack.h"
 #include "platform/linux/mirrors/tree_reader.h"

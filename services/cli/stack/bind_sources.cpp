@@ -6,6 +6,7 @@
 #include <map>
 
 #include "core/base/base64.h"
+#include "core/base/text.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"

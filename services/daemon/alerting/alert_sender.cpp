@@ -5,6 +5,7 @@
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/registry/web_client.h"
 
