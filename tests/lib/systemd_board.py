@@ -88,6 +88,7 @@ class SystemdBoard(Board):
     def _make_root(self):
         for name in ("usr", "proc", "sys", "dev", "mnt", "tmp", "units/multi-user.target.wants"):
             os.makedirs(f"{self.directory}/{name}")
+        os.chmod(f"{self.directory}/tmp", 0o1777)
         for name in ("bin", "sbin", "lib", "lib64"):
             os.symlink(f"usr/{name}", f"{self.directory}/{name}")
         self._write("etc/passwd", "root:x:0:0::/root:/bin/sh\n")
