@@ -25,6 +25,8 @@ class Site:
         query(self.third, f"CREATE TABLE archive WITH (autovacuum_enabled = off) AS SELECT generate_series(1, {ARCHIVED_ROWS}) AS n", 60)
         for statement in ("VACUUM FREEZE archive", "COPY archive TO '/dumps/archive'", "CHECKPOINT"):
             query(self.third, statement, 60)
+        for board in lab.boards.values():
+            board.sync()  # PostgreSQL syncs neither the dump nor what the image's start script has written
         (self.resting_file,) = query(self.third, "SELECT pg_relation_filepath('archive')")
         self.wait_until_armed()
         self.mirrored_rows = set()

@@ -88,6 +88,9 @@ class CardBoard(Board):
         self.card.mount(self.machine, self.data_dir)
         super().start_daemon(wait, flags)
 
+    def sync(self):
+        subprocess.run(["sync", "--file-system", self.data_path()], check=True)
+
     def cut_power(self):
         """Unlike power_off(), this loses what the kernel has not written to the card yet."""
         handle = os.open(self.data_path(), os.O_RDONLY)

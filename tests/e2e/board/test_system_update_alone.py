@@ -71,9 +71,11 @@ def test_no_room_for_the_bundle(lab):
     """The bundle would fit, but would leave too little for the tasks and the log."""
     board = lab["m1"]
     directory = f"{board.data_dir}/upgrade"
-    board.machine.run("sh", "-ec", f"mkdir -p {directory}; mount -t tmpfs -o size=32m tmpfs {directory}")
+    bundle = lab.systems.system_bundle(lab.systems.system())
+    board.machine.run("sh", "-ec", f"mkdir -p {directory}; mount -t tmpfs -o size=32m tmpfs {directory}; "
+                                   f"fallocate -l $((31 * 1024 * 1024 - $(stat -c %s {bundle}))) {directory}/filler")
     try:
-        board.expect_refusal("but the disk is almost full", "upgrade", lab.systems.system_bundle(lab.systems.system()))
+        board.expect_refusal("but the disk is almost full", "upgrade", bundle)
     finally:
         board.machine.run("umount", directory)
     assert (board.header(3), board.state()) == ({}, (2, 0, 0))

@@ -67,6 +67,8 @@ def start_site(lab):
     lab.floating = types.SimpleNamespace(lab=lab, name="the floating address", ip=FLOATING_ADDRESS)  # clients take it for a board
     manager.es("swarm", "update", "--floating-addr", f"{FLOATING_ADDRESS}/24")
     start_database(lab)
+    for board in lab.boards.values():
+        board.sync()  # the image's start script syncs nothing, and a card may fail in the first seconds
     manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=10s", VOLUME)
     start_web(lab, REPLICAS, "--update-order", "start-first", "--update-monitor", "1s")
     manager.es("service", "create", "-d", "--name", "agent", "--mode", "global", "--publish", "mode=host,published=8083,target=80",
