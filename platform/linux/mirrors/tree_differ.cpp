@@ -289,6 +289,9 @@ Status TreeDiffer::update_content(const std::string& path, int file, uint64_t si
   const bool is_tracked = changes && changes->is_tracked;
   if (is_tracked && changes->ranges.empty() && entry.size == size) return {};
   if (is_tracked) posix_fadvise(file, 0, 0, POSIX_FADV_RANDOM);
+  // A pass that begins with the mirror's index counts as a comparison, so it must read the cards.
+  if (!sink_ || (is_at_rest && !is_last_ && index_.comparison.has_ended))
+    posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
   const std::shared_ptr<const Content> old = entry.content;
   FileDiff diff{path, file, old->blocks, changes ? &changes->mappings : nullptr};
   if (is_at_rest && !is_tracked) diff.rests_since = entry.changed_at;

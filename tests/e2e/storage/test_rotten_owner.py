@@ -1,4 +1,6 @@
 """The card of a database loses a part of a file at rest. The command that `status` names brings it back."""
+import pathlib
+
 import pytest
 
 from lib.dying_cards import site_fixture  # noqa: F401
@@ -37,11 +39,18 @@ def test_move_to_a_third_board(site):
     site.third.es("volume", "rm", problem["Name"])
 
 
-def test_unreadable_block(site):
+@pytest.mark.parametrize("occasion", ["verify", "restart"])
+def test_unreadable_block(site, occasion):
+    """The page cache still has the block, and must not hide the fault."""
     site.wait_until_armed()
     site.let_file_rest()
+    pathlib.Path(site.owner.data_path() + site.path_on(site.owner)).read_bytes()
     site.owner.card.fail("unreadable", site.place_on(site.owner))
-    site.third.expect_refusal("cannot read", "volume", "verify", "db", timeout=240)
+    if occasion == "restart":
+        site.owner.kill_daemon()
+        site.owner.start_daemon()
+    else:
+        site.third.expect_refusal("cannot read", "volume", "verify", "db", timeout=240)
     problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
     site.write_rows()
     assert site.third.get("/edgeswarm/v1/volumes/db/copies")[0]["FailoverArmed"]
