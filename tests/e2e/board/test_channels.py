@@ -264,6 +264,7 @@ def test_full_disk(lab, channel):
     channel.download().parent.mkdir(exist_ok=True)
     lab["m1"].machine.run("mount", "-t", "tmpfs", "-o", "size=64M", "tmpfs", channel.download().parent)
     try:
+        lab["m1"].machine.run("fallocate", "--length", "61M", channel.download().parent / "filler")
         expect(channel.tick(), 1, "are free")
         assert not downloads(lab)
         expect(channel.tick("m2"), 0, "Applied bundle")

@@ -97,7 +97,7 @@ def make_site(lab, laptop, site, names, flags="", settings=""):
     lab.write("laptop/all.conf", f"runtime = {shutil.which('runc')}\n{WIFI}{settings}")
     output = laptop.sh(f"edgeswarm site create --settings all.conf --floating-addr {ADDRESS}/24 -s shop=v1.yaml -i {lab.image()} "
                        f"{flags} {site} {' '.join(names)}")
-    return output, [CardBoard(lab, name, laptop, f"{laptop.directory}/{site}-cards/{name}") for name in names]
+    return output, [CardBoard(lab, name, laptop, f"{laptop.directory}/.config/edgeswarm/{site}-cards/{name}") for name in names]
 
 
 def fetch(laptop):
@@ -150,10 +150,10 @@ def test_files(lab, laptop):
     assert "waits until you create the secret tls" in made.stderr and "does not contain busybox" in made.stderr
     assert not SECRET.search(made.stdout) and "hush" not in made.stdout
     first = files()
-    key = ".config/edgeswarm/shop.key"
-    assert set(first) - set(before) == {key, ".config/edgeswarm/contexts.json", "shop-cards/a/edgeswarm.conf", "shop-cards/a/shop.bundle",
-                                        "shop-cards/b/edgeswarm.conf"}
-    assert [(home / path).stat().st_mode & 0o777 for path in (key, "shop-cards")] == [0o600, 0o700]
+    key, cards = ".config/edgeswarm/shop.key", ".config/edgeswarm/shop-cards"
+    assert set(first) - set(before) == {key, ".config/edgeswarm/contexts.json", f"{cards}/a/edgeswarm.conf", f"{cards}/a/shop.bundle",
+                                        f"{cards}/b/edgeswarm.conf"}
+    assert [(home / path).stat().st_mode & 0o777 for path in (key, cards)] == [0o600, 0o700]
     assert "ssh://root@a.local ssh://root@10.0.0.2" in run("context ls").stdout
     assert "the context shop exists" in run(f"{create} -o other").stderr and files() == first
     run("context rm shop")
@@ -191,8 +191,8 @@ def test_first_card_flashed_again(lab, laptop):
     first, cluster = lab["a1"], lab["a2"].swarm()["Cluster"]["ID"]
     for name in ("a1", "a2", "a3"):
         lab[name].power_off()
-    late = CardBoard(lab, "a5", laptop, f"{laptop.directory}/a-cards/a4").power_on()
-    first.flash(f"{laptop.directory}/a-cards/a1")
+    late = CardBoard(lab, "a5", laptop, f"{laptop.directory}/.config/edgeswarm/a-cards/a4").power_on()
+    first.flash(f"{laptop.directory}/.config/edgeswarm/a-cards/a1")
     since = first.log_size()
     first.power_on().wait_for_log("only 2 of its 4 boards are on and new", since)
     assert first.swarm()["LocalNodeState"] == "inactive"
@@ -276,7 +276,7 @@ def test_usb_stick_and_a_dead_board(lab, laptop):
         board.power_on()
     first.wait_for_log("e.bundle is not on the card; plug in a USB stick")
     os.mkdir(f"{lab.directory}/stick")
-    shutil.move(f"{laptop.directory}/e-cards/e.bundle", f"{lab.directory}/stick")
+    shutil.move(f"{laptop.directory}/.config/edgeswarm/e-cards/e.bundle", f"{lab.directory}/stick")
     subprocess.run(["mkfs.ext4", "-q", "-d", f"{lab.directory}/stick", f"{lab.directory}/stick.img", "80M"], check=True)
     device = subprocess.check_output(["losetup", "--find", "--show", f"{lab.directory}/stick.img"], text=True).strip()
     try:

@@ -99,7 +99,7 @@ def test_sudo_with_a_password(lab, laptop):
     assert "is already a manager" in laptop.sh("edgeswarm node add careful@pi-4")
     assert "Wrote report.txt" in at_terminal(laptop, "edgeswarm doctor --report report.txt", "password for careful", PASSWORD)
     report = laptop.sh("cat report.txt")
-    assert report.startswith("# edgeswarm") and "this node is in a cluster" in report and "password for" not in report
+    assert report.startswith("# edgeswarm") and "running as a manager" in report and "password for" not in report
     laptop.sh("edgeswarm context use cluster")
     assert "pi-4 is in another cluster" in laptop.error_of("edgeswarm node add pi@pi-4")
 
