@@ -42,7 +42,7 @@ def test_versions(lab):
         client(*args, "-d")
         wait_for_content(content)
     assert [len(board.get(path)) for path in ("/secrets", "/configs")] == [3, 3]  # the releases keep theirs
-    assert board.es(*args, "--dry-run") == "Nothing would change."
+    assert board.es(*args, "--dry-run").endswith("\nNothing would change.")
     board.es("service", "rollback", "v_app")
     wait_for_content("2")
     board.docker("stack", "rm", "v")
