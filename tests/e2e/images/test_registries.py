@@ -303,8 +303,8 @@ def test_full_disk(lab, source):
     board.machine.run("mount", "-t", "tmpfs", "-o", "size=70m", "tmpfs", board.data_dir)
     board.start_daemon()
     board.es("join", manager.es("join-token", "-q", "worker"))
-    layer = random_layer(20 << 20)
+    layer = random_layer(67 << 20)
     manager.es("load", "-i", lab.write("big.tar", archive_of_layers([layer], "big:latest")))
-    image = "big" if source == "peer" else lab.fake.add("big", random_layer(20 << 20))
+    image = "big" if source == "peer" else lab.fake.add("big", random_layer(67 << 20))
     error = output_of(manager.es, "--constraint", f"node.hostname==full-{source}", image, "true")[-1]
     assert error.startswith("cannot store image ") and "the disk is almost full" in error, error
