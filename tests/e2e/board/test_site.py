@@ -159,7 +159,8 @@ def test_files(lab, laptop):
     run("context rm shop")
     assert "shop-cards exists" in run(create).stderr
     assert run(f"{create} -o other").returncode == 0
-    assert {path: files()[path] for path in first} == first
+    # The new context is for another cluster, so its managers have another proof.
+    assert [path for path in first if files()[path] != first[path]] == [".config/edgeswarm/contexts.json"]
 
 
 def test_first_card_last(lab, laptop):
