@@ -132,7 +132,8 @@ ES_CONTAINER_TEST("a task without a CPU reservation has the kernel's default wei
 ES_CONTAINER_TEST("a busy task is held at its CPU limit") {
   Sandbox sandbox;
   auto config = sandbox.script("exec yes > /dev/null");
-  config.resources.limits.cpu_nano = 200'000'000;
+  // The limit must be below the share that a busy machine leaves, or it is never reached.
+  config.resources.limits.cpu_nano = 20'000'000;
   sandbox.runtime().start(config);
   const char* controller = "cpu";
   REQUIRE(sandbox.wait_until([&] {
@@ -140,13 +141,13 @@ ES_CONTAINER_TEST("a busy task is held at its CPU limit") {
                std::string::npos &&
            sandbox.started(config.task) != nullptr;
   }));
-  // Whatever else the machine does, the container uses at most a fifth of a core, plus one period.
+  // Whatever else the machine does, the container uses at most 2 % of a core, plus a few ticks.
   const uint64_t begin = uv_hrtime();
   const int64_t used_before = cpu_time_ns(sandbox, config.task);
   sandbox.wait_until([&] { return uv_hrtime() - begin > 500'000'000; });
   const int64_t used = cpu_time_ns(sandbox, config.task) - used_before;
   const auto elapsed = static_cast<int64_t>(uv_hrtime() - begin);
-  CHECK(used <= elapsed / 5 + 25'000'000);
+  CHECK(used <= elapsed / 50 + 25'000'000);
 }
 
 }  // namespace
