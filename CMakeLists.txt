@@ -20,7 +20,7 @@ include(modules)     # es_module, es_unit_test, es_program
 include(embed)       # es_embed_file, es_embed_program
 
 if(ES_CLIENT)
-  add_subdirectory(services/client)
+  include(services/client.cmake)
   return()
 endif()
 add_subdirectory(core)

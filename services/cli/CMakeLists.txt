@@ -1,2 +1,1 @@
-add_subdirectory(dashboard)
-es_module(cli DEPS base text_template model identity membership node json schema status http images registry config bundle linux board version LIBS tp_yaml tp_zstd es_embedded_dashboard)
+es_module(cli DEPS identity membership model json http version images config schema status bundle console client spec progress compose stack backup bundling channel doctor dashboard linux board)

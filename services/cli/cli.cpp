@@ -7,8 +7,8 @@
 #include "core/base/printable.h"
 #include "services/cli/args/advice.h"
 #include "services/cli/args/help.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/commands.h"
+#include "services/client/endpoint.h"
 #include "services/version/version.h"
 
 namespace es::cli {

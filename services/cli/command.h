@@ -7,20 +7,13 @@
 #include <vector>
 
 #include "core/base/result.h"
-#include "services/cli/console.h"
+#include "services/client/endpoint.h"
+#include "services/console/console.h"
+#include "services/console/exit_code.h"
 
 namespace es::cli {
 
-constexpr int kExitSuccess = 0;
-constexpr int kExitFailure = 1;        // an error of the daemon or the system
-constexpr int kExitUsage = 2;          // an invalid command line
-constexpr int kExitInterrupted = 130;  // as a shell reports SIGINT
-
-inline int exit_code_of(const Error& error) {
-  return error.reason == Reason::kInterrupted ? kExitInterrupted : kExitFailure;
-}
-
-constexpr std::string_view kDefaultSocket = "/run/edgeswarm/docker.sock";
+using namespace client;
 
 struct Call;
 

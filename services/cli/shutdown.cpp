@@ -9,7 +9,7 @@
 #include "platform/linux/runtime/shutdown.h"
 #include "platform/linux/runtime/task_directory.h"
 #include "services/cli/args/settings_flags.h"
-#include "services/cli/client/engine_client.h"
+#include "services/client/engine_client.h"
 #include "services/config/config_file.h"
 #include "services/json/json.h"
 
@@ -56,7 +56,7 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, boo
     if (const auto read = config::apply_config_file(config_path, settings); !read.ok())
       call.console.err("edgeswarm: " + one_line(read.error().message) + "\n");
   }
-  use_configured_socket(call, settings);
+  call.endpoint = configured_endpoint(call.endpoint, settings);
   EngineClient engine(call.endpoint);
   if (cancels) {
     ES_CHECK(request_shutdown(engine, "DELETE"));

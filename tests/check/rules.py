@@ -47,11 +47,27 @@ SERVICES = {
     "container_api": {"json", "schema", "http", "logs", "images", "api"},
     "cdi": {"json"},
     "bundle": {"json", "images", "version"},
-    "cli": {"json", "schema", "status", "http", "version", "images", "registry", "config", "bundle"},
 }
-SERVICES["daemon"] = set(SERVICES) - {"cli", "shim"}
-SERVICES["client"] = {"cli"}
-MAIN = "services/daemon/main.cpp"  # joins the daemon and the command line into one program
+SERVICES["daemon"] = set(SERVICES) - {"shim"}
+# The same table for the side of the client, which the daemon does not use. Each may also include SHARED_WITH_CLIENT.
+CLIENT = {
+    "console": set(),
+    "client": {"console"},
+    "spec": {"console"},
+    "progress": {"console", "client"},
+    "compose": {"console", "spec"},
+    "stack": {"console", "client", "spec", "progress", "compose"},
+    "backup": {"console", "client", "progress"},
+    "bundling": {"console", "client", "progress", "compose", "stack"},
+    "channel": {"console", "client", "progress", "bundling"},
+    "doctor": {"console", "client"},
+    "dashboard": {"console", "client"},
+}
+CLIENT["cli"] = set(CLIENT)
+SHARED_WITH_CLIENT = {"json", "schema", "status", "http", "version", "images", "registry", "config", "bundle"}
+SERVICES |= {module: others | SHARED_WITH_CLIENT for module, others in CLIENT.items()}
+SERVICES["main.cpp"] = set(SERVICES)  # joins the daemon and the command line into one program
+SERVICES["client_main.cpp"] = set(CLIENT)
 
 PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}
 PURE_TESTS = ("scenario", "sim", "linearizability")
@@ -121,12 +137,12 @@ def core_include_violation(path, module, target):
     return None
 
 
-def services_include_violation(path, module, target):
+def services_include_violation(module, target):
     """Why a file in services/`module` may not include `target`, another file of services, or None."""
     other = target.split("/")[1]
     if module not in SERVICES:
         return f"services/{module} is not a module of services; add it to tests/check/rules.py"
-    if other != module and other not in SERVICES[module] and (path, other) != (MAIN, "cli"):
+    if other != module and other not in SERVICES[module]:
         return f"services/{module} may not include services/{other}"
     return None
 
@@ -162,7 +178,7 @@ def layering_violation(path, parts, target):
         return None if top in ("core", "platform") else f"platform may not include {top}"
     if parts[0] == "services":
         if top == "services":
-            return services_include_violation(path, parts[1], target)
+            return services_include_violation(parts[1], target)
         return f"services may not include {top}" if top == "tests" else None
     # tests
     pure = parts[1] in PURE_TESTS or core_module_of_test(parts)

@@ -53,11 +53,10 @@ es_fuzz(registry_response
         SOURCES services/http/message.cpp services/registry/challenge.cpp
                 services/registry/url.cpp
         LIBS es_json es_linux_layers)
-file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/cli/compose/*.cpp
-     ${CMAKE_SOURCE_DIR}/services/cli/spec/*.cpp ${CMAKE_SOURCE_DIR}/services/cli/args/*_text.cpp)
+file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/compose/*.cpp
+     ${CMAKE_SOURCE_DIR}/services/spec/*.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/cli/format/human.cpp
-                services/cli/args/values.cpp services/images/reference.cpp
+        SOURCES ${stack_sources} services/console/human.cpp services/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
         SOURCES services/config/config_file.cpp services/config/daemon_flags.cpp
@@ -66,9 +65,9 @@ es_fuzz(settings
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/bundle/manifest.cpp LIBS es_json es_linux_layers)
-es_fuzz(backup SOURCES services/cli/backup/backup_file.cpp services/cli/backup/sealed_stream.cpp
+es_fuzz(backup SOURCES services/backup/backup_file.cpp services/backup/sealed_stream.cpp
         LIBS es_wire es_linux_mirrors)
-es_fuzz(ssh_url SOURCES services/cli/client/ssh_url.cpp LIBS es_base)
+es_fuzz(ssh_url SOURCES services/client/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

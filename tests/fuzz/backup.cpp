@@ -1,12 +1,12 @@
 // The file of a backup. Random bytes never pass its authentication, so the input is also sealed as
 // records, and then says where to damage the result.
 
-#include "services/cli/backup/backup_file.h"
+#include "services/backup/backup_file.h"
 #include "tests/fuzz/input.h"
 
 namespace {
 
-namespace backup = es::cli::backup;
+namespace backup = es::client::backup;
 
 constexpr es::crypto::ScryptCost kCheapest{1, 1};
 

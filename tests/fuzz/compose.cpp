@@ -2,12 +2,12 @@
 // config`. Each is also read as `.env`.
 
 #include "core/base/text.h"
-#include "services/cli/compose/dotenv.h"
-#include "services/cli/compose/stack.h"
+#include "services/compose/dotenv.h"
+#include "services/compose/stack.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  using namespace es::cli::compose;
+  using namespace es::client::compose;
   Project project{"stack", "/", {{"A", "a: 'b'"}, {"B", ""}}, {}, {}};
   for (const std::string_view text : es::split_nonempty(es::fuzz::Input(data, size).view(), '\f')) {
     // The keys `include` and `extends.file` would read files of this machine.

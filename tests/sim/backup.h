@@ -1,6 +1,6 @@
 #pragma once
 // `edgeswarm backup` and `edgeswarm restore` in a simulated cluster. The steps are those of
-// services/cli/backup; all decisions come from core/.
+// services/backup; all decisions come from core/.
 
 #include <string>
 #include <utility>

@@ -22,7 +22,7 @@ def errors_in(path):
     return re.findall(r"^E\[.*", result.stderr, re.M)
 
 
-@pytest.mark.parametrize("name", ["core/raft/raft.h", "services/daemon/main.cpp", "tests/unit/third_party/libraries_test.cpp"])
+@pytest.mark.parametrize("name", ["core/raft/raft.h", "services/main.cpp", "tests/unit/third_party/libraries_test.cpp"])
 def test_our_files(checkout, name):
     assert errors_in(checkout / name) == []
 

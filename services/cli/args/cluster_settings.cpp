@@ -5,10 +5,8 @@
 #include "core/model/failover.h"
 #include "core/model/floating_address.h"
 #include "core/model/manager_policy.h"
-#include "core/model/unlock_key.h"
-#include "platform/linux/crypto/random.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
+#include "services/console/document.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 
@@ -60,12 +58,6 @@ void declare_manager_settings(Syntax& syntax, Json& changes) {
                label(kManagerReplaceDelayLabel));
 }
 
-std::string unlock_key_lines(const std::string& key, bool quiet) {
-  if (quiet) return key + "\n";
-  return "After each start of a manager, run `edgeswarm unlock` and enter this key:\n\n    " + key +
-         "\n\nKeep it in a safe place. Without it, managers cannot start.\n";
-}
-
 }  // namespace
 
 void declare_cluster_settings(Syntax& syntax, Json& changes) {
@@ -98,41 +90,6 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
   syntax.refuse("external-ca", "external certificate authorities are not supported");
   for (const char* name : {"max-snapshots", "snapshot-interval"})
     syntax.refuse(name, "not supported: edgeswarm takes snapshots automatically");
-}
-
-Status update_cluster(EngineClient& engine, const EditObject& edit, const std::string& rotation) {
-  ES_CHECK(update_object(engine, "/swarm", edit ? edit : [](Json&) { return Status(); },
-                         {{rotation, rotation.empty() ? "" : "true"}}));
-  return {};
-}
-
-Status print_unlock_key(const Console& console, EngineClient& engine, bool quiet) {
-  ES_TRY(const Json response, engine.get("/swarm/unlockkey"));
-  const std::string key = text_at(response, "/UnlockKey");
-  if (key.empty())
-    return precondition(
-        "there is no unlock key; to get one, run `edgeswarm swarm update --autolock`");
-  console.out(unlock_key_lines(key, quiet));
-  return {};
-}
-
-Status set_new_unlock_key(const Console& console, EngineClient& engine, bool quiet,
-                          const std::function<Status(const std::string& key)>& send) {
-  const std::string key = format_unlock_key(crypto::random_bytes(kUnlockKeyBytes));
-  console.out(unlock_key_lines(key, quiet));
-  const Status sent = send(key);
-  // This read waits behind the one after which the manager changes the lock of its disk.
-  const Result<Json> current = sent.ok() ? engine.get("/swarm/unlockkey") : sent.error();
-  if (!current.ok()) {
-    console.err(
-        "The new key may not be in effect. Keep it, and any earlier key, until `edgeswarm "
-        "unlock-key` shows which one is.\n");
-    return current.error();
-  }
-  if (text_at(*current, "/UnlockKey") == key) return {};
-  // Another client has changed the key since.
-  console.err("That key is not in effect. Keep the following one instead.\n");
-  return print_unlock_key(console, engine, quiet);
 }
 
 }  // namespace es::cli

@@ -1,7 +1,7 @@
 #include "services/cli/args/common_flags.h"
 
-#include "services/cli/args/values.h"
-#include "services/cli/format/human.h"
+#include "services/console/human.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 
@@ -52,6 +52,22 @@ void declare_format(Syntax& syntax, std::string& format) {
   syntax.text(format, "format", "FORMAT",
               "Output format: table, json, or a template such as '{{.ID}}' or "
               "'table {{.ID}}\\t{{.Name}}'");
+}
+
+void declare_stacks(Syntax& syntax, bundling::StackOptions& to) {
+  syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
+               [&to](const std::string& text) -> Status {
+                 const KeyValue stack = split_key_value(text);
+                 if (stack.key.empty() || stack.value.empty()) return invalid("must be NAME=FILE");
+                 to.files[stack.key].push_back(stack.value);
+                 return {};
+               });
+  syntax.texts(to.env_files, "env-file", "FILE",
+               "Read the variables of the compose files from this file (default .env)");
+  syntax.flag(to.builds, "build",
+              "Have this machine's Docker or Podman build the images of the stacks");
+  syntax.texts(to.platforms, "platform", "OS/ARCH",
+               "Build for this platform; can be repeated (default linux/arm64)");
 }
 
 }  // namespace es::cli

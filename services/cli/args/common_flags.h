@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "services/bundling/packing.h"
 #include "services/cli/args/syntax.h"
 
 namespace es::cli {
@@ -40,5 +41,8 @@ struct WaitOptions {
 
 // Declares only --format, for a table without filters.
 void declare_format(Syntax& syntax, std::string& format);
+
+// Declares the flags for stacks that `bundle create` and `site create` have in common.
+void declare_stacks(Syntax& syntax, bundling::StackOptions& to);
 
 }  // namespace es::cli

@@ -4,7 +4,7 @@
 
 #include "core/base/text.h"
 #include "services/cli/commands.h"
-#include "services/cli/format/human.h"
+#include "services/console/human.h"
 
 namespace es::cli {
 

@@ -34,8 +34,4 @@ void declare_config(Syntax& syntax, std::string& path) {
   syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
 }
 
-void use_configured_socket(Call& call, const config::Settings& settings) {
-  if (call.endpoint == kDefaultSocket) call.endpoint = config::socket_in(settings.run_dir);
-}
-
 }  // namespace es::cli

@@ -17,7 +17,4 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to);
 // was not used and config::kDefaultConfigFile does not exist.
 void declare_config(Syntax& syntax, std::string& path);
 
-// Points `call` to the socket in the run directory of `settings`, unless the user has chosen one.
-void use_configured_socket(Call& call, const config::Settings& settings);
-
 }  // namespace es::cli

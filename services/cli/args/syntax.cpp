@@ -6,10 +6,10 @@
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/help.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/remote/board_selection.h"
+#include "services/client/endpoint.h"
 #include "services/config/settings.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 

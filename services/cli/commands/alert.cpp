@@ -1,13 +1,13 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
-#include "services/cli/format/listing.h"
 #include "services/cli/format/object_list.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/console/document.h"
+#include "services/console/listing.h"
 #include "services/json/write.h"
 #include "services/schema/alerts.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 

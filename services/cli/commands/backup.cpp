@@ -6,16 +6,16 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/backup/backup_source.h"
+#include "services/backup/restorer.h"
+#include "services/backup/summary.h"
+#include "services/backup/volume_restore.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/backup/backup_source.h"
-#include "services/cli/backup/passphrase.h"
-#include "services/cli/backup/restorer.h"
-#include "services/cli/backup/summary.h"
-#include "services/cli/backup/volume_restore.h"
-#include "services/cli/client/archive_upload.h"
-#include "services/cli/client/engine_client.h"
+#include "services/cli/args/passphrase.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/output_file.h"
+#include "services/client/archive_upload.h"
+#include "services/client/engine_client.h"
+#include "services/console/output_file.h"
 
 namespace es::cli {
 
@@ -63,7 +63,7 @@ Status with_volume_of_backup(const Call& call, const std::vector<std::string>& w
                              const std::string& key_file, const std::string& node,
                              const std::function<Status(backup::BackupReader&)>& use) {
   ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
   ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
   ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
   std::vector<backup::ListedPart>& copies = contents.parts;
@@ -101,7 +101,7 @@ Status restore_from_volume(const Call& call, const std::vector<std::string>& wor
   if (!is_written) return Error{Errc::kIo, "cannot write a temporary file (see TMPDIR)"};
   ES_CHECK(response);
   layers::FilePart archive(from_start(file));
-  return backup::restore_volume(call, words[1], node, {}, archive);
+  return backup::restore_volume(call.console, call.endpoint, words[1], node, {}, archive);
 }
 
 }  // namespace
@@ -114,7 +114,7 @@ Result<int> backup_create(Call& call) {
                        "backup -k site.key - | ssh nas 'cat > site.backup'",
                        "backup --data-dir /mnt/var/lib/edgeswarm rescued.backup",
                        "backup inspect /media/usb/site.backup"});
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   syntax.flag(selection.has_images, "images", "Add the loaded images of all nodes");
   syntax.flag(selection.has_volumes, "volumes", "Add the data of the named volumes of all nodes");
   syntax.flag(selection.has_bind_volumes, "bind-volumes",
@@ -129,7 +129,7 @@ Result<int> backup_create(Call& call) {
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, true));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
   std::vector<backup::ListedPart> parts;
   uint64_t size_bytes = 0;
   const auto write = [&](int file) -> Status {
@@ -168,12 +168,12 @@ Result<int> backup_create(Call& call) {
 Result<int> backup_inspect(Call& call) {
   std::string key_file;
   Syntax syntax(call, {"backup inspect /media/usb/site.backup"});
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
   ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
   ES_TRY(const backup::Contents contents, verify_backup(std::move(file), passphrase));
   ES_TRY(const state::Tables tables, backup::tables_of(contents));
   call.console.out(backup::summary_text(call.console, contents, tables));
@@ -186,7 +186,7 @@ Result<int> backup_extract(Call& call) {
   std::string node;
   Syntax syntax(call, {"backup extract site.backup shop_db shop_db.tar",
                        "backup extract -k site.key site.backup shop_db | tar -t"});
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to extract, if there are several");
   auto& words = syntax.arguments(2, 3);
   if (const auto code = syntax.parse()) return *code;
@@ -214,13 +214,14 @@ Result<int> volume_restore(Call& call) {
   bool is_from_volume = false;
   Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db",
                        "volume restore --from-volume shop_db.mirror-4fjq8c1x shop_db"});
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
   syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
   auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
   const auto restore = [&](backup::BackupReader& reader) {
-    return backup::restore_volume(call, words[1], node, reader.parts().back().part.labels, reader);
+    return backup::restore_volume(call.console, call.endpoint, words[1], node,
+                                  reader.parts().back().part.labels, reader);
   };
   ES_CHECK(is_from_volume ? restore_from_volume(call, words, node)
                           : with_volume_of_backup(call, words, key_file, node, restore));
@@ -233,7 +234,7 @@ Result<int> backup_restore(Call& call) {
   backup::RestoreOptions options;
   Syntax syntax(
       call, {"restore /media/usb/site.backup", "-H ssh://pi-4 restore -k site.key site.backup"});
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   declare_node_addresses(syntax, options.advertise_address, options.listen_address);
   syntax.text(options.data_path, "data-path-addr", "IP",
               "Address or interface for overlay traffic (default: the advertise address)");
@@ -251,7 +252,7 @@ Result<int> backup_restore(Call& call) {
 
   ES_TRY(os::FileHandle given, open_backup(paths[0], key_file));
   ES_CHECK(backup::check_board(call.endpoint));  // before the time that a large file takes
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, false));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
   ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
   ES_TRY(const backup::Contents contents, verify_backup(from_start(file), passphrase));
   layers::FilePart source(from_start(file));

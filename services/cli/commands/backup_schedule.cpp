@@ -4,13 +4,13 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
-#include "services/cli/backup/passphrase.h"
-#include "services/cli/backup/summary.h"
-#include "services/cli/client/document.h"
+#include "services/backup/summary.h"
+#include "services/cli/args/passphrase.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/inspect.h"
-#include "services/cli/progress/wait.h"
+#include "services/console/document.h"
+#include "services/console/inspect.h"
 #include "services/json/write.h"
+#include "services/progress/wait.h"
 #include "services/schema/backup.h"
 
 namespace es::cli {
@@ -92,7 +92,7 @@ Result<int> backup_schedule(Call& call) {
                        "backup schedule", "backup schedule none"});
   syntax.text(node, "node", "NODE", "The node that stores the backups");
   declare_backup_spec(syntax, spec);
-  backup::declare_key_file(syntax, key_file);
+  declare_key_file(syntax, key_file);
   syntax.flag(detaches, "d,detach", kDetachBackupHelp);
   auto& words = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
@@ -116,7 +116,7 @@ Result<int> backup_schedule(Call& call) {
     return syntax.usage_error(valid.error().message);
   ES_TRY(const Json found, engine.get("/nodes/" + path_escape(node)));
   spec.node = NodeId::parse(text_at(found, "/ID")).value_or(NodeId());
-  ES_TRY(const crypto::Secret passphrase, backup::read_passphrase(call.console, key_file, true));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
   // A new connection, because the daemon closes one that is idle while the user types.
   engine = EngineClient(call.endpoint);
   ES_CHECK(engine.post(kBackupSchedulePath, json::write(schema::BackupScheduleRequest{

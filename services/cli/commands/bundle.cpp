@@ -5,23 +5,24 @@
 #include "core/model/stack.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/bundling/delta.h"
+#include "services/bundling/installer.h"
+#include "services/bundling/packing.h"
+#include "services/channel/channels.h"
 #include "services/cli/args/cluster_settings.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/bundle/delta.h"
-#include "services/cli/bundle/installer.h"
-#include "services/cli/bundle/packing.h"
-#include "services/cli/bundle/signing_key.h"
-#include "services/cli/channel/channels.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
-#include "services/cli/format/inspect.h"
-#include "services/cli/format/table.h"
-#include "services/cli/remote/contexts.h"
 #include "services/cli/remote/run_on_board.h"
-#include "services/cli/stack/bind_sources.h"
+#include "services/client/contexts.h"
+#include "services/client/endpoint.h"
+#include "services/client/signing_key.h"
 #include "services/config/config_file.h"
+#include "services/console/human.h"
+#include "services/console/inspect.h"
+#include "services/console/table.h"
+#include "services/stack/bind_sources.h"
 
 namespace es::cli {
 
@@ -42,25 +43,26 @@ Result<config::Settings> settings_in(const Console& console, const std::string& 
 
 // A release has its crun beside edgeswarm.
 Status add_programs(const std::vector<std::string>& programs, const std::vector<std::string>& cruns,
-                    std::vector<bundle::Content>& contents) {
+                    std::vector<bundling::Content>& contents) {
   for (const std::string& path : programs) {
-    ES_TRY(contents.emplace_back(), bundle::pack_program(path));
+    ES_TRY(contents.emplace_back(), bundling::pack_program(path));
     if (!cruns.empty()) continue;
-    auto crun = bundle::pack_crun(
+    auto crun = bundling::pack_crun(
         runtime::crun_path_for(path.find('/') == path.npos ? "./" + path : path), contents);
     if (crun.ok()) contents.push_back(std::move(*crun));
   }
   for (const std::string& path : cruns) {
-    ES_TRY(bundle::Content crun, bundle::pack_crun(path, contents));
+    ES_TRY(bundling::Content crun, bundling::pack_crun(path, contents));
     contents.push_back(std::move(crun));
   }
   return {};
 }
 
-Status add_systems(const std::vector<std::string>& paths, std::vector<bundle::Content>& contents) {
+Status add_systems(const std::vector<std::string>& paths,
+                   std::vector<bundling::Content>& contents) {
   for (const std::string& path : paths) {
-    ES_TRY(bundle::Content system, bundle::pack_system(path));
-    for (const bundle::Content& other : contents) {
+    ES_TRY(bundling::Content system, bundling::pack_system(path));
+    for (const bundling::Content& other : contents) {
       if (other.part.kind == system.part.kind && other.part.platforms == system.part.platforms)
         return invalid(path + " is for the same processor as " + other.part.name +
                        "; give only one of them");
@@ -151,7 +153,7 @@ Result<int> bundle_create(Call& call) {
   std::string base_file;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
-  bundle::StackOptions stacks;
+  bundling::StackOptions stacks;
   Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
                        "bundle create -p build/aarch64/edgeswarm b.bundle"});
   syntax.text(key_file, "k,key", "FILE",
@@ -164,7 +166,7 @@ Result<int> bundle_create(Call& call) {
                "Add this crun, instead of those beside the executables; can be repeated");
   syntax.texts(systems, "system", "FILE",
                "Add a system for the card image; repeat for each architecture");
-  stacks.declare(syntax);
+  declare_stacks(syntax, stacks);
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
@@ -189,19 +191,19 @@ Result<int> bundle_create(Call& call) {
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
-  ES_TRY(auto contents, bundle::pack_stacks(call.console, stacks, key_file));
+  ES_TRY(auto contents, bundling::pack_stacks(call.console, stacks, key_file));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {
-    ES_TRY(contents.emplace_back(), bundle::pack_images(path));
+    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
   }
-  ES_CHECK(bundle::check_images_of_stacks(call.console, contents));
+  ES_CHECK(bundling::check_images_of_stacks(call.console, contents));
   if (!base_file.empty()) {
     ES_TRY(const auto base, bundle::BundleFile::open(base_file));
-    ES_CHECK(bundle::make_deltas(base, contents));
+    ES_CHECK(bundling::make_deltas(base, contents));
     manifest.base = base.header().manifest.title();
   }
-  ES_CHECK(bundle::write_bundle(paths[0], std::move(manifest), contents, key));
+  ES_CHECK(bundling::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
   call.console.out(written.header().digest + "\n");
   return kExitSuccess;
@@ -229,7 +231,7 @@ Result<int> bundle_apply(Call& call) {
   std::string config;
   std::string name;
   channel::ChannelOptions options;
-  bundle::InstallOptions& install = options.install;
+  bundling::InstallOptions& install = options.install;
   Syntax syntax(call, {"bundle apply /mnt/a.bundle",
                        "bundle apply --name shop https://example.com/shop.bundle", "bundle apply"});
   syntax.flag(install.reapply, "again",
@@ -255,14 +257,14 @@ Result<int> bundle_apply(Call& call) {
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
   install.is_system_daemon = call.endpoint == kDefaultSocket;
   install.data_directory = options.settings.data_dir;
-  use_configured_socket(call, options.settings);
+  call.endpoint = configured_endpoint(call.endpoint, options.settings);
   install.endpoint = call.endpoint;
   if (!sources.empty() && !is_url(source)) {
     ES_TRY(const auto file, bundle::BundleFile::open(source, &options.settings.bundle_keys));
     if (!name.empty() && name != file.header().manifest.name)
-      return bundle::other_series(source, file.header().manifest, name);
+      return bundling::other_series(source, file.header().manifest, name);
     EngineClient engine(call.endpoint);
-    ES_CHECK(bundle::install(call.console, engine, file, install));
+    ES_CHECK(bundling::install(call.console, engine, file, install));
     return kExitSuccess;
   }
   auto& urls = options.settings.bundle_urls;

@@ -4,10 +4,10 @@
 #include "core/base/text.h"
 #include "services/cli/args/help.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/remote/board_selection.h"
+#include "services/client/engine_client.h"
+#include "services/console/document.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -1,15 +1,15 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
-#include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
-#include "services/cli/progress/wait.h"
+#include "services/client/engine_client.h"
+#include "services/client/task_target.h"
+#include "services/console/document.h"
+#include "services/console/human.h"
 #include "services/json/json.h"
+#include "services/progress/wait.h"
 
 namespace es::cli {
 

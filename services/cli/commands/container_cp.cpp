@@ -10,9 +10,9 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
+#include "services/client/engine_client.h"
+#include "services/client/task_target.h"
 #include "services/json/json.h"
 
 namespace es::cli {

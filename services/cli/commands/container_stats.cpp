@@ -5,13 +5,13 @@
 #include "platform/linux/loop/mailbox.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/progress/wait.h"
+#include "services/client/engine_client.h"
+#include "services/client/task_target.h"
+#include "services/console/document.h"
+#include "services/console/listing.h"
 #include "services/json/json.h"
+#include "services/progress/wait.h"
 
 namespace es::cli {
 

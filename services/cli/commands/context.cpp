@@ -5,11 +5,11 @@
 
 #include "core/base/text.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/remote/contexts.h"
+#include "services/client/contexts.h"
+#include "services/client/endpoint.h"
+#include "services/console/listing.h"
 
 namespace es::cli {
 

@@ -1,10 +1,10 @@
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/inspect.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/format/node_text.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/client/engine_client.h"
+#include "services/console/inspect.h"
+#include "services/console/listing.h"
+#include "services/console/node_text.h"
 
 namespace es::cli {
 

@@ -7,13 +7,13 @@
 #include "platform/linux/os/os_error.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/doctor/site.h"
-#include "services/cli/doctor/this_board.h"
 #include "services/cli/remote/board_selection.h"
-#include "services/cli/remote/contexts.h"
 #include "services/cli/remote/run_on_board.h"
+#include "services/client/contexts.h"
+#include "services/client/endpoint.h"
+#include "services/doctor/site.h"
+#include "services/doctor/this_board.h"
 
 namespace es::cli {
 
@@ -26,8 +26,9 @@ Result<int> check_boards(Call& call, const std::string& path, DoctorMode mode) {
                             : mode == DoctorMode::kReport ? "--report -"
                                                           : "";
   const auto check = [&] {
-    return is_ssh_endpoint(call.endpoint) ? run_on_board(call, flags, path)
-                                          : check_this_board(call, path, mode);
+    return is_ssh_endpoint(call.endpoint)
+               ? run_on_board(call, flags, path)
+               : check_this_board(call.console, call.endpoint, path, mode);
   };
   if (!call.context) return check();
 
@@ -91,7 +92,7 @@ Result<int> doctor(Call& call) {
     return syntax.usage_error("use only one of --fix, --site and --report");
   if (!reports && !files.empty()) return syntax.usage_error("only --report takes a file");
   if (checks_site && call.context) ES_CHECK(select_manager(call));
-  if (checks_site) return check_this_site(call);
+  if (checks_site) return check_this_site(call.console, call.endpoint);
   if (!reports) return check_boards(call, path, fixes ? DoctorMode::kFix : DoctorMode::kCheck);
   const std::string file = files.empty() ? kDefaultReportFile : files[0];
   return file == "-" ? check_boards(call, path, DoctorMode::kReport)

@@ -5,13 +5,13 @@
 #include "core/base/base64.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
 #include "services/cli/format/object_list.h"
+#include "services/client/engine_client.h"
+#include "services/console/document.h"
+#include "services/console/human.h"
 #include "services/json/json.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 

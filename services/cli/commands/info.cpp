@@ -2,12 +2,12 @@
 #include "core/model/failover.h"
 #include "core/model/manager_policy.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/board_text.h"
-#include "services/cli/format/human.h"
-#include "services/cli/format/inspect.h"
-#include "services/cli/format/node_text.h"
+#include "services/client/engine_client.h"
+#include "services/console/board_text.h"
+#include "services/console/human.h"
+#include "services/console/inspect.h"
+#include "services/console/node_text.h"
 #include "services/json/json.h"
 
 namespace es::cli {

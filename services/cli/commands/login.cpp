@@ -1,12 +1,12 @@
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
-#include "services/cli/terminal.h"
+#include "services/client/engine_client.h"
+#include "services/client/registry_auth.h"
+#include "services/console/human.h"
+#include "services/console/terminal.h"
 #include "services/images/reference.h"
 #include "services/json/json.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 

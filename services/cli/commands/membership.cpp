@@ -11,13 +11,13 @@
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
+#include "services/client/engine_client.h"
+#include "services/console/document.h"
 #include "services/json/json.h"
 #include "services/json/write.h"
 #include "services/schema/join.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 

@@ -2,11 +2,11 @@
 
 #include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/inspect.h"
 #include "services/cli/format/object_list.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/client/engine_client.h"
+#include "services/console/inspect.h"
 #include "services/json/json.h"
 
 namespace es::cli {

@@ -8,10 +8,10 @@
 #include "platform/linux/loop/readable.h"
 #include "platform/linux/os/portable.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/pump.h"
-#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/remote/failover.h"
+#include "services/client/pump.h"
+#include "services/client/task_target.h"
 #include "services/http/listen_socket.h"
 
 namespace es::cli {

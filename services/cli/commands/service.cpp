@@ -3,18 +3,18 @@
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "services/cli/args/common_flags.h"
+#include "services/cli/args/spec_edits.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/change.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/registry_auth.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/for_each_name.h"
 #include "services/cli/format/object_list.h"
-#include "services/cli/progress/wait.h"
-#include "services/cli/spec/edits.h"
+#include "services/client/change.h"
+#include "services/client/engine_client.h"
+#include "services/client/registry_auth.h"
+#include "services/console/document.h"
 #include "services/json/json.h"
+#include "services/progress/wait.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 
@@ -83,6 +83,23 @@ Result<std::string> rebalancing_services(EngineClient& engine, const std::string
   return names;
 }
 
+// Ends a command that changed a service: prints the warnings and `name`, and waits for convergence
+// unless --detach is set. Errors: those of wait_until_converged().
+Status finish_change(Call& call, EngineClient& engine, const std::string& name,
+                     const UpdateResult& changed, const WaitOptions& options) {
+  print_warnings(call.console, changed);
+  call.console.out(name + "\n");
+  return options.detach ? Status()
+                        : wait_until_converged(call.console, engine, changed.id, options.quiet);
+}
+
+void declare_image_options(Syntax& syntax, ImageOptions& to) {
+  syntax.flag(to.with_registry_auth, "with-registry-auth",
+              "Send registry credentials to the nodes that run the tasks");
+  syntax.flag(to.no_resolve, "no-resolve-image",
+              "Do not query the registry for the image's digest and platforms");
+}
+
 }  // namespace
 
 Result<int> service_create(Call& call) {
@@ -95,7 +112,7 @@ Result<int> service_create(Call& call) {
                        "service create --network host --mount type=tmpfs,target=/tmp app"});
   edits.declare_create(syntax);
   options.declare(syntax);
-  image.declare(syntax);
+  declare_image_options(syntax, image);
   auto& words = syntax.arguments(1, SIZE_MAX);
   syntax.stop_at_first_argument();
   if (const auto code = syntax.parse()) return *code;
@@ -124,7 +141,7 @@ Result<int> service_update(Call& call) {
   edits.declare_update(syntax);
   options.declare(syntax);
   syntax.flag(roll_back, "rollback", "Revert the service to its previous specification");
-  image.declare(syntax);
+  declare_image_options(syntax, image);
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (roll_back && !edits.empty())

@@ -6,18 +6,18 @@
 
 #include "core/base/printable.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/client/reading_client.h"
-#include "services/cli/client/task_target.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
-#include "services/cli/logs/log_line.h"
-#include "services/cli/logs/stream_decoder.h"
+#include "services/cli/format/log_line.h"
 #include "services/cli/remote/failover.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/client/engine_client.h"
+#include "services/client/stream_decoder.h"
+#include "services/client/task_target.h"
+#include "services/console/document.h"
+#include "services/console/human.h"
 #include "services/json/json.h"
 #include "services/json/time_text.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/endpoint.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/remote/run_on_board.h"
+#include "services/client/endpoint.h"
 
 namespace es::cli {
 

@@ -18,16 +18,16 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "services/bundle/bundle_file.h"
+#include "services/bundling/installer.h"
+#include "services/channel/series_labels.h"
 #include "services/cli/args/settings_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/bundle/installer.h"
-#include "services/cli/channel/series_labels.h"
-#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/progress/wait.h"
 #include "services/config/config_file.h"
 #include "services/config/settings.h"
+#include "services/console/document.h"
 #include "services/json/write.h"
+#include "services/progress/wait.h"
 
 namespace es::cli {
 namespace {
@@ -42,7 +42,7 @@ class BundleFinder {
 
   // The file can be read until the next call. Errors: kNotFound, with the remedy; those of
   // BundleFile::open() for a file with the right name; kIo.
-  Result<es::bundle::BundleFile> find();
+  Result<bundle::BundleFile> find();
 
  private:
   Status prepare_mount_point(const std::string& path);
@@ -76,10 +76,10 @@ Status BundleFinder::prepare_mount_point(const std::string& path) {
   return os::make_directories(path, 0700);
 }
 
-Result<es::bundle::BundleFile> BundleFinder::find() {
+Result<bundle::BundleFile> BundleFinder::find() {
   const std::string& name = settings_.site.bundle;
   const auto open_in = [&](const std::string& directory) {
-    return es::bundle::BundleFile::open(directory + "/" + name, &settings_.bundle_keys);
+    return bundle::BundleFile::open(directory + "/" + name, &settings_.bundle_keys);
   };
   auto found = open_in(real_directory_of(settings_.config_file));
   const std::string target = settings_.run_dir + "/usb-stick";
@@ -151,8 +151,8 @@ Status FirstDeploy::deploy(EngineClient& engine) {
     return invalid(file.path() + " must be a bundle of the name " + config::kSiteSeries);
   ES_CHECK(check_boards(engine));
   pause_ = backoff_.next();
-  return bundle::install(console_, engine, file,
-                         {false, false, true, endpoint_, settings_.data_dir});
+  return bundling::install(console_, engine, file,
+                           {false, false, true, endpoint_, settings_.data_dir});
 }
 
 // Only `swarm update` can refuse such an address, because the laptop did not see the site's network.

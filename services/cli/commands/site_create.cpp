@@ -12,16 +12,17 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/bundling/packing.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/args/values.h"
-#include "services/cli/bundle/packing.h"
-#include "services/cli/bundle/signing_key.h"
-#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/remote/contexts.h"
 #include "services/cli/site/cards.h"
+#include "services/client/contexts.h"
+#include "services/client/signing_key.h"
 #include "services/config/config_file.h"
+#include "services/console/document.h"
 #include "services/json/json.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 
@@ -39,7 +40,7 @@ struct SiteRequest {
   std::string settings_file;
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
-  bundle::StackOptions stacks;
+  bundling::StackOptions stacks;
   site::SitePlan plan;
 };
 
@@ -55,7 +56,7 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
                  ES_CHECK(parse_floating_address(to.plan.floating_address = text));
                  return {};
                });
-  to.stacks.declare(syntax);
+  declare_stacks(syntax, to.stacks);
   syntax.texts(to.archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.text(to.settings_file, "settings", "FILE",
@@ -89,7 +90,7 @@ Status read_ssh_keys(SiteRequest& request) {
   return {};
 }
 
-void warn_of_external_objects(const Console& console, const bundle::Content& stack) {
+void warn_of_external_objects(const Console& console, const bundling::Content& stack) {
   for (const Json& object : json::parse(stack.bytes).value_or({})) {
     const std::string kind = text_at(object, "/Kind");
     const bool is_predefined = kind == "network" && text_at(object, "/Name") == "host";
@@ -102,7 +103,7 @@ void warn_of_external_objects(const Console& console, const bundle::Content& sta
 }
 
 // An archive for several platforms may have one image for all of them, or one for each.
-void warn_of_other_processors(const Console& console, const bundle::Content& content) {
+void warn_of_other_processors(const Console& console, const bundling::Content& content) {
   std::vector<std::string> others;
   for (const Platform& one : content.images.platforms) {
     if (!one.architecture.empty() && !one.architecture.starts_with("arm"))
@@ -117,23 +118,24 @@ void warn_of_other_processors(const Console& console, const bundle::Content& con
               "\n");
 }
 
-Result<std::vector<bundle::Content>> pack_site(const Console& console, const SiteRequest& request) {
-  ES_TRY(auto contents, bundle::pack_stacks(console, request.stacks, request.key_file));
+Result<std::vector<bundling::Content>> pack_site(const Console& console,
+                                                 const SiteRequest& request) {
+  ES_TRY(auto contents, bundling::pack_stacks(console, request.stacks, request.key_file));
   for (const std::string& path : request.archives) {
-    ES_TRY(contents.emplace_back(), bundle::pack_images(path));
+    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
   }
-  for (const bundle::Content& content : contents) {
+  for (const bundling::Content& content : contents) {
     if (content.part.kind == bundle::PartKind::kStack) warn_of_external_objects(console, content);
     warn_of_other_processors(console, content);
   }
-  ES_CHECK(bundle::check_images_of_stacks(console, contents));
+  ES_CHECK(bundling::check_images_of_stacks(console, contents));
   return contents;
 }
 
 // Returns what the user must do with the files.
 Result<std::string> write_site_files(const Console& console, const SiteRequest& request,
                                      const std::vector<std::string>& settings,
-                                     const std::vector<bundle::Content>& contents,
+                                     const std::vector<bundling::Content>& contents,
                                      const crypto::PrivateKey& key) {
   const site::SitePlan& plan = request.plan;
   std::string text =
@@ -149,12 +151,12 @@ Result<std::string> write_site_files(const Console& console, const SiteRequest& 
   }
   if (contents.empty()) return text;
   uint64_t size_bytes = 0;
-  for (const bundle::Content& content : contents) size_bytes += content.part.size_bytes;
+  for (const bundling::Content& content : contents) size_bytes += content.part.size_bytes;
   const bool fits = size_bytes <= kMaxCardBundleBytes;
   const std::string path =
       request.directory + "/" + (fits ? plan.boards[0].name + "/" : "") + plan.bundle_file;
   const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
-  ES_CHECK(bundle::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
+  ES_CHECK(bundling::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
   if (fits) return text;
   return text + "\nThe bundle has " + human_size(size_bytes) +
          ", and does not fit on a card. Copy it to the top of\na USB stick, and plug that into " +

@@ -4,14 +4,14 @@
 
 #include "core/base/text.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/reading_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/progress/release_watch.h"
-#include "services/cli/stack/deployment.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/console/document.h"
+#include "services/console/listing.h"
 #include "services/json/write.h"
+#include "services/progress/release_watch.h"
 #include "services/schema/stack.h"
+#include "services/stack/deployment.h"
 
 namespace es::cli {
 

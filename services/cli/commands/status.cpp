@@ -6,15 +6,16 @@
 #include "core/base/printable.h"
 #include "core/model/volume_mirror.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/human.h"
-#include "services/cli/format/inspect.h"
-#include "services/cli/progress/wait.h"
 #include "services/cli/remote/failover.h"
-#include "services/cli/status/overview.h"
-#include "services/cli/status/status_text.h"
+#include "services/client/overview.h"
+#include "services/console/document.h"
+#include "services/console/human.h"
+#include "services/console/inspect.h"
+#include "services/console/status_text.h"
+#include "services/dashboard/server.h"
 #include "services/json/write.h"
+#include "services/progress/wait.h"
 #include "services/schema/alerts.h"
 
 namespace es::cli {
@@ -112,6 +113,25 @@ Result<int> cluster_status(Call& call) {
       console.err("edgeswarm: " + overview.error().message + "\n");
     sleep_for(kWatchInterval);
   }
+}
+
+Result<int> dashboard(Call& call) {
+  SocketAddress address{"127.0.0.1", 0};
+  std::string token_file;
+  Syntax syntax(call,
+                {"dashboard", "dashboard --listen 0.0.0.0:8080 --token-file dashboard.token"});
+  syntax.value("listen", "IP[:PORT]", "Address of the page (default: a free port of 127.0.0.1)",
+               [&](const std::string& text) -> Status {
+                 ES_TRY(address, SocketAddress::parse(text, 0));
+                 return {};
+               });
+  syntax.text(token_file, "token-file", "FILE",
+              "Keep the token in this file, so that the address outlasts a restart");
+  if (const auto code = syntax.parse()) return *code;
+
+  use_any_manager(call);
+  ES_CHECK(serve_dashboard(call.console, call.endpoint, address, token_file));
+  return kExitSuccess;
 }
 
 }  // namespace es::cli

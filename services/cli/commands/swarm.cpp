@@ -1,12 +1,12 @@
 #include "core/model/floating_address.h"
 #include "services/cli/args/cluster_settings.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/engine_client.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/progress/wait.h"
-#include "services/cli/terminal.h"
+#include "services/client/engine_client.h"
+#include "services/console/document.h"
+#include "services/console/terminal.h"
 #include "services/json/json.h"
+#include "services/progress/wait.h"
 
 namespace es::cli {
 

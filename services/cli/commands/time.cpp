@@ -4,13 +4,13 @@
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/progress/wait.h"
-#include "services/cli/status/overview.h"
+#include "services/client/overview.h"
+#include "services/console/document.h"
+#include "services/console/listing.h"
 #include "services/json/time_text.h"
 #include "services/json/write.h"
+#include "services/progress/wait.h"
 #include "services/status/clocks.h"
 
 namespace es::cli {

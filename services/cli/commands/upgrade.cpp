@@ -2,13 +2,13 @@
 #include <map>
 
 #include "core/base/text.h"
+#include "services/bundling/cluster_upgrade.h"
 #include "services/cli/args/syntax.h"
-#include "services/cli/bundle/cluster_upgrade.h"
-#include "services/cli/client/document.h"
 #include "services/cli/commands/all.h"
-#include "services/cli/progress/upgrade_progress.h"
-#include "services/cli/terminal.h"
+#include "services/console/document.h"
+#include "services/console/terminal.h"
 #include "services/json/write.h"
+#include "services/progress/upgrade_progress.h"
 
 namespace es::cli {
 
@@ -68,10 +68,10 @@ Result<int> upgrade_cluster(Call& call) {
            engine.post(kUpgradePath, json::write(schema::UpgradeRequest{"", "", true})));
     id = text_at(started, "/ID");
   } else {
-    ES_TRY(const auto file, es::bundle::BundleFile::open(paths[0]));
-    ES_TRY(reboots, bundle::check_bundle_fits(call.console, engine, file, before.nodes));
+    ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
+    ES_TRY(reboots, bundling::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
-    ES_TRY(id, bundle::start_upgrade(engine, file));
+    ES_TRY(id, bundling::start_upgrade(engine, file));
   }
   const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
   call.console.out(std::string("One node at a time; ") +

@@ -3,11 +3,11 @@
 #include "core/base/ascii.h"
 #include "core/model/stack.h"
 #include "services/cli/args/common_flags.h"
-#include "services/cli/args/values.h"
-#include "services/cli/client/document.h"
-#include "services/cli/client/reading_client.h"
 #include "services/cli/for_each_name.h"
+#include "services/cli/remote/reading_client.h"
+#include "services/console/document.h"
 #include "services/json/json.h"
+#include "services/spec/values.h"
 
 namespace es::cli {
 
@@ -82,10 +82,6 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   else
     ES_CHECK(listing.print(call.console, options.format));
   return kExitSuccess;
-}
-
-std::string stack_filter(const std::string& stack) {
-  return std::string("label=") + kStackLabel + "=" + stack;
 }
 
 Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,

@@ -8,9 +8,10 @@
 #include <string_view>
 #include <vector>
 
-#include "services/cli/client/engine_client.h"
 #include "services/cli/command.h"
-#include "services/cli/format/listing.h"
+#include "services/client/engine_client.h"
+#include "services/console/listing.h"
+#include "services/stack/stack_objects.h"
 
 namespace es::cli {
 
@@ -37,8 +38,5 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
 // Runs an `rm` command without flags: deletes `path`/NAME for each argument. Returns the exit code.
 Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,
                            const std::string& path);
-
-// Returns the filter that selects the objects of `stack`, for filters_document().
-std::string stack_filter(const std::string& stack);
 
 }  // namespace es::cli

@@ -5,12 +5,12 @@
 
 #include "core/base/printable.h"
 #include "core/model/task.h"
-#include "services/cli/args/port_text.h"
-#include "services/cli/client/document.h"
-#include "services/cli/format/human.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/format/table.h"
+#include "services/console/document.h"
+#include "services/console/human.h"
+#include "services/console/listing.h"
+#include "services/console/table.h"
 #include "services/json/json.h"
+#include "services/spec/port_text.h"
 
 namespace es::cli {
 

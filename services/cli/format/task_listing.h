@@ -3,7 +3,7 @@
 // below the current one. A narrow terminal gets a table with fewer columns.
 
 #include "services/cli/args/common_flags.h"
-#include "services/cli/client/engine_client.h"
+#include "services/client/engine_client.h"
 
 namespace es::cli {
 

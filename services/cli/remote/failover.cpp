@@ -2,10 +2,10 @@
 
 #include "core/base/printable.h"
 #include "platform/linux/os/cancellation.h"
-#include "services/cli/client/endpoint.h"
-#include "services/cli/client/engine_client.h"
-#include "services/cli/progress/wait.h"
+#include "services/client/endpoint.h"
+#include "services/client/engine_client.h"
 #include "services/json/json.h"
+#include "services/progress/wait.h"
 
 namespace es::cli {
 

@@ -7,9 +7,9 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
-#include "services/cli/client/ssh_process.h"
 #include "services/cli/remote/run_on_board.h"
-#include "services/cli/terminal.h"
+#include "services/client/ssh_process.h"
+#include "services/console/terminal.h"
 #include "services/version/version.h"
 
 namespace es::cli {

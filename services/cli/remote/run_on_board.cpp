@@ -8,7 +8,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/portable.h"
-#include "services/cli/client/endpoint.h"
+#include "services/client/endpoint.h"
 #include "services/config/config_file.h"
 
 namespace es::cli {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "services/cli/client/ssh_url.h"
 #include "services/cli/command.h"
+#include "services/client/ssh_url.h"
 
 namespace es::cli {
 

@@ -1,10 +1,10 @@
 // The file of a backup: what is written is read, and every damage is noticed.
 
-#include "services/cli/backup/backup_file.h"
+#include "services/backup/backup_file.h"
 
 #include <doctest.h>
 
-namespace es::cli::backup {
+namespace es::client::backup {
 namespace {
 
 SealedWriter writer_into(std::string& file) {
@@ -100,4 +100,4 @@ TEST_CASE("the error of a bad backup names the fault") {
 }
 
 }  // namespace
-}  // namespace es::cli::backup
+}  // namespace es::client::backup

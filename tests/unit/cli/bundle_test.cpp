@@ -6,10 +6,10 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
 #include "services/bundle/bundle_file.h"
-#include "services/cli/bundle/packing.h"
+#include "services/bundling/packing.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::cli::bundle {
+namespace es::client::bundling {
 namespace {
 
 struct SmallBundle {
@@ -73,4 +73,4 @@ TEST_CASE("the name of a bundle cannot leave its directory") {
 }
 
 }  // namespace
-}  // namespace es::cli::bundle
+}  // namespace es::client::bundling

@@ -6,7 +6,7 @@
 #include "doctest/doctest.h"
 #include "services/status/problems.h"
 
-namespace es::cli {
+namespace es::client {
 namespace {
 
 struct ReportedClock {
@@ -72,4 +72,4 @@ TEST_CASE("only a manager is a source of time") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client

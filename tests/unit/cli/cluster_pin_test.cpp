@@ -1,8 +1,8 @@
-#include "services/cli/remote/cluster_pin.h"
+#include "services/client/cluster_pin.h"
 
 #include "doctest/doctest.h"
 
-namespace es::cli {
+namespace es::client {
 
 TEST_CASE("a context sends commands only to the managers of its cluster") {
   struct Case {
@@ -43,4 +43,4 @@ TEST_CASE("a board that was off at the first contact must prove that it is a man
   CHECK(pin.admit("m2", {true, "home", "M2", {"M1", "M2"}, "rotated"}));
 }
 
-}  // namespace es::cli
+}  // namespace es::client

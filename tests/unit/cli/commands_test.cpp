@@ -15,7 +15,7 @@
 #include "services/api/docker_api.h"
 #include "services/cli/cli.h"
 #include "services/cli/commands.h"
-#include "services/cli/format/human.h"
+#include "services/console/human.h"
 #include "services/http/server.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/cli/recorder.h"

@@ -9,12 +9,12 @@
 #include <sstream>
 
 #include "core/base/text.h"
-#include "services/cli/client/document.h"
-#include "services/cli/compose/dotenv.h"
-#include "services/cli/compose/keys.h"
-#include "services/cli/compose/stack.h"
+#include "services/compose/dotenv.h"
+#include "services/compose/keys.h"
+#include "services/compose/stack.h"
+#include "services/console/document.h"
 
-namespace es::cli::compose {
+namespace es::client::compose {
 
 namespace {
 
@@ -220,4 +220,4 @@ TEST_CASE("included and extended files have their own directories") {
 
 }  // namespace
 
-}  // namespace es::cli::compose
+}  // namespace es::client::compose

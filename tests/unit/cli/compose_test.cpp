@@ -3,10 +3,10 @@
 
 #include <doctest.h>
 
-#include "services/cli/client/document.h"
-#include "services/cli/compose/stack.h"
+#include "services/compose/stack.h"
+#include "services/console/document.h"
 
-namespace es::cli::compose {
+namespace es::client::compose {
 
 namespace {
 
@@ -133,4 +133,4 @@ TEST_CASE("a value of the wrong type never crashes the parser") {
 
 }  // namespace
 
-}  // namespace es::cli::compose
+}  // namespace es::client::compose

@@ -4,11 +4,11 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/doctor/report.h"
-#include "services/cli/format/board_text.h"
+#include "services/console/board_text.h"
+#include "services/doctor/report.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::cli {
+namespace es::client {
 namespace {
 
 Finding find_finding(const ports::HostInfo& host_info, const BoardDescription& board,
@@ -78,4 +78,4 @@ TEST_CASE("a board as text") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client

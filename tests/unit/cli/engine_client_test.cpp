@@ -1,6 +1,6 @@
 // The CLI's client with a fake daemon: lists that exceed the size limit for one response.
 
-#include "services/cli/client/engine_client.h"
+#include "services/client/engine_client.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

@@ -4,7 +4,7 @@
 #include "services/json/format_template.h"
 
 #include "doctest/doctest.h"
-#include "services/cli/format/listing.h"
+#include "services/console/listing.h"
 #include "services/json/json.h"
 #include "tests/unit/cli/recorder.h"
 

@@ -11,7 +11,7 @@
 #include "services/cli/args/syntax.h"
 #include "services/cli/cli.h"
 #include "services/cli/commands.h"
-#include "services/cli/format/human.h"
+#include "services/console/human.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

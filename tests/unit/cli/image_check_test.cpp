@@ -1,11 +1,11 @@
-#include "services/cli/backup/image_check.h"
+#include "services/backup/image_check.h"
 
 #include "doctest/doctest.h"
 
 #include "platform/linux/layers/layer_store.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 
-namespace es::cli::backup {
+namespace es::client::backup {
 
 TEST_CASE("a backup accepts only the images that it has asked for, with their layers") {
   const std::string config = R"({"rootfs":{"diff_ids":[")" + layers::digest_of("layer") + "\"]}}";
@@ -19,4 +19,4 @@ TEST_CASE("a backup accepts only the images that it has asked for, with their la
   CHECK_FALSE(accepts("another image", "layer"));
 }
 
-}  // namespace es::cli::backup
+}  // namespace es::client::backup

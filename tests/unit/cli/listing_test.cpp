@@ -6,11 +6,11 @@
 #include "core/base/closest_match.h"
 #include "core/base/printable.h"
 #include "doctest/doctest.h"
-#include "services/cli/args/values.h"
-#include "services/cli/format/human.h"
-#include "services/cli/format/listing.h"
-#include "services/cli/format/table.h"
+#include "services/console/human.h"
+#include "services/console/listing.h"
+#include "services/console/table.h"
 #include "services/json/json.h"
+#include "services/spec/values.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

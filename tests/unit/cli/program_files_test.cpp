@@ -9,10 +9,10 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "services/cli/bundle/packing.h"
+#include "services/bundling/packing.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::cli::bundle {
+namespace es::client::bundling {
 namespace {
 
 // The programs are scripts, whose last word is their version.
@@ -128,4 +128,4 @@ TEST_CASE("nothing is staged if the program does not run, or during a trial") {
 }
 
 }  // namespace
-}  // namespace es::cli::bundle
+}  // namespace es::client::bundling

@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "services/cli/console.h"
+#include "services/console/console.h"
 
-namespace es::cli {
+namespace es::client {
 
 struct Recorder {
   std::string out;
@@ -22,4 +22,4 @@ struct Recorder {
   Recorder& operator=(const Recorder&) = delete;
 };
 
-}  // namespace es::cli
+}  // namespace es::client

@@ -8,7 +8,7 @@
 
 #include "doctest/doctest.h"
 #include "services/cli/cli.h"
-#include "services/cli/client/endpoint.h"
+#include "services/client/endpoint.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli::remote_test {

@@ -4,11 +4,11 @@
 
 #include "core/base/text.h"
 #include "doctest/doctest.h"
-#include "services/cli/client/document.h"
-#include "services/cli/status/status_text.h"
+#include "services/console/document.h"
+#include "services/console/status_text.h"
 #include "services/status/problems.h"
 
-namespace es::cli {
+namespace es::client {
 namespace {
 
 Json healthy_overview() {
@@ -231,4 +231,4 @@ TEST_CASE("status fits one screen with 100 nodes and 100 services") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client

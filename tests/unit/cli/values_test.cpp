@@ -1,6 +1,6 @@
 // The values of flags: parsed exactly, or refused with a clear error.
 
-#include "services/cli/args/values.h"
+#include "services/spec/values.h"
 
 #include <unistd.h>
 
@@ -10,7 +10,7 @@
 
 #include "doctest/doctest.h"
 
-namespace es::cli {
+namespace es::client {
 namespace {
 
 TEST_CASE("sizes are powers of 1024, to the byte") {
@@ -150,4 +150,4 @@ TEST_CASE("a file of environment variables") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client

@@ -1,0 +1,37 @@
+# The client, which the presets client-* build in place of everything else (decision 0065). Some of these files also have
+# functions for the daemon; the linker drops those before it looks for what they call.
+
+# client_library(NAME DIRECTORY PATTERN... [EXCEPT regex]): the objects of the files DIRECTORY/PATTERN.cpp.
+function(client_library name directory)
+  cmake_parse_arguments(arg "" "EXCEPT" "" ${ARGN})
+  list(TRANSFORM arg_UNPARSED_ARGUMENTS REPLACE ".+" "${CMAKE_SOURCE_DIR}/${directory}/\\0.cpp")
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${arg_UNPARSED_ARGUMENTS})
+  if(arg_EXCEPT)
+    list(FILTER sources EXCLUDE REGEX "/(${arg_EXCEPT})\\.cpp$")
+  endif()
+  add_library(client_${name} OBJECT)
+  es_add_sources(client_${name} ${sources})
+  es_own_target(client_${name})
+  target_link_libraries(client_${name} PUBLIC tp_json tp_yaml tp_llhttp tp_uv tp_mbedtls tp_archive tp_zstd_compress)
+endfunction()
+
+client_library(core core base/* text_template/* model/* wire/* state/* identity/join_token identity/base32 identity/packed_address
+  identity/node_validation)
+client_library(platform platform/linux
+  board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
+  crypto/aead crypto/ca crypto/calendar crypto/certificate
+  crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
+  layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
+  layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
+  layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
+  os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/open_inside os/wall_clock os/write_pacer)
+client_library(services services
+  json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
+  bundle/bundle_file bundle/manifest bundle/programs bundle/systems bundle/transfer)
+client_library(cli services console/* client/* spec/* progress/* compose/* stack/* backup/* bundling/* doctor/report doctor/site
+  dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|installer|directory_source|scheduled_run|site_apply")
+
+add_subdirectory(services/version)
+add_subdirectory(services/dashboard/page)
+es_executable(edgeswarm . services/client_main.cpp)
+target_link_libraries(edgeswarm PRIVATE client_cli client_services client_platform client_core es_version es_embedded_dashboard)

@@ -1,0 +1,22 @@
+#pragma once
+// Finds a manager among the boards of a context (decision 0050).
+
+#include <string>
+
+#include "core/base/result.h"
+
+namespace es::client {
+
+struct SelectedBoard {
+  std::string endpoint;
+  // Empty for a manager of the context's cluster. Otherwise, why there is none, with the remedy.
+  std::string refusal;
+};
+
+// Returns the first board of a stored context that answers and that its ClusterPin admits, or else the
+// first that answers at all. Saves what it has learned. With several boards, ssh asks no questions.
+// Once any board has answered, none is awaited for more than 2 s. Errors: kUnavailable, with the
+// reason of each board; those of Contexts.
+Result<SelectedBoard> find_manager(const std::string& context);
+
+}  // namespace es::client

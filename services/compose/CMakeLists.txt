@@ -1,0 +1,1 @@
+es_module(compose DEPS model json schema console spec linux LIBS tp_yaml)

@@ -1,0 +1,1 @@
+es_module(console DEPS model json schema status linux)

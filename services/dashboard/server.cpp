@@ -1,0 +1,294 @@
+#include "services/dashboard/server.h"
+
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#include <csignal>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "core/base/amount.h"
+#include "core/base/ascii.h"
+#include "core/base/id.h"
+#include "core/base/result.h"
+#include "core/base/text.h"
+#include "core/identity/constant_time.h"
+#include "core/model/address.h"
+#include "platform/linux/crypto/random.h"
+#include "platform/linux/crypto/sha256.h"
+#include "platform/linux/loop/jobs.h"
+#include "platform/linux/loop/mailbox.h"
+#include "platform/linux/os/file.h"
+#include "services/client/engine_client.h"
+#include "services/dashboard/poller.h"
+#include "services/http/message.h"
+#include "services/http/responder.h"
+#include "services/http/server.h"
+
+extern "C" const unsigned char es_embedded_html_begin[], es_embedded_html_end[],
+    es_embedded_css_begin[], es_embedded_css_end[], es_embedded_script_begin[],
+    es_embedded_script_end[], es_embedded_dygraphs_begin[], es_embedded_dygraphs_end[];
+
+namespace es::client {
+namespace {
+
+// Decides which requests the dashboard answers. Any local user can reach its port, and so can any
+// web page that the user's browser shows.
+
+struct DashboardAccess {
+  std::string token;     // the first segment of every path; not empty
+  std::string hostname;  // under which other machines may ask, also with ".local"; empty: none
+
+  // Returns the path after "/TOKEN", which points into `request`. Errors: kUnauthorized.
+  Result<std::string_view> check(const http::Request& request) const;
+};
+
+constexpr size_t kDashboardTokenDigits = 32;  // 128 bits
+
+// An attacker can make a name of their own resolve to this address (DNS rebinding), but cannot do
+// that with these. The port is not checked, because a tunnel may change it.
+bool is_own_host(std::string_view host, const std::string& hostname) {
+  if (SocketAddress::parse(host, 80).ok()) return true;
+  const std::string name = lowered(cut_at(host, ':').first);
+  const std::string own = lowered(hostname);
+  return name == "localhost" || (!own.empty() && (name == own || name == own + ".local"));
+}
+
+Result<std::string_view> DashboardAccess::check(const http::Request& request) const {
+  const std::string_view host = http::find_header(request.headers, "Host").value_or("");
+  if (!is_own_host(host, hostname))
+    return Error{Errc::kUnauthorized, "unknown host name; use the IP address of the dashboard"};
+  const auto origin = http::find_header(request.headers, "Origin");
+  if (origin && *origin != "http://" + std::string(host))
+    return Error{Errc::kUnauthorized, "other web pages may not use the dashboard"};
+  const std::string_view path = request.target.path;
+  const std::string_view first = path.substr(0, path.find('/', 1));
+  if (!identity::constant_time_equal(first, "/" + token))
+    return Error{Errc::kUnauthorized,
+                 "wrong token; open the address that `edgeswarm dashboard` has printed"};
+  return path.substr(first.size());
+}
+
+// Returns a new random token. With a `path`, returns the token in that file, and creates the file if
+// it is missing. Errors: kInvalid (the file has no usable token), kLimit, kIo.
+Result<std::string> dashboard_token(const std::string& path) {
+  if (path.empty() || !os::exists(path)) {
+    crypto::Digest random;
+    crypto::fill_random(random.data(), random.size());
+    const std::string token = crypto::to_hex(random).substr(0, kDashboardTokenDigits);
+    if (!path.empty()) ES_CHECK(os::create_file(path, token + "\n", 0600));
+    return token;
+  }
+  ES_TRY(const std::string text, os::read_file(path, 1'024));
+  const std::string token(trimmed(text));
+  if (token.size() < kDashboardTokenDigits || http::percent_encode(token) != token)
+    return invalid(path + ": a token has at least " + std::to_string(kDashboardTokenDigits) +
+                   " letters and digits; remove the file to get a new one");
+  return token;
+}
+
+// The files of the dashboard's page (page/), which the binary contains in compressed form.
+
+constexpr size_t kMaxPageFileBytes = 300'000;  // all files together stay below this
+
+struct PageFile {
+  std::string_view path;
+  const char* type;
+  const unsigned char* begin;
+  const unsigned char* end;
+};
+
+constexpr PageFile kPageFiles[] = {
+    {"/", "text/html", es_embedded_html_begin, es_embedded_html_end},
+    {"/dashboard.css", "text/css", es_embedded_css_begin, es_embedded_css_end},
+    {"/dashboard.js", "text/javascript", es_embedded_script_begin, es_embedded_script_end},
+    {"/dygraph.js", "text/javascript", es_embedded_dygraphs_begin, es_embedded_dygraphs_end}};
+
+// `path`: "/" or "/NAME". Returns nothing if there is no such file.
+std::optional<http::Response> dashboard_file(std::string_view path) {
+  for (const PageFile& file : kPageFiles) {
+    if (file.path != path) continue;
+    std::string text(kMaxPageFileBytes, '\0');
+    const size_t size = ZSTD_decompress(text.data(), text.size(), file.begin,
+                                        static_cast<size_t>(file.end - file.begin));
+    ES_ASSERT(ZSTD_isError(size) == 0);
+    text.resize(size);
+    return http::Response{
+        200, {{"Content-Type", std::string(file.type) + "; charset=utf-8"}}, std::move(text)};
+  }
+  return std::nullopt;
+}
+
+// LogProxy: passes the output of services from the daemon to the dashboard's pages.
+class LogProxy {
+ public:
+  // Each stream takes a thread, and a connection to the daemon.
+  static constexpr size_t kMaxStreams = 8;
+
+  LogProxy(loop::Post post, std::string endpoint)
+      : endpoint_(std::move(endpoint)), jobs_(std::move(post), kMaxStreams) {}
+
+  // Streams the last lines of a service and all further ones in Docker's format, with timestamps and
+  // details, until the page or the daemon closes the connection.
+  void follow(std::string_view service_id, const http::Responder& responder);
+
+ private:
+  std::string endpoint_;
+  loop::Jobs jobs_;
+};
+
+// Only the loop's thread uses this. The job's completion callback owns it.
+struct ProxiedLog {
+  http::Responder responder;
+  os::FileHandle daemon = {};  // the job's connection
+
+  // This is the only way to wake a job that waits for the next line of a quiet service.
+  void hang_up() const {
+    if (daemon) ::shutdown(daemon.get(), SHUT_RDWR);
+  }
+  void write(std::string_view chunk) const {
+    if (!responder.started()) responder.start(200, {{"Content-Type", "application/octet-stream"}});
+    responder.write(chunk);
+  }
+};
+
+Status relay_log(const loop::Job& job, const std::string& endpoint, const std::string& target,
+                 ProxiedLog* log) {
+  EngineClient engine([&]() -> Result<os::FileHandle> {
+    ES_TRY(os::FileHandle connection, EngineClient(endpoint).connect());
+    job.post([log, copy = ::fcntl(connection.get(), F_DUPFD_CLOEXEC, 0)] {
+      log->daemon = os::FileHandle(copy);
+      if (log->responder.gone()) log->hang_up();
+    });
+    return connection;
+  });
+  engine.set_accepts_stale(true);
+  http::ClientRequest request;
+  request.target = target;
+  request.on_body = [&](std::string_view chunk) {
+    job.post([log, copy = std::string(chunk)] { log->write(copy); });
+    return true;
+  };
+  ES_CHECK(engine.request(std::move(request)));
+  return {};
+}
+
+void LogProxy::follow(std::string_view service_id, const http::Responder& responder) {
+  if (!ServiceId::parse(service_id))
+    return responder.send(http::error_response(400, "service: must be the ID of a service"));
+  if (jobs_.count() >= kMaxStreams)
+    return responder.send(http::error_response(429, "too many pages show logs; close one"));
+  const std::string target = "/services/" + std::string(service_id) +
+                             "/logs?stdout=1&stderr=1&follow=1&timestamps=1&details=1&tail=100";
+  const auto log = std::make_shared<ProxiedLog>(ProxiedLog{responder});
+  responder.on_gone([weak = std::weak_ptr(log)] {
+    if (const auto open = weak.lock()) open->hang_up();
+  });
+  jobs_.start([endpoint = endpoint_, target, shared = log.get()](
+                  const loop::Job& job) { return relay_log(job, endpoint, target, shared); },
+              [log](const Status& relayed) {
+                if (!relayed.ok() && !log->responder.started())
+                  return log->responder.send(http::error_response(502, relayed.error().message));
+                if (!log->responder.started()) return log->responder.send({200, {}, {}});
+                log->responder.finish();
+              });
+}
+
+// Chunks of logs that wait for the loop. Beyond this, their jobs stop reading.
+constexpr size_t kDashboardMailboxCapacity = 64;
+
+// It passes on no request of a page, so the page can read nothing else, and change nothing.
+class DashboardHandler final : public http::Handler {
+ public:
+  DashboardHandler(loop::Loop& loop, const loop::Post& post, DashboardAccess access,
+                   EngineClient& engine, const std::string& endpoint)
+      : access_(std::move(access)), poller_(loop, post, engine), logs_(post, endpoint) {}
+
+  // Responding here keeps the server from collecting the body in memory.
+  std::unique_ptr<http::BodySink> stream(const http::Request&,
+                                         const http::Responder& responder) override {
+    responder.send(read_only());
+    return nullptr;
+  }
+
+  void handle(http::Request request, http::Responder responder) override {
+    const auto path = access_.check(request);
+    if (!path.ok()) return responder.send(http::error_response(403, path.error().message));
+    if (request.method != "GET") return responder.send(read_only());
+    const http::Target& target = request.target;
+    if (path->empty()) return responder.send({302, {{"Location", target.path + "/"}}, {}});
+    if (*path == "/status")
+      return poller_.respond(responder, parse_integer(target.parameter("after")).value_or(0));
+    if (*path == "/logs") return logs_.follow(target.parameter("service"), responder);
+    responder.send(dashboard_file(*path).value_or(http::error_response(404, "page not found")));
+  }
+
+ private:
+  static http::Response read_only() {
+    http::Response response = http::error_response(405, "the dashboard is read-only");
+    response.headers.push_back({"Allow", "GET"});
+    return response;
+  }
+
+  DashboardAccess access_;
+  StatusPoller poller_;
+  LogProxy logs_;
+};
+
+// The policy would stop injected markup, too. The address has the token, so it is never passed on.
+http::Headers dashboard_headers() {
+  return {{"Content-Security-Policy",
+           "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+           "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
+          {"X-Content-Type-Options", "nosniff"},
+          {"Cross-Origin-Resource-Policy", "same-origin"},
+          {"Referrer-Policy", "no-referrer"},
+          {"Cache-Control", "no-store"}};
+}
+
+std::string own_hostname() {
+  char name[256] = {};
+  return ::gethostname(name, sizeof name - 1) == 0 ? name : "";
+}
+
+}  // namespace
+
+Status serve_dashboard(const Console& console, const std::string& endpoint,
+                       const SocketAddress& listen, const std::string& token_file) {
+  http::ServerOptions options;
+  options.address = listen;
+  options.common_headers = dashboard_headers();
+  options.drops_idle_clients = true;
+  EngineClient engine(endpoint);
+  ES_CHECK(engine.get("/edgeswarm/v1/overview/local"));  // fail early, while the user looks
+  ES_TRY(const std::string token, dashboard_token(token_file));
+  const std::string ip = options.address.ip;
+  const bool is_loopback = ip.starts_with("127.") || ip == "::1";
+  const std::string hostname = is_loopback ? "" : own_hostname();
+
+  std::signal(SIGPIPE, SIG_IGN);
+  loop::Loop loop;
+  loop::Mailbox mailbox(loop, kDashboardMailboxCapacity);
+  DashboardHandler handler(
+      loop, [&mailbox](std::function<void()> work) { mailbox.post(std::move(work)); },
+      {token, hostname}, engine, endpoint);
+  ES_TRY(const auto server, http::Server::open(loop, std::move(options), handler));
+  const SocketAddress& address = server->address();
+  const std::string host = ip == "0.0.0.0" || ip == "::"
+                               ? hostname + ":" + std::to_string(address.port)
+                               : address.to_string();
+  console.out("http://" + host + "/" + token + "/\n");
+  console.err("Open this address in a browser. Press Ctrl-C to stop.\n");
+  if (!is_loopback)
+    console.err(
+        "WARNING: the page is not encrypted: whoever sees its traffic can read the logs.\n");
+  loop.run();  // until a signal ends the process; there is nothing to save
+  return {};
+}
+
+}  // namespace es::client

@@ -1,0 +1,38 @@
+// The edgeswarm program: the daemon, and the command line that controls it.
+
+#include "core/wire/backup_stream.h"
+#include "platform/linux/crypto/self_test.h"
+#include "services/backup/scheduled_run.h"
+#include "services/cli/args/settings_flags.h"
+#include "services/cli/cli.h"
+#include "services/daemon/host/memory_lock.h"
+#include "services/daemon/run.h"
+
+extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
+
+namespace {
+
+es::Result<int> run_daemon(es::cli::Call& call) {
+  es::config::Settings settings;
+  if (const auto code = es::cli::read_daemon_flags(call, settings)) return *code;
+  ES_CHECK(es::crypto::run_self_test());
+  const auto* begin = reinterpret_cast<const char*>(es_embedded_shim_begin);
+  const auto* end = reinterpret_cast<const char*>(es_embedded_shim_end);
+  return es::daemon::run(std::move(settings), {begin, static_cast<size_t>(end - begin)});
+}
+
+constexpr es::cli::Command kDaemon{
+    "daemon",    "",
+    "[OPTIONS]", "Run the edgeswarm daemon. Every board needs one; start it as root.",
+    run_daemon,  false};
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  if (argc == 1 && argv[0] == es::wire::kBackupProcessName) {
+    // If this fails, the daemon has already warned of it.
+    static_cast<void>(es::daemon::lock_memory().ok());
+    return es::client::backup::run_scheduled_backup();
+  }
+  return es::cli::run(argc, argv, kDaemon);
+}

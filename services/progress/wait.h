@@ -1,0 +1,27 @@
+#pragma once
+// Waits for a service to converge, at the end of `service create`, `scale`, `update` and `rollback`,
+// unless --detach is set.
+
+#include <string>
+
+#include "core/base/time.h"
+#include "services/client/engine_client.h"
+#include "services/console/console.h"
+
+namespace es::client {
+
+// Waits until the service has converged, and shows the progress unless `quiet` is set. Ctrl-C ends
+// the wait with success, and leaves the service unchanged. Errors: kPrecondition, with the cause,
+// if an update has paused or was rolled back, or if tasks cannot start; those of the daemon.
+Status wait_until_converged(const Console& console, EngineClient& engine,
+                            const std::string& service_id, bool quiet);
+
+// Like wait_until_converged(), but waits for the end of the job's current run, even if the job has a
+// schedule.
+Status wait_for_run(const Console& console, EngineClient& engine, const std::string& job,
+                    bool quiet);
+
+// Sleeps for `duration`, or until a signal is handled.
+void sleep_for(Duration duration);
+
+}  // namespace es::client

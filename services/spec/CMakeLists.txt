@@ -1,0 +1,1 @@
+es_module(spec DEPS model json images console linux)
