@@ -13,7 +13,7 @@ namespace es::agent {
 
 void Agent::restore(Instant now, WallTime wall, std::vector<TaskRecord> records,
                     const std::vector<ports::AdoptedContainer>& containers) {
-  controller_.restore(wall, std::move(records), containers);
+  admission_.restore(wall, std::move(records), containers);
   offline_at_ = now + kOfflineDelay;
 }
 
@@ -57,7 +57,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   update_network(network_.apply(assignments));
   files_.apply(assignments, effects_);
   if (assignments.complete) return collect_set(wall, assignments);
-  for (const Task& task : assignments.put) controller_.accept(wall, task);
+  for (const Task& task : assignments.put) admission_.accept(wall, task);
   return true;
 }
 
@@ -69,7 +69,7 @@ bool Agent::collect_set(WallTime wall, const wire::Assignments& part) {
     controller_.set_offline(false);
     controller_.forget_all_except(receiver_.complete_set());
   }
-  for (const Task& task : receiver_.take_tasks()) controller_.accept(wall, task);
+  for (const Task& task : receiver_.take_tasks()) admission_.accept(wall, task);
   if (!part.more) controller_.specs().prune();
   return true;
 }

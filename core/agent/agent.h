@@ -19,7 +19,7 @@
 #include "core/agent/local_endpoints.h"
 #include "core/agent/node_images.h"
 #include "core/agent/status_reporter.h"
-#include "core/agent/task_controller.h"
+#include "core/agent/task_admission.h"
 
 namespace es::agent {
 
@@ -176,6 +176,7 @@ class Agent {
   AssignmentReceiver receiver_;
   StatusReporter reporter_;
   TaskController controller_{node_, files_, volumes_, devices_, network_, effects_};
+  TaskAdmission admission_{node_, controller_, effects_};
   // These two times are set from the end of a session until the complete set of the next one.
   Instant offline_at_ = kNever;        // when the agent begins to act by itself
   Instant saved_network_at_ = kNever;  // when the agent applies the saved network state

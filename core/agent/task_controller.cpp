@@ -7,19 +7,13 @@
 #include "core/agent/local_dependencies.h"
 #include "core/agent/local_restart.h"
 #include "core/agent/observed_status.h"
+#include "core/agent/task_devices.h"
 #include "core/model/restart_policy.h"
 #include "core/wire/codec.h"
 
 namespace es::agent {
 
 namespace {
-
-// A program often ends because its device is gone, before the host has said so. So the end of a
-// container with devices is reported this much later. Must exceed the time until the next scan.
-constexpr Duration kDeviceExitDelay = seconds(1);
-// The grace period of a container whose device has returned, unless its service sets one. With the
-// usual 10 s, a program that ignores the stop signal would follow its device too late.
-constexpr Duration kDeviceGracePeriod = seconds(2);
 
 // Returns true if an earlier container of the task may have left files or anonymous volumes.
 bool may_have_remains(const LocalTask& local) {
@@ -28,134 +22,7 @@ bool may_have_remains(const LocalTask& local) {
          (local.status.restarts.local_count > 0 && !is_terminal(local.status.state));
 }
 
-void resolve_device_paths(const DeviceInventory& present, ports::ContainerConfig& config) {
-  for (DeviceMapping& mapping : config.settings.devices) {
-    // Without udev, or before it has made the link, a by-id name is not a file.
-    const NodeDevice* const device = find_device(present, mapping.host);
-    if (device == nullptr || !has_identity(mapping.host)) continue;
-    // libusb opens a device by its numbers.
-    if (device->kind == DeviceClass::kUsb && mapping.container == mapping.host)
-      mapping.container = device->path;
-    mapping.host = device->path;
-  }
-}
-
 }  // namespace
-
-void TaskController::note_needs(LocalTask& local) const {
-  const Task& task = local.task;
-  local.volumes = named_volumes(task, node_);
-  local.devices.named = devices_of(*task.spec);
-  if (!has_bind_sources(*task.spec)) return;
-  const PlaceholderValues values = placeholder_values(task, task.node_id, node_);
-  local.bind_sources = bind_sources(*task.spec, &values);
-}
-
-void TaskController::restore(WallTime wall, std::vector<TaskRecord> records,
-                             const std::vector<ports::AdoptedContainer>& containers) {
-  for (TaskRecord& record : records) {
-    LocalTask& local = tasks_.assigned[record.task.id];
-    local.task = std::move(record.task);
-    specs_.share(local.task);
-    note_needs(local);
-    if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
-    local.status = std::move(record.status);
-    local.is_stopped_by_shutdown = local.status.reason == TaskReason::kNodeShutdown;
-    // What made the task fail may have been repaired.
-    if (wants_to_run(local.task)) local.status.restarts.failure_streak = 0;
-    // Probes that succeed are not saved. The log tells whether the task has become healthy.
-    if (!is_terminal(local.status.state) && !is_unhealthy(local.status) &&
-        !is_interrupted(local.status))
-      local.status.container.health = HealthState::kHealthy;
-    local.container =
-        is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
-    local.is_restored = local.container == ContainerPhase::kNone;
-  }
-  for (const ports::AdoptedContainer& found : containers) {
-    const auto known = tasks_.assigned.find(found.task);
-    if (known == tasks_.assigned.end()) {  // its record was never written, or was being removed
-      if (const auto* started = std::get_if<ports::ContainerStarted>(&found.last))
-        tasks_.terminating[found.task].unclaimed = *started;
-      else
-        container_event(wall, found.task, found.last);
-      continue;
-    }
-    // An end was already reported. A container that still runs must be stopped.
-    if (is_terminal(known->second.status.state) &&
-        !std::holds_alternative<ports::ContainerStarted>(found.last))
-      continue;
-    known->second.container = ContainerPhase::kStarting;
-    known->second.is_adopted = true;
-    container_event(wall, found.task, found.last);
-  }
-}
-
-void TaskController::accept(WallTime wall, const Task& task) {
-  if (const auto known = tasks_.assigned.find(task.id); known != tasks_.assigned.end()) {
-    LocalTask& local = known->second;
-    const TaskState before = local.task.desired_state;
-    // Until the leader has decided about a disconnected task, its container stays as it is.
-    local.task.connectivity = task.connectivity;
-    local.task.waits_for = task.waits_for;
-    local.task.has_spec_run = task.has_spec_run;
-    if (!task.may_resume()) local.task.desired_state = task.desired_state;
-    adopt_terminal_status(local, task.status);
-    if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
-    local.task.status = task.status;
-    adopt_earlier_run(wall, local);
-    adopt_running_status(wall, local);
-    reconcile(wall, local);
-    if (task.may_resume()) local.mark_unreported();
-    // If there are no managers after a boot, the saved desired state decides.
-    if (local.task.desired_state != before) save(local);
-    return;
-  }
-  const std::optional<std::string> rejection = wants_to_run(task) || task.may_resume()
-                                                   ? tasks_.admission_error(task, node_.resources)
-                                                   : std::nullopt;
-  LocalTask& local = tasks_.assigned[task.id];
-  local.task = task;
-  specs_.share(local.task);
-  if (task.may_resume()) local.task.desired_state = TaskState::kReady;
-  note_needs(local);
-  local.status = task.status;
-  const auto found = tasks_.terminating.extract(task.id);
-  if (found && found.mapped().unclaimed) {
-    local.is_adopted = true;
-    on_started(wall, local, *found.mapped().unclaimed);
-    save(local);
-  } else if (found) {  // forgotten, and assigned again before its container has ended
-    local.container = ContainerPhase::kStopping;
-  } else if (is_terminal(task.status.state)) {
-    local.container = ContainerPhase::kGone;
-  } else if (rejection) {
-    update_status(wall, local, TaskState::kRejected, "rejected", *rejection,
-                  TaskReason::kAdmission);
-    log_decision("task rejected by this node", task, *rejection);
-  } else {
-    if (has_ended_in_reboot(local, task.status))
-      recover_from_reboot(wall, local);
-    else if (task.status.state < TaskState::kAccepted)
-      update_status(wall, local, TaskState::kAccepted, "accepted");
-    reconcile(wall, local);
-  }
-}
-
-// The task has not failed, so its restart policy does not apply. It keeps its node, its addresses
-// and its anonymous volumes.
-void TaskController::recover_from_reboot(WallTime wall, LocalTask& local) {
-  if (!runs_once(local.task)) {
-    if (local.is_restored || !is_interrupted(local.status)) interrupt(wall, local, "restarting");
-    return;
-  }
-  local.container = ContainerPhase::kExited;  // its files may still exist
-  // Its processes may, too, if the runtime has lost its own records of them
-  effects_.push_back(StopContainer{local.task.id});
-  local.status.container.pid = 0;
-  update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node restarted",
-                TaskReason::kNodeShutdown);
-  save(local);
-}
 
 void TaskController::reconcile(WallTime wall, LocalTask& local) {
   if (is_terminal(local.status.state)) return;
@@ -198,7 +65,7 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
     message = wait.message();
   else if ((message = wait_for_data(local)))
     wait = {WaitKind::kData};
-  else if ((message = wait_for_devices(local)))
+  else if ((message = wait_for_devices(devices_, tasks_, local)))
     wait = {WaitKind::kDevice};
   else
     return start(wall, local);
@@ -220,17 +87,6 @@ std::optional<std::string> TaskController::wait_for_data(const LocalTask& local)
            anonymous->name + "` on this node";
   if (const BindSource* const lost = volumes_.paths().lost_source(local))
     return "waiting for " + lost->path + ", which is missing; is its disk connected?";
-  return std::nullopt;
-}
-
-std::optional<std::string> TaskController::wait_for_devices(const LocalTask& local) const {
-  const DeviceList& wanted = local.devices.named;
-  if (wanted.empty()) return std::nullopt;
-  const DeviceMapping* const absent = unreported_device(devices_.inventory(), wanted);
-  if (absent != nullptr || devices_.fingerprint(wanted) == 0)
-    return "waiting for device " + (absent != nullptr ? *absent : wanted.front()).host;
-  if (const DeviceMapping* const taken = tasks_.taken_device(devices_.inventory(), wanted))
-    return "waiting until another task has closed device " + taken->host;
   return std::nullopt;
 }
 
@@ -439,34 +295,15 @@ void TaskController::on_exited(WallTime wall, LocalTask& local,
 }
 
 Instant TaskController::supervise_devices(Instant now, WallTime wall, LocalTask& local) {
-  TaskDevices& devices = local.devices;
-  if (devices.fingerprint == 0) return kNever;
-  const uint64_t present = devices_.fingerprint(devices.named);
-  const bool is_absent =
-      present != 0 && unreported_device(devices_.inventory(), devices.named) != nullptr;
-  devices.were_absent = devices.were_absent || is_absent;
-  const bool has_changed = devices.were_absent || (present != 0 && present != devices.fingerprint);
-  if (owns_process(local.container)) {
-    // Without the device, the program may still do its other work.
-    if (has_changed && present != 0 && !is_absent && !std::exchange(devices.are_replaced, true)) {
-      if (!local.task.spec->container.stop_grace_period) devices.kill_at = now + kDeviceGracePeriod;
-      if (local.container != ContainerPhase::kStopping) stop_container(local);
-    }
-    if (now < devices.kill_at) return devices.kill_at;
-    effects_.emplace_back(KillContainer{local.task.id});
-    return devices.kill_at = kNever;
+  const DeviceActions actions = follow_devices(now, devices_, local);
+  if (actions.stops) stop_container(local);
+  if (actions.kills) effects_.emplace_back(KillContainer{local.task.id});
+  if (actions.restarts) {
+    prepare_restart(local, "restarting a task", "one of its devices was removed or has changed");
+    interrupt(wall, local, "restarting");
+    save(local);
   }
-  const bool has_ended = is_terminal(local.status.state) && wants_to_run(local.task) &&
-                         !is_terminal(local.task.status.state);
-  const bool restarts = has_ended && (has_changed || devices.are_replaced);
-  devices.report_at = earlier(devices.report_at, now + kDeviceExitDelay);
-  if (has_ended && !restarts && now < devices.report_at) return devices.report_at;
-  devices = {std::move(devices.named)};
-  if (!restarts) return kNever;
-  prepare_restart(local, "restarting a task", "one of its devices was removed or has changed");
-  interrupt(wall, local, "restarting");
-  save(local);
-  return kNever;
+  return actions.next_at;
 }
 
 void TaskController::prepare_restart(const LocalTask& local, Literal message,

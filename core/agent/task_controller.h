@@ -52,11 +52,6 @@ class TaskController {
   void set_shutdown(ShutdownPhase phase);
   ShutdownPhase shutdown() const { return shutdown_; }
 
-  // Takes the records of an earlier run, and the containers that were found.
-  void restore(WallTime wall, std::vector<TaskRecord> records,
-               const std::vector<ports::AdoptedContainer>& containers);
-  // Accepts or rejects a new task. The desired state of a known task may have changed.
-  void accept(WallTime wall, const Task& task);
   // Removes everything of a task that is no longer assigned to this node.
   void forget(TaskId id);
   // Forgets all tasks, and stops all unclaimed containers, that are not in `assigned`.
@@ -80,23 +75,21 @@ class TaskController {
   void prepare_restart(const LocalTask& local, Literal message, std::string_view reason);
   // Writes the task's record to disk.
   void save(const LocalTask& local);
+  // TaskAdmission uses these for a container that an earlier daemon has started, and for a rejection.
+  void on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
+  void adopt_running_status(WallTime wall, LocalTask& local);
+  void log_decision(Literal message, const Task& task, std::string_view reason);
 
  private:
-  void note_needs(LocalTask& local) const;
-  void recover_from_reboot(WallTime wall, LocalTask& local);
   void start_or_wait(WallTime wall, LocalTask& local);
   std::optional<std::string> wait_for_data(const LocalTask& local) const;
-  std::optional<std::string> wait_for_devices(const LocalTask& local) const;
   void start(WallTime wall, LocalTask& local);
   void request_stop(WallTime wall, LocalTask& local);
   void stop_container(LocalTask& local);
   void stop_unclaimed(const std::set<TaskId>& except);
-  void on_started(WallTime wall, LocalTask& local, const ports::ContainerStarted& container);
-  void adopt_running_status(WallTime wall, LocalTask& local);
   bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
   void unmount_image(TaskId id) { effects_.emplace_back(UnmountImage{id}); }
-  void log_decision(Literal message, const Task& task, std::string_view reason);
 
   const NodeDescription& node_;
   const SecretStore& files_;

@@ -1,0 +1,125 @@
+#include "core/agent/task_admission.h"
+
+#include "core/agent/container.h"
+#include "core/agent/local_restart.h"
+#include "core/agent/observed_status.h"
+#include "core/model/restart_policy.h"
+
+namespace es::agent {
+
+void TaskAdmission::note_needs(LocalTask& local) const {
+  const Task& task = local.task;
+  local.volumes = named_volumes(task, node_);
+  local.devices.named = devices_of(*task.spec);
+  if (!has_bind_sources(*task.spec)) return;
+  const PlaceholderValues values = placeholder_values(task, task.node_id, node_);
+  local.bind_sources = bind_sources(*task.spec, &values);
+}
+
+void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
+                            const std::vector<ports::AdoptedContainer>& containers) {
+  for (TaskRecord& record : records) {
+    LocalTask& local = tasks_.assigned[record.task.id];
+    local.task = std::move(record.task);
+    controller_.specs().share(local.task);
+    note_needs(local);
+    if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
+    local.status = std::move(record.status);
+    local.is_stopped_by_shutdown = local.status.reason == TaskReason::kNodeShutdown;
+    // What made the task fail may have been repaired.
+    if (wants_to_run(local.task)) local.status.restarts.failure_streak = 0;
+    // Probes that succeed are not saved. The log tells whether the task has become healthy.
+    if (!is_terminal(local.status.state) && !is_unhealthy(local.status) &&
+        !is_interrupted(local.status))
+      local.status.container.health = HealthState::kHealthy;
+    local.container =
+        is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
+    local.is_restored = local.container == ContainerPhase::kNone;
+  }
+  for (const ports::AdoptedContainer& found : containers) {
+    const auto known = tasks_.assigned.find(found.task);
+    if (known == tasks_.assigned.end()) {  // its record was never written, or was being removed
+      if (const auto* started = std::get_if<ports::ContainerStarted>(&found.last))
+        tasks_.terminating[found.task].unclaimed = *started;
+      else
+        controller_.container_event(wall, found.task, found.last);
+      continue;
+    }
+    // An end was already reported. A container that still runs must be stopped.
+    if (is_terminal(known->second.status.state) &&
+        !std::holds_alternative<ports::ContainerStarted>(found.last))
+      continue;
+    known->second.container = ContainerPhase::kStarting;
+    known->second.is_adopted = true;
+    controller_.container_event(wall, found.task, found.last);
+  }
+}
+
+void TaskAdmission::accept(WallTime wall, const Task& task) {
+  if (const auto known = tasks_.assigned.find(task.id); known != tasks_.assigned.end()) {
+    LocalTask& local = known->second;
+    const TaskState before = local.task.desired_state;
+    // Until the leader has decided about a disconnected task, its container stays as it is.
+    local.task.connectivity = task.connectivity;
+    local.task.waits_for = task.waits_for;
+    local.task.has_spec_run = task.has_spec_run;
+    if (!task.may_resume()) local.task.desired_state = task.desired_state;
+    adopt_terminal_status(local, task.status);
+    if (has_ended_in_reboot(local, task.status)) recover_from_reboot(wall, local);
+    local.task.status = task.status;
+    adopt_earlier_run(wall, local);
+    controller_.adopt_running_status(wall, local);
+    controller_.reconcile(wall, local);
+    if (task.may_resume()) local.mark_unreported();
+    // If there are no managers after a boot, the saved desired state decides.
+    if (local.task.desired_state != before) controller_.save(local);
+    return;
+  }
+  const std::optional<std::string> rejection = wants_to_run(task) || task.may_resume()
+                                                   ? tasks_.admission_error(task, node_.resources)
+                                                   : std::nullopt;
+  LocalTask& local = tasks_.assigned[task.id];
+  local.task = task;
+  controller_.specs().share(local.task);
+  if (task.may_resume()) local.task.desired_state = TaskState::kReady;
+  note_needs(local);
+  local.status = task.status;
+  const auto found = tasks_.terminating.extract(task.id);
+  if (found && found.mapped().unclaimed) {
+    local.is_adopted = true;
+    controller_.on_started(wall, local, *found.mapped().unclaimed);
+    controller_.save(local);
+  } else if (found) {  // forgotten, and assigned again before its container has ended
+    local.container = ContainerPhase::kStopping;
+  } else if (is_terminal(task.status.state)) {
+    local.container = ContainerPhase::kGone;
+  } else if (rejection) {
+    update_status(wall, local, TaskState::kRejected, "rejected", *rejection,
+                  TaskReason::kAdmission);
+    controller_.log_decision("task rejected by this node", task, *rejection);
+  } else {
+    if (has_ended_in_reboot(local, task.status))
+      recover_from_reboot(wall, local);
+    else if (task.status.state < TaskState::kAccepted)
+      update_status(wall, local, TaskState::kAccepted, "accepted");
+    controller_.reconcile(wall, local);
+  }
+}
+
+// The task has not failed, so its restart policy does not apply. It keeps its node, its addresses
+// and its anonymous volumes.
+void TaskAdmission::recover_from_reboot(WallTime wall, LocalTask& local) {
+  if (!runs_once(local.task)) {
+    if (local.is_restored || !is_interrupted(local.status)) interrupt(wall, local, "restarting");
+    return;
+  }
+  local.container = ContainerPhase::kExited;  // its files may still exist
+  // Its processes may, too, if the runtime has lost its own records of them
+  effects_.push_back(StopContainer{local.task.id});
+  local.status.container.pid = 0;
+  update_status(wall, local, TaskState::kFailed, "started", "task: ended when the node restarted",
+                TaskReason::kNodeShutdown);
+  controller_.save(local);
+}
+
+}  // namespace es::agent
