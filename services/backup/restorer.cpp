@@ -1,7 +1,5 @@
 #include "services/backup/restorer.h"
 
-#include <poll.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -19,6 +17,7 @@
 #include "services/client/engine_client.h"
 #include "services/client/unlock_key.h"
 #include "services/console/document.h"
+#include "services/progress/wait.h"
 #include "services/schema/restore.h"
 
 namespace es::client::backup {
@@ -26,19 +25,12 @@ namespace es::client::backup {
 namespace {
 
 constexpr const char* kRestoreTarget = "/edgeswarm/v1/restore";
-constexpr Duration kRestorePollInterval = milliseconds(250);
 // For a node to report to the leader. Above node::kVolumeListTimeout.
 constexpr Duration kReportTimeout = seconds(30);
 
 Error board_is_member() {
   return precondition(
       "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first");
-}
-
-// Counts the time in intervals, because the clock of a fresh board may be set at any moment.
-Duration pause_polling() {
-  poll(nullptr, 0, static_cast<int>(kRestorePollInterval.ms()));
-  return kRestorePollInterval;
 }
 
 // Two backups of an idle cluster have the same state, but not the same time.
@@ -140,18 +132,17 @@ Result<http::Response> Restorer::upload(http::ClientRequest request) {
 Status Restorer::await_survivors() {
   if (std::exchange(has_waited_, true)) return {};
   say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
-  for (Duration waited;; waited = waited + pause_polling()) {
+  for (Polling poll(options_.survivor_timeout + kReportTimeout); poll.next();) {
     ES_TRY(const auto status, read_as<schema::RestoreProgress>(engine().get(kRestoreTarget)));
     const std::vector<std::string>& found = status.confirmed;
     const std::vector<std::string>& lost = status.unconfirmed;
     const bool is_ready = status.is_self_confirmed;
-    if (!is_ready && waited > options_.survivor_timeout + kReportTimeout)
-      return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
-    if (!is_ready || (!lost.empty() && waited < options_.survivor_timeout)) continue;
+    if (!is_ready || (!lost.empty() && poll.elapsed() < options_.survivor_timeout)) continue;
     if (!found.empty()) say("Found: " + joined_with(found, ", "));
     if (!lost.empty()) say("Not found: " + joined_with(lost, ", "));
     return {};
   }
+  return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
 }
 
 Status Restorer::import_volume(const Part& part, const std::string& name, const std::string& node) {
@@ -211,7 +202,7 @@ Status Restorer::restore_volume(const ListedPart& listed) {
     return {};
   }
   if (!plan->is_imported) ES_CHECK(import_volume(part, part.name, node));
-  for (Duration waited;; waited = waited + pause_polling()) {
+  for (Polling poll; poll.next();) {
     const auto bound = engine().post(target + "&to=" + node);
     if (bound.ok()) break;
     if (bound.error().code == Errc::kConflict) {
@@ -219,7 +210,8 @@ Status Restorer::restore_volume(const ListedPart& listed) {
           ".");
       return {};
     }
-    if (bound.error().code != Errc::kNotFound || waited > kReportTimeout) return bound.error();
+    if (bound.error().code != Errc::kNotFound || poll.elapsed() > kReportTimeout)
+      return bound.error();
   }
   say("Restored " + listed.title() + " to " + plan->hostname + ".");
   return {};

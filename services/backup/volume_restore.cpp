@@ -18,7 +18,6 @@ using VolumeOverviews = std::vector<schema::VolumeOverview>;
 
 // Above any usual stop grace period.
 constexpr Duration kReplaceTimeout = minutes(5);
-constexpr Duration kReplacePollInterval = milliseconds(200);
 
 std::string volume_path(const std::string& name) {
   return "/edgeswarm/v1/volumes/" + path_escape(name);
@@ -54,7 +53,7 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
 // Waits until the cluster knows the volume `awaited`, and `name` is not being restored.
 Status await_volume(const std::string& endpoint, const std::string& name,
                     const std::string& awaited) {
-  for (Duration waited; waited < kReplaceTimeout; waited = waited + kReplacePollInterval) {
+  for (Polling poll(kReplaceTimeout); poll.next();) {
     const auto copies =
         read_as<VolumeOverviews>(EngineClient(endpoint).get(volume_path(name) + "/copies?prefix=1"))
             .value_or({});
@@ -62,7 +61,6 @@ Status await_volume(const std::string& endpoint, const std::string& name,
         std::ranges::none_of(
             copies, [&](const auto& one) { return one.name == name && one.is_being_restored; }))
       return {};
-    sleep_for(kReplacePollInterval);
   }
   return Error{Errc::kTimeout, "its node has not reported volume " + awaited +
                                    "; the restore may still go on; see `edgeswarm status`"};

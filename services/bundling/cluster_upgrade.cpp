@@ -25,8 +25,7 @@ Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
   ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
   const os::Cancellation never;
   ES_CHECK(es::bundle::Transfer(socket, never).send(file));
-  const Instant deadline = os::steady_now() + kBundleReportTimeout;
-  for (; os::steady_now() < deadline; sleep_for(milliseconds(100))) {
+  for (Polling poll(kBundleReportTimeout); poll.next();) {
     ES_TRY(const auto state, fetch_upgrade(engine));
     for (const schema::UpgradeNode& node : state.nodes) {
       if (node.is_manager && node.bundle == file.header().digest) return {};

@@ -39,11 +39,10 @@ constexpr Duration kDaemonRestartTimeout = minutes(1);
 
 // Reads the record, because the daemon may be unable to answer.
 Status await_trial(EngineClient& daemon, const std::string& data_dir) {
-  Instant deadline = os::steady_now() + kDaemonRestartTimeout;
-  for (; os::steady_now() < deadline; sleep_for(milliseconds(200))) {
+  for (Polling poll(kDaemonRestartTimeout); poll.next();) {
     const ProgramFiles files(data_dir);
     if (files.is_supervised()) {
-      deadline = os::steady_now() + kDaemonRestartTimeout;
+      poll.restart();
     } else if (!files.record().change && daemon.get("/version").ok()) {
       if (files.record().error.empty()) return {};
       return invalid(files.record().error +

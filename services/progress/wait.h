@@ -5,6 +5,7 @@
 #include <string>
 
 #include "core/base/time.h"
+#include "platform/linux/os/cancellation.h"
 #include "services/client/engine_client.h"
 #include "services/console/console.h"
 
@@ -23,5 +24,26 @@ Status wait_for_run(const Console& console, EngineClient& engine, const std::str
 
 // Sleeps for `duration`, or until a signal is handled.
 void sleep_for(Duration duration);
+
+// Polling: paces a loop that asks again until a timeout: `for (Polling poll(timeout); poll.next();)`.
+class Polling {
+ public:
+  explicit Polling(Duration timeout = hours(24 * 365)) : timeout_(timeout) {}
+  // Returns true at once for the first round. Later, it sleeps, or returns false after the timeout.
+  bool next() {
+    if (std::exchange(is_first_, false)) return true;
+    if (elapsed() >= timeout_) return false;
+    sleep_for(milliseconds(200));
+    return true;
+  }
+  // The timeout begins again, for example because a manager has answered.
+  void restart() { start_ = os::steady_now(); }
+  Duration elapsed() const { return os::steady_now() - start_; }
+
+ private:
+  Duration timeout_;
+  Instant start_ = os::steady_now();
+  bool is_first_ = true;
+};
 
 }  // namespace es::client

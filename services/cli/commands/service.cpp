@@ -68,9 +68,6 @@ Result<std::vector<ScaleRequest>> parse_scale_requests(const std::vector<std::st
   return requests;
 }
 
-// Tasks move one at a time, and each move takes longer than this.
-constexpr Duration kRebalancePollInterval = milliseconds(250);
-
 // Returns the names of the services whose tasks still move, as "a, b". Empty `id`: of all services.
 Result<std::string> rebalancing_services(EngineClient& engine, const std::string& id) {
   const std::string filters = id.empty() ? "" : filters_document({"id=" + id});
@@ -231,7 +228,8 @@ Result<int> service_rebalance(Call& call) {
          engine.post("/edgeswarm/v1/services/" + (names.empty() ? "" : id + "/") + "rebalance"));
   print_warnings(call.console, parse_update_result(response, id));
   if (options.detach) return kExitSuccess;
-  for (std::string shown;; sleep_for(kRebalancePollInterval)) {
+  std::string shown;
+  for (Polling poll; poll.next();) {
     ES_TRY(const std::string moving, rebalancing_services(engine, id));
     if (moving.empty()) break;
     if (moving != shown && !options.quiet)

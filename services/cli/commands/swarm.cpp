@@ -68,17 +68,15 @@ Result<int> swarm_ca(Call& call) {
   };
   if (rotate) ES_CHECK(update_cluster(engine, edit, ""));
   if (rotate && detach) return kExitSuccess;
-  constexpr int kPollsBeforeHint = 25;  // 5 s; a longer rotation may be waiting for a node
-  for (int polls = 0;; ++polls) {
-    ES_TRY(const Json cluster, engine.get("/swarm"));
-    if (!rotate || !flag_at(cluster, "/RootRotationInProgress")) {
-      call.console.out(text_at(cluster, "/TLSInfo/TrustRoot"));
-      return kExitSuccess;
-    }
-    if (polls == kPollsBeforeHint && !quiet)
+  Json cluster;
+  for (Polling poll; poll.next();) {
+    ES_TRY(cluster, engine.get("/swarm"));
+    if (!rotate || !flag_at(cluster, "/RootRotationInProgress")) break;
+    if (poll.elapsed() > seconds(5) && !std::exchange(quiet, true))
       call.console.err("Waiting for all nodes; start or remove those that are down.\n");
-    sleep_for(milliseconds(200));
   }
+  call.console.out(text_at(cluster, "/TLSInfo/TrustRoot"));
+  return kExitSuccess;
 }
 
 Result<int> swarm_unlock(Call& call) {

@@ -19,7 +19,6 @@ namespace {
 
 // Above the time in which a board gives up on a chronyd that hangs, after an earlier attempt.
 constexpr Duration kSetClockTimeout = seconds(20);
-constexpr Duration kSetClockPollInterval = milliseconds(250);
 
 // The time that the boards are compared with. It ignores steps, because this machine may be one of
 // them.
@@ -132,17 +131,16 @@ Result<int> time_set(Call& call) {
     call.console.err("No clock is set, because the manager " + one_line(source->name) +
                      " follows a time server or GPS.\n");
 
-  const Instant deadline = os::steady_now() + kSetClockTimeout;
-  while (true) {
-    ES_TRY(const status::ClockRange asked, read_clocks(engine, overview, reference));
+  status::ClockRange asked;
+  for (Polling poll(kSetClockTimeout); poll.next();) {
+    ES_TRY(asked, read_clocks(engine, overview, reference));
     const bool is_pending = std::ranges::any_of(overview.nodes, [](const auto& node) {
       return node.readings ? node.readings->clock.is_being_set
                            : node.state == schema::NodeCondition::kReady;
     });
-    if (!is_pending || os::steady_now() > deadline)
-      return report_clocks(call.console, overview, asked);
-    sleep_for(kSetClockPollInterval);
+    if (!is_pending) break;
   }
+  return report_clocks(call.console, overview, asked);
 }
 
 }  // namespace es::cli

@@ -25,9 +25,7 @@ namespace es::cli {
 
 namespace {
 
-constexpr Duration kMovePollInterval = milliseconds(150);
-// The move goes on during an election. This is about a minute if each request waits for a leader.
-constexpr int kMaxFailedMovePolls = 10;
+constexpr Duration kMoveOutageTimeout = minutes(1);  // the move goes on during an election
 
 // Returns what the move is doing; empty: it is complete. Errors: kPrecondition if it has failed.
 Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& copies,
@@ -186,12 +184,12 @@ Result<int> volume_move(Call& call) {
          engine.post(path + "/move" + query({{"to", names[1]}, {"from", from}})));
   print_warnings(call.console, parse_update_result(response, names[0]));
   std::string shown;
-  for (int failures = 0; !is_detached; sleep_for(kMovePollInterval)) {
+  for (Polling poll; !is_detached && poll.next();) {
     const auto copies = read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies"));
-    if (!copies.ok() && ++failures < kMaxFailedMovePolls) continue;
+    if (!copies.ok() && poll.elapsed() < kMoveOutageTimeout) continue;
     if (!copies.ok())
       return Error{copies.error().code, copies.error().message + "; the move may still go on"};
-    failures = 0;
+    poll.restart();
     ES_TRY(const std::string step, move_progress(*copies, text_at(response, "/ID"), names[1]));
     if (step.empty()) break;
     if (std::exchange(shown, step) != step) call.console.err(one_line(step) + "\n");
