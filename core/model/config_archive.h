@@ -1,5 +1,5 @@
 #pragma once
-// How the files and directories of a stack reach a node (docs/decisions/0049 and 0064). A small one
+// How the files and directories of a stack reach a node (docs/decisions/0064). A small one
 // is a tar archive that is cut into parts, one config each. The target of a config says what the
 // node does with it, because Docker's clients keep targets, but drop unknown fields:
 //

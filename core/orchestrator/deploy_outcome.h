@@ -1,6 +1,6 @@
 #pragma once
 // Judges from the tables whether a specification works. Nothing is written for this, so a service
-// that has started stays silent (docs/decisions/0063).
+// that has started stays silent (docs/decisions/0009).
 
 #include "core/state/draft.h"
 
