@@ -1,5 +1,5 @@
 # The shim, which monitors one task: its own tiny static executable in every preset, without a C library, sanitizers or coverage,
-# since one runs for each task. docs/formats/shim.md has the figures.
+# since one runs for each task.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 unset(ES_OWN_LINK_FLAGS) # it has no relocations to pack
 set(ES_PRECOMPILED_HEADER OFF)

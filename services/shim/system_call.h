@@ -1,6 +1,6 @@
 #pragma once
 // The system calls of the shim. The shim does not use a C library, so that it needs only a few
-// pages of memory per task (see the figures in docs/formats/shim.md). Each function returns what
+// pages of memory per task. Each function returns what
 // the kernel returns; a negative number is -errno.
 
 #include <asm/ioctls.h>

@@ -18,7 +18,7 @@ from lib.lab import CACHE, ROOT, Lab
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
-# The bars of docs/BENCHMARKS.md
+# The targets of docs/BENCHMARKS.md
 MAX_MANAGER_MIB, MAX_WORKER_MIB, MAX_FIFTY_TASKS_MIB = 8, 5, 18
 MAX_SENT_BYTES_PER_SECOND = 600
 # A fifth to a third above what was measured. Raise one only in a commit that says why.
