@@ -63,43 +63,56 @@ class Page:
         if kind in SCALARS:
             return SCALARS[kind]
         name = kind.split("::")[-1]
+        if values := self.plain_values(name):
+            return "one of " + ", ".join(f'`"{word}"`' for word in values)
         if name not in self.pending:
             self.pending.append(name)
         return f"[{name}](#{name.lower()})"
 
     def struct_rows(self, body):
-        yield "| member | type | meaning |\n|---|---|---|"
+        """Members of one type share a row if their names need no explanation."""
+        rows = {}
         for name, member in re.findall(r'field\(\d+,\s*"(\w+)",\s*&\w+::(\w+)\)', body):
             found = re.search(rf"((?:^  //.*\n)*)^  ([\w:<>, ]+) {member}(?: = [^;]*)?;( *//.*)?", body, re.M)
-            yield f"| `{name}` | {self.type_text(found[2])} | {prose(found[1] + (found[3] or ''))} |"
+            meaning = prose(found[1] + (found[3] or ""))
+            rows.setdefault((self.type_text(found[2]), meaning, name if meaning else None), []).append(f"`{name}`")
+        yield "| member | type | meaning |\n|---|---|---|"
+        yield from (f"| {', '.join(names)} | {kind} | {meaning} |" for (kind, meaning, _), names in rows.items())
 
-    def enum_rows(self, name, body, text):
+    def enum_values(self, name):
+        """{value: meaning} of an enumeration."""
+        _, body, text = self.known[name]
         names = re.search(rf"enum_names\({name}\) \{{(.*?)\n\}}", text, re.S)[1]
-        rows = [(word, prose((re.search(rf"\b{value}\b[^,\n]*,( *//.*)", body) or ("", ""))[1]))
-                for value, word in re.findall(r'EnumName\{(?:\w+::)?(\w+),\s*"(.*?)"\}', names)]
-        if not any(meaning for _, meaning in rows):
-            yield "One of " + ", ".join(f'`"{word}"`' for word, _ in rows) + "."
-            return
+        return {word: prose((re.search(rf"\b{value}\b[^,\n]*,( *//.*)", body) or ("", ""))[1])
+                for value, word in re.findall(r'EnumName\{(?:\w+::)?(\w+),\s*"(.*?)"\}', names)}
+
+    def plain_values(self, name):
+        """The values of an enumeration that explains none of them, and so needs no section. Empty for any other type."""
+        values = {} if "kFields" in self.known[name][1] else self.enum_values(name)
+        return [] if any(values.values()) else list(values)
+
+    def enum_rows(self, name):
         yield "| value | meaning |\n|---|---|"
-        yield from (f"| `{word}` | {meaning} |" for word, meaning in rows)
+        yield from (f"| `{word}` | {meaning} |" for word, meaning in self.enum_values(name).items())
 
     def sections(self):
         for name in self.pending:  # grows with each type that a member has
-            comment, body, text = self.known[name]
-            rows = self.struct_rows(body) if "kFields" in body else self.enum_rows(name, body, text)
+            comment, body, _ = self.known[name]
+            rows = self.struct_rows(body) if "kFields" in body else self.enum_rows(name)
             yield f"### {name}\n\n" + (comment + "\n\n" if comment else "") + "\n".join(rows) + "\n"
 
 
-def route_table():
+def route_lists():
     routes = [found for path in (ROOT / "services").rglob("*.cpp")
               for found in re.findall(r'Route\{"(\w+)",\s*"/edgeswarm/v1(.*?)",\s*(?:api::)?Access::(\w+)', path.read_text())]
-    rows = [f"| `{method} {path.replace('{}', 'NAME')}` | {ACCESS[access]} |\n"
-            for method, path, access in sorted(routes, key=lambda one: one[1::-1])]
-    return "## Routes\n\n| route | served by |\n|---|---|\n" + "".join(rows)
+    lists = dict.fromkeys(ACCESS.values(), "")
+    for method, path, access in sorted(routes, key=lambda one: one[1::-1]):
+        lists[ACCESS[access]] += f"    {method} {path.replace('{}', 'NAME')}\n"
+    return "## Routes\n" + "".join(f"\n{server.capitalize()} serves these:\n\n{lines}" for server, lines in lists.items())
 
 
 def page_text():
-    return "\n".join([INTRODUCTION, route_table(), "## Documents\n", *Page().sections()])
+    return "\n".join([INTRODUCTION, route_lists(), "## Documents\n", *Page().sections()])
 
 
 if __name__ == "__main__":

@@ -150,23 +150,25 @@ def read(path):
 
 def test_document(lab):
     """Docs/service-flags.md lists all flags of Docker's client."""
-    rows = {flag.split()[0]: ("works", f"e2e/{THIS_FILE}") for flag, _, _ in CONTAINER_FLAGS}
-    rows |= {flag.split()[0]: (verdict, f"e2e/{THIS_FILE}") for flag, _, verdict in REFUSED_FLAGS}
+    rows = {flag.split()[0]: "works" for flag, _, _ in CONTAINER_FLAGS}
+    rows |= {flag.split()[0]: verdict for flag, _, verdict in REFUSED_FLAGS}
     for flag, _, scenario in ORCHESTRATION_FLAGS:
         assert "expect" in read(f"tests/scenario/cluster/{scenario}.txt")
-        rows[flag.split()[0]] = ("works", f"scenario/cluster/{scenario}.txt")
+        rows[flag.split()[0]] = "works"
     for script, flags in TESTED_ELSEWHERE.items():
         for flag in flags.split():
             assert f'"--{flag}"' in read(f"tests/e2e/{script}"), f"expected --{flag} in {script}"
-            rows[f"--{flag}"] = ("works", f"e2e/{script}")
+            rows[f"--{flag}"] = "works"
     for flag, (limit, _, _) in PARTLY_SUPPORTED.items():
-        rows[flag] = (f"works; {limit}", rows[flag][1])
-    rows["--log-opt"] = ("works with `max-size` and `max-file`; others are refused, or ignored with a warning", f"e2e/{THIS_FILE}")
+        rows[flag] = f"works; {limit}"
+    rows["--log-opt"] = "works with `max-size` and `max-file`; others are refused, or ignored with a warning"
     known = re.findall(r"^  (?:-\w,|   ) (--[\w-]+)", lab["m1"].docker("service", "create", "--help"), re.M)
     assert set(known) - set(rows) == set()
-    text = (f"# Flags of `service create`\n\n`tests/e2e/{THIS_FILE}` makes this table, and checks it against "
-            "`docker service create --help`.\n\n| Flag | In edgeswarm | Test, below `tests/` |\n|---|---|---|\n"
-            + "".join(f"| `{flag}` | {verdict} | `{path}` |\n" for flag, (verdict, path) in sorted(rows.items())))
+    working = ", ".join(f"`{flag}`" for flag in sorted(rows) if rows[flag] == "works")
+    text = (f"# Flags of `service create`\n\n`tests/e2e/{THIS_FILE}` makes this page, and checks it against "
+            f"`docker service create --help`.\n\nThese flags work: {working}.\n\nThe others have limits:\n\n"
+            "| Flag | In edgeswarm |\n|---|---|\n"
+            + "".join(f"| `{flag}` | {verdict} |\n" for flag, verdict in sorted(rows.items()) if verdict != "works"))
     if os.environ.get("ES_REWRITE"):
         lab.write(f"{ROOT}/docs/service-flags.md", text)
     assert read("docs/service-flags.md") == text, "expected the present table"
