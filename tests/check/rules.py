@@ -15,7 +15,7 @@ import os
 import re
 import sys
 
-from documents import document_violations, documents
+from documents import document_violations, documents, length_violations
 
 # Which directories of core each directory of core may include, besides itself. All code that makes
 # decisions reads `state`.
@@ -366,6 +366,7 @@ def violations(root):
         found += [(path, line, why) for line, why in missing_sources(root, path)]
     for path in documents(root):
         found += [(path, line, why) for line, why in document_violations(root, path)]
+    found += length_violations(root)
     return found
 
 
