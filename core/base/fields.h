@@ -14,8 +14,8 @@
 // field. The name is Docker's.
 //
 // A field from a later feature level (core/model/feature_level.h) has this level in its
-// declaration: field(…, since(10)). A struct that is a new kind of message or object has a `static
-// constexpr uint32_t kSince = 10`.
+// declaration: field(…, since(12)). A struct that is a new kind of message or object has a `static
+// constexpr uint32_t kSince = 12`.
 
 #include <array>
 #include <cstddef>

@@ -59,7 +59,7 @@ std::string dns_name_of(const state::Tables& tables, const Task& task,
 wire::PeerPaths paths_for(NodeId receiver, const Node& peer) {
   const NodeDescription& described = peer.description;
   return {described.task_networks && described.overlay_networks, described.paths.needs_tunnels(),
-          has_failed(described.paths.state_of(receiver)), peer.feature_level >= 10};
+          has_failed(described.paths.state_of(receiver))};
 }
 
 std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, NodeId node,

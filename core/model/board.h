@@ -69,8 +69,8 @@ struct BoardDescription {
       field(5, "Watchdog", &BoardDescription::watchdog), field(6, "Card", &BoardDescription::card),
       field(7, "HadUndervoltage", &BoardDescription::had_undervoltage),
       field(8, "WasThrottled", &BoardDescription::was_throttled),
-      field(9, "DiskFault", &BoardDescription::disk_fault, since(11)),
-      field(10, "LacksRoom", &BoardDescription::lacks_room, since(11)));
+      field(9, "DiskFault", &BoardDescription::disk_fault),
+      field(10, "LacksRoom", &BoardDescription::lacks_room));
   bool operator==(const BoardDescription&) const = default;
 };
 

@@ -151,9 +151,8 @@ struct Cluster {
       field(27, "IsRotatingCA", &Cluster::is_rotating_ca), field(30, "Upgrade", &Cluster::upgrade),
       field(40, "RestoredAt", &Cluster::restored_at),
       field(41, "IsRestoring", &Cluster::is_restoring),
-      field(42, "RestoredFrom", &Cluster::restored_from, since(10)),
-      field(50, "Alerts", &Cluster::alerts, since(10)),
-      field(52, "Backup", &Cluster::backup, since(10)));
+      field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
+      field(52, "Backup", &Cluster::backup));
   bool operator==(const Cluster&) const = default;
 };
 

@@ -35,7 +35,7 @@ struct Dependency {
 
 // Parses the value of kDependsOnLabel. Errors: kInvalid.
 Result<std::vector<Dependency>> parse_dependencies(std::string_view text);
-// Returns none if the label is missing, or is a malformed one that an earlier version has stored.
+// Returns none if the label is missing or malformed.
 std::vector<Dependency> dependencies_of(const Labels& container_labels);
 
 // The dependencies of services, by their names.

@@ -19,9 +19,9 @@ namespace es {
 
 // The level of this version.
 constexpr uint32_t kFeatureLevel = 11;
-// The oldest supported level. The levels below it were never released, and their data and nodes are
+// The level of version 0.1.0. The levels below it were never released, and their data and nodes are
 // refused. Fields and labels that this level knows are not marked with any level.
-constexpr uint32_t kMinFeatureLevel = 9;
+constexpr uint32_t kMinFeatureLevel = 11;
 
 // Returns the error for a data directory or a backup from before kMinFeatureLevel.
 inline Error unsupported_data() {

@@ -15,7 +15,6 @@ namespace es {
 
 // With the value "shared": the bind mounts of the container are the same on all nodes.
 constexpr const char* kBindsLabel = "edgeswarm.binds";
-constexpr uint32_t kHostPathsFeatureLevel = 10;
 // Bounds the paths that a node examines. Those beyond it tie no task.
 constexpr size_t kMaxHostPaths = 1'024;
 

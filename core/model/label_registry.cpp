@@ -65,14 +65,13 @@ Status check_file_image(std::string_view, std::string_view value) {
 }
 
 constexpr KnownLabel kKnownLabels[] = {
-    {kFileImageLabelPrefix, LabelPlace::kContainer, check_file_image, since(10)},
-    // An older node restarts the task, so the label need not keep tasks from it.
+    {kFileImageLabelPrefix, LabelPlace::kContainer, check_file_image},
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
     {kRestartInterruptedLabel, LabelPlace::kContainer, check_true},
     {kAffinityLabel, LabelPlace::kContainer},
-    {kBindsLabel, LabelPlace::kContainer, check_binds_label, since(10)},
+    {kBindsLabel, LabelPlace::kContainer, check_binds_label},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
-    {kOneOffLabel, LabelPlace::kContainer, nullptr, since(11)},
+    {kOneOffLabel, LabelPlace::kContainer},
     {kDevicesLabel, LabelPlace::kContainer, check_task_setting},
     {kSharedDevicesLabel, LabelPlace::kContainer, check_task_setting},
     {kDeviceRulesLabel, LabelPlace::kContainer, check_task_setting},
@@ -92,12 +91,12 @@ constexpr KnownLabel kKnownLabels[] = {
     {kScheduleMissedLabel, LabelPlace::kService, check_schedule_label},
 
     {kInPlaceLabel, LabelPlace::kService},
-    {kAddressesLabel, LabelPlace::kService, check_address_list, since(10)},
+    {kAddressesLabel, LabelPlace::kService, check_address_list},
 
-    {kMirrorLabel, LabelPlace::kService, check_mirror_label, since(11)},
-    {kFailoverLabel, LabelPlace::kService, check_mirror_label, since(11)},
+    {kMirrorLabel, LabelPlace::kService, check_mirror_label},
+    {kFailoverLabel, LabelPlace::kService, check_mirror_label},
     // Of networks
-    {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list, since(10)},
+    {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list},
 
     // Of the cluster
     {kBundleLabelPrefix, LabelPlace::kCluster},
@@ -120,7 +119,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kProjectFilesLabel, LabelPlace::kVolume},
     {kDamageLabel, LabelPlace::kVolume},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
-    {kFailoverLabel, LabelPlace::kVolume, check_mirror_label, since(10)},
+    {kFailoverLabel, LabelPlace::kVolume, check_mirror_label},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},
 
 #ifdef ES_SAMPLE_OBJECTS  // see core/state/sample.h

@@ -109,8 +109,8 @@ struct NodeDescription {
       field(17, "OwnAddresses", &NodeDescription::own_addresses),
       field(18, "Board", &NodeDescription::board), field(19, "DataPaths", &NodeDescription::paths),
       field(20, "Upgrade", &NodeDescription::upgrade),
-      field(21, "CommitTime", &NodeDescription::commit_time, since(10)),
-      field(22, "System", &NodeDescription::system, since(10)));
+      field(21, "CommitTime", &NodeDescription::commit_time),
+      field(22, "System", &NodeDescription::system));
   bool operator==(const NodeDescription&) const = default;
 };
 

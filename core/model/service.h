@@ -204,7 +204,6 @@ struct Service {
   std::vector<DeviceBinding> device_bindings = {};  // the newest last
   // No task of `previous_spec` has outlasted its monitor period, so nothing rolls back to it.
   bool has_previous_failed = false;
-  bool unused = false;  // the tables of feature level 10 may have this field
   std::optional<Rollout> rollout = {};
   StoppedBy stopped_by = StoppedBy::kNobody;
   // The service is a step that a rollback has passed. It does not run, and counts as complete.
@@ -221,12 +220,10 @@ struct Service {
       field(10, "Rebalancing", &Service::is_rebalancing),
       field(11, "SpecRepeated", &Service::is_spec_repeated),
       field(15, "DeviceBindings", &Service::device_bindings),
-      field(16, "PreviousFailed", &Service::has_previous_failed, since(10)),
-      field(17, "Unused", &Service::unused, since(10)),
-      field(18, "Rollout", &Service::rollout, since(11)),
-      field(19, "StoppedBy", &Service::stopped_by, since(11)),
-      field(20, "Skipped", &Service::is_skipped, since(11)),
-      field(21, "SpecFailed", &Service::has_spec_failed, since(11)));
+      field(16, "PreviousFailed", &Service::has_previous_failed),
+      field(18, "Rollout", &Service::rollout), field(19, "StoppedBy", &Service::stopped_by),
+      field(20, "Skipped", &Service::is_skipped),
+      field(21, "SpecFailed", &Service::has_spec_failed));
   bool operator==(const Service&) const = default;
 };
 

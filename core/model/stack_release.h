@@ -87,8 +87,6 @@ struct ReleaseOrigin {
 using StackReleaseId = Id<struct StackReleaseTag>;
 
 struct StackRelease {
-  static constexpr uint32_t kSince = 10;
-
   StackReleaseId id;
   Meta meta;
   std::string stack;
@@ -97,7 +95,7 @@ struct StackRelease {
   ReleasePhase phase = ReleasePhase::kReplaced;
   std::vector<std::string> loaded_images;  // the references that no registry can supply
   uint64_t restored_number = 0;            // of the release that a rollback has returned to
-  std::vector<ServicePlan> plans;          // one for each service; none from feature level 10
+  std::vector<ServicePlan> plans;          // one for each service
   std::vector<std::string> pruned;         // the services that go when the release has succeeded
   ReleaseOrigin origin;
   bool is_first = false;          // no version of the stack has worked yet
@@ -111,13 +109,10 @@ struct StackRelease {
       field(5, "Services", &StackRelease::services), field(6, "Phase", &StackRelease::phase),
       field(7, "LoadedImages", &StackRelease::loaded_images),
       field(8, "RestoredNumber", &StackRelease::restored_number),
-      field(9, "Plans", &StackRelease::plans, since(11)),
-      field(10, "Pruned", &StackRelease::pruned, since(11)),
-      field(11, "Origin", &StackRelease::origin, since(11)),
-      field(12, "First", &StackRelease::is_first, since(11)),
-      field(13, "Cause", &StackRelease::cause, since(11)),
-      field(14, "FailedTask", &StackRelease::failed_task, since(11)),
-      field(15, "Kept", &StackRelease::kept, since(11)));
+      field(9, "Plans", &StackRelease::plans), field(10, "Pruned", &StackRelease::pruned),
+      field(11, "Origin", &StackRelease::origin), field(12, "First", &StackRelease::is_first),
+      field(13, "Cause", &StackRelease::cause), field(14, "FailedTask", &StackRelease::failed_task),
+      field(15, "Kept", &StackRelease::kept));
   bool operator==(const StackRelease&) const = default;
 };
 

@@ -45,7 +45,7 @@ struct StoredImage {
       field(3, "Platform", &StoredImage::platform), field(4, "State", &StoredImage::state),
       field(5, "Sequence", &StoredImage::sequence),
       field(6, "Superseded", &StoredImage::is_superseded),
-      field(7, "NamedAt", &StoredImage::named_at, since(10)));
+      field(7, "NamedAt", &StoredImage::named_at));
   bool operator==(const StoredImage&) const = default;
 };
 

@@ -84,8 +84,8 @@ struct ContainerStatus {
       field(2, "PID", &ContainerStatus::pid), field(3, "ExitCode", &ContainerStatus::exit_code),
       field(4, "OOMKilled", &ContainerStatus::oom_killed),
       field(5, "Health", &ContainerStatus::health), field(6, "Storage", &ContainerStatus::storage),
-      field(7, "KeptVolumes", &ContainerStatus::has_kept_volumes, since(10)),
-      field(8, "HealthCheck", &ContainerStatus::has_health_check, since(11)));
+      field(7, "KeptVolumes", &ContainerStatus::has_kept_volumes),
+      field(8, "HealthCheck", &ContainerStatus::has_health_check));
   bool operator==(const ContainerStatus&) const = default;
 };
 
@@ -143,7 +143,7 @@ struct TaskStatus {
       field(3, "Message", &TaskStatus::message), field(4, "Err", &TaskStatus::err),
       field(5, "ContainerStatus", &TaskStatus::container),
       field(6, "Restarts", &TaskStatus::restarts), field(7, "Advice", &TaskStatus::advice),
-      field(8, "Reason", &TaskStatus::reason), field(9, "Wait", &TaskStatus::wait, since(11)));
+      field(8, "Reason", &TaskStatus::reason), field(9, "Wait", &TaskStatus::wait));
   bool operator==(const TaskStatus&) const = default;
 };
 
@@ -234,10 +234,8 @@ struct Task {
       field(14, "ServiceLabels", &Task::service_labels), field(15, "Addresses", &Task::addresses),
       field(16, "HostPorts", &Task::host_ports), field(17, "Connectivity", &Task::connectivity),
       field(18, "HomeNodeID", &Task::home_node), field(19, "Replaces", &Task::replaces),
-      field(25, "SpecHasRun", &Task::has_spec_run, since(10)),
-      field(26, "WaitsFor", &Task::waits_for, since(11)),
-      field(27, "Suspended", &Task::is_suspended, since(11)),
-      field(28, "CreatedPaths", &Task::created_paths, since(11)));
+      field(25, "SpecHasRun", &Task::has_spec_run), field(26, "WaitsFor", &Task::waits_for),
+      field(27, "Suspended", &Task::is_suspended), field(28, "CreatedPaths", &Task::created_paths));
   bool operator==(const Task&) const = default;
 };
 

@@ -83,7 +83,7 @@ struct Upgrade {
       field(3, "FeatureLevel", &Upgrade::feature_level), field(4, "State", &Upgrade::state),
       field(5, "Node", &Upgrade::node), field(6, "Source", &Upgrade::source),
       field(7, "Error", &Upgrade::error), field(8, "Earlier", &Upgrade::earlier),
-      field(9, "Retries", &Upgrade::retry_count, since(11)));
+      field(9, "Retries", &Upgrade::retry_count));
   bool operator==(const Upgrade&) const = default;
 };
 
@@ -104,10 +104,10 @@ struct UpgradeReport {
   static constexpr auto kFields = field_list(
       field(1, "Order", &UpgradeReport::order), field(2, "State", &UpgradeReport::state),
       field(3, "Error", &UpgradeReport::error), field(4, "Bundle", &UpgradeReport::bundle),
-      field(5, "BundleHasSystem", &UpgradeReport::bundle_has_system, since(10)),
-      field(6, "Rebooting", &UpgradeReport::is_rebooting, since(10)),
-      field(7, "ApplyError", &UpgradeReport::apply_error, since(10)),
-      field(8, "Retryable", &UpgradeReport::is_retryable, since(11)));
+      field(5, "BundleHasSystem", &UpgradeReport::bundle_has_system),
+      field(6, "Rebooting", &UpgradeReport::is_rebooting),
+      field(7, "ApplyError", &UpgradeReport::apply_error),
+      field(8, "Retryable", &UpgradeReport::is_retryable));
   bool operator==(const UpgradeReport&) const = default;
 };
 

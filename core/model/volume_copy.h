@@ -176,17 +176,15 @@ struct VolumeCopy {
       field(20, "Missing", &VolumeCopy::is_missing),
       field(21, "Disputed", &VolumeCopy::is_disputed),
       field(22, "Replaced", &VolumeCopy::replaced_created_at),
-      field(23, "Absent", &VolumeCopy::is_absent, since(10)),
-      field(24, "MoveFailedOn", &VolumeCopy::move_failed_on, since(10)),
-      field(25, "Failover", &VolumeCopy::failover, since(10)),
-      field(26, "LeasedEpoch", &VolumeCopy::leased_epoch, since(10)),
-      field(27, "FailedOver", &VolumeCopy::failed_over, since(10)),
-      field(28, "Fault", &VolumeCopy::fault, since(11)),
-      field(29, "Damage", &VolumeCopy::damage, since(11)),
-      field(30, "Group", &VolumeCopy::group, since(11)),
-      field(31, "ServiceMirror", &VolumeCopy::service_mirror, since(11)),
-      field(32, "Replacement", &VolumeCopy::replacement, since(11)),
-      field(33, "Discarded", &VolumeCopy::is_discarded, since(11)));
+      field(23, "Absent", &VolumeCopy::is_absent),
+      field(24, "MoveFailedOn", &VolumeCopy::move_failed_on),
+      field(25, "Failover", &VolumeCopy::failover),
+      field(26, "LeasedEpoch", &VolumeCopy::leased_epoch),
+      field(27, "FailedOver", &VolumeCopy::failed_over), field(28, "Fault", &VolumeCopy::fault),
+      field(29, "Damage", &VolumeCopy::damage), field(30, "Group", &VolumeCopy::group),
+      field(31, "ServiceMirror", &VolumeCopy::service_mirror),
+      field(32, "Replacement", &VolumeCopy::replacement),
+      field(33, "Discarded", &VolumeCopy::is_discarded));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -56,10 +56,9 @@ struct PastFailover {
   Duration lost_span;
   DiskFault fault = DiskFault::kNone;
 
-  static constexpr auto kFields = field_list(field(1, "OldCopy", &PastFailover::old_copy),
-                                             field(2, "Hostname", &PastFailover::hostname),
-                                             field(3, "LostSpan", &PastFailover::lost_span),
-                                             field(4, "Fault", &PastFailover::fault, since(11)));
+  static constexpr auto kFields = field_list(
+      field(1, "OldCopy", &PastFailover::old_copy), field(2, "Hostname", &PastFailover::hostname),
+      field(3, "LostSpan", &PastFailover::lost_span), field(4, "Fault", &PastFailover::fault));
   bool operator==(const PastFailover&) const = default;
 };
 

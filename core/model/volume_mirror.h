@@ -42,13 +42,13 @@ struct MirrorSettings {
   uint64_t requested_comparisons = 0;
   uint64_t accepted_losses = 0;  // clients raise this to go on in spite of DiskFault::kLostWrites
 
-  static constexpr auto kFields = field_list(
-      field(1, "MaxAge", &MirrorSettings::max_age),
-      field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout),
-      field(3, "FailoverDelay", &MirrorSettings::failover_delay, since(10)),
-      field(4, "RequestedPasses", &MirrorSettings::requested_passes, since(10)),
-      field(5, "RequestedComparisons", &MirrorSettings::requested_comparisons, since(10)),
-      field(6, "AcceptedLosses", &MirrorSettings::accepted_losses, since(11)));
+  static constexpr auto kFields =
+      field_list(field(1, "MaxAge", &MirrorSettings::max_age),
+                 field(2, "FreezeTimeout", &MirrorSettings::freeze_timeout),
+                 field(3, "FailoverDelay", &MirrorSettings::failover_delay),
+                 field(4, "RequestedPasses", &MirrorSettings::requested_passes),
+                 field(5, "RequestedComparisons", &MirrorSettings::requested_comparisons),
+                 field(6, "AcceptedLosses", &MirrorSettings::accepted_losses));
   bool operator==(const MirrorSettings&) const = default;
 };
 
@@ -71,7 +71,7 @@ struct PassFindings {
       field_list(field(1, "FullReadReason", &PassFindings::full_read_reason),
                  field(2, "Comparison", &PassFindings::comparison),
                  field(3, "Difference", &PassFindings::difference),
-                 field(4, "OfOwner", &PassFindings::is_of_owner, since(11)));
+                 field(4, "OfOwner", &PassFindings::is_of_owner));
   bool operator==(const PassFindings&) const = default;
 };
 
@@ -90,15 +90,14 @@ struct VolumeMirror {
   PassFindings findings = {};
   bool has_disk_fault = false;  // it gets no passes, because one could hang
 
-  static constexpr auto kFields =
-      field_list(field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
-                 field(3, "Complete", &VolumeMirror::is_complete),
-                 field(4, "Discarded", &VolumeMirror::is_discarded),
-                 field(5, "AgeAtLoss", &VolumeMirror::age_at_loss),
-                 field(6, "Adopted", &VolumeMirror::is_adopted),
-                 field(7, "Failing", &VolumeMirror::is_failing, since(10)),
-                 field(8, "Findings", &VolumeMirror::findings, since(10)),
-                 field(9, "DiskFault", &VolumeMirror::has_disk_fault, since(11)));
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
+      field(3, "Complete", &VolumeMirror::is_complete),
+      field(4, "Discarded", &VolumeMirror::is_discarded),
+      field(5, "AgeAtLoss", &VolumeMirror::age_at_loss),
+      field(6, "Adopted", &VolumeMirror::is_adopted),
+      field(7, "Failing", &VolumeMirror::is_failing), field(8, "Findings", &VolumeMirror::findings),
+      field(9, "DiskFault", &VolumeMirror::has_disk_fault));
   bool operator==(const VolumeMirror&) const = default;
 };
 

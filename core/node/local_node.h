@@ -69,10 +69,6 @@ class LocalNode {
 
   // Read-only state, for use between steps.
   const wire::Membership& membership() const { return membership_.record(); }
-  // The level of what this node may write: the cluster's, unless its own program is older or on trial.
-  uint32_t feature_level() const {
-    return std::min(membership().feature_level, options_.bounds.feature_level);
-  }
   const NodeDescription& description() const { return options_.description; }
   const state::Tables* tables() const { return manager_.tables(); }
   const Replica* replica() const { return manager_.replica(); }

@@ -183,9 +183,7 @@ void LocalNode::on(Step& step, const BulkLost& event) {
 void LocalNode::on(Step& step, const DiskChecked& event) {
   disk_.checked(step.now, event.completed_writes);
   if (!manager_.is_running() || !disk_.is_busy(step.now)) return;
-  for (const wire::ManagerAddress& manager : membership().managers) {
-    if (manager.node == step.self || feature_level() >= 10) step.send(manager, DiskBusy{});
-  }
+  for (const wire::ManagerAddress& manager : membership().managers) step.send(manager, DiskBusy{});
 }
 
 void LocalNode::on(Step& step, const Persisted& event) {

@@ -153,7 +153,7 @@ void record_leases(state::Draft& draft, NodeId node, const std::vector<LeaseRepo
     const VolumeMirror* const mirror = copy ? copy->mirror_on(node) : nullptr;
     if (mirror != nullptr && mirror->id == copy->failover.mirror) record(copy, false);
   }
-  if (reports.empty() || draft.cluster()->feature_level < kHostPathsFeatureLevel) return;
+  if (reports.empty()) return;
   for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
     if (copy->state != CopyState::kReleased) record(copy, true);
   }

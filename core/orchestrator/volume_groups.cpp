@@ -59,8 +59,7 @@ void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
     }
     if (one.is_mirrored()) mirrored.insert(one.name);
   }
-  const bool is_group = mirrored.size() > 1 && group.size() <= kMaxVolumesPerMove &&
-                        draft.cluster()->feature_level >= 11;
+  const bool is_group = mirrored.size() > 1 && group.size() <= kMaxVolumesPerMove;
   for (VolumeCopy& one : members) {
     one.group = is_group && one.is_mirrored() ? *mirrored.begin() : "";
     if (one != *draft.find<VolumeCopy>(one.id)) draft.put(std::move(one));

@@ -40,9 +40,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
                    Ref<VolumeCopy> known, Prng& prng) {
   // The node has the record of an absent volume with o=bind, so it reports that like any other.
   if (volume.is_absent && !volume.has_options) {
-    if (!known || (known->is_absent && known->fault == volume.fault) || !known->exists ||
-        draft.cluster()->feature_level < kHostPathsFeatureLevel)
-      return;
+    if (!known || (known->is_absent && known->fault == volume.fault) || !known->exists) return;
     VolumeCopy copy = *known;
     copy.is_absent = true;
     copy.fault = volume.fault;
@@ -72,7 +70,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
                   state::hostname_of(draft, NodeId::parse(owner).value_or(NodeId())) + " " +
                   std::string(what);
   }
-  copy.is_absent = volume.is_absent && draft.cluster()->feature_level >= kHostPathsFeatureLevel;
+  copy.is_absent = volume.is_absent;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kReleased) {
     copy.state = CopyState::kExempt;
@@ -117,7 +115,7 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
     return found == inventory.volumes.end() ? nullptr : &*found;
   };
   for (const Ref<VolumeCopy>& known : draft.copies_on(node)) {
-    if (known->mirrors.empty() || draft.cluster()->feature_level < kHostPathsFeatureLevel) continue;
+    if (known->mirrors.empty()) continue;
     VolumeCopy copy = *known;
     for (VolumeMirror& mirror : copy.mirrors) {
       mirror.is_failing = std::ranges::count(inventory.failing_mirrors, mirror.id) > 0;

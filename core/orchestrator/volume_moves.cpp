@@ -181,7 +181,7 @@ void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::stri
     VolumeCopy copy = *known;
     copy.move.reset();
     copy.move_error = error;
-    if (draft.cluster()->feature_level >= kHostPathsFeatureLevel) copy.move_failed_on = failed_on;
+    copy.move_failed_on = failed_on;
     draft.put(std::move(copy));
   }
 }

@@ -30,7 +30,6 @@ bool SourceCheck::awaits_report() const {
       has_choice ? sources_of_group(draft_, task_) : creatable_, [&](const BindSource& source) {
         return std::ranges::any_of(candidates_.all(), [&](const Candidate& one) {
           return (creatable_.empty() ? one.is_available() : one.state == NodeState::kReady) &&
-                 one.node->feature_level >= kHostPathsFeatureLevel &&
                  find_path(liveness_.paths_of(one.node->id), source.path) == nullptr;
         });
       });

@@ -49,10 +49,8 @@ bool is_written_file(const Draft& draft, const Volume& volume) {
 }
 
 // A task that lacks its source fails, and must be free to try another node.
-bool may_tie(const Draft& draft, const Task& task, const HostPath* found) {
-  if (found == nullptr || !found->holds_data() ||
-      draft.cluster()->feature_level < kHostPathsFeatureLevel)
-    return false;
+bool may_tie(const Task& task, const HostPath* found) {
+  if (found == nullptr || !found->holds_data()) return false;
   return found->kind != HostPathKind::kMissing ||
          std::ranges::any_of(
              task_settings_of(task.spec->container.labels).created_host_paths,
@@ -116,7 +114,7 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
     if (own != copies.end()) {
       copy = **own;
     } else if (is_full<VolumeCopy>(draft) ||
-               (name.starts_with('/') && !may_tie(draft, task, find_path(paths, name)))) {
+               (name.starts_with('/') && !may_tie(task, find_path(paths, name)))) {
       continue;
     } else {
       copy.id = copy_id(task.id, name);

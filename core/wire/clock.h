@@ -48,8 +48,6 @@ struct ClockReadings {
 // The body of POST /time, and the message that the manager then sends to all nodes. Their readings
 // show the result.
 struct SetClock {
-  static constexpr uint32_t kSince = 10;
-
   WallTime time;  // from 2020 to 2099
 
   bool is_valid() const {

@@ -38,16 +38,14 @@ struct NetworkRange {
 
 // What the receiver of a PeerRecord must know to probe the data path to that node.
 struct PeerPaths {
-  bool answers_probes = false;          // its version and its kernel can, if its tunnel is open
+  bool answers_probes = false;          // its kernel can, if its tunnel is open
   bool needs_tunnels = false;           // see PathReport; so all nodes have theirs open
   bool has_failed_to_receiver = false;  // it reports that its path to the receiver has failed
-  bool answers_encrypted_probes = false;
 
   static constexpr auto kFields =
       field_list(field(1, "AnswersProbes", &PeerPaths::answers_probes),
                  field(2, "NeedsTunnels", &PeerPaths::needs_tunnels),
-                 field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver),
-                 field(4, "AnswersEncryptedProbes", &PeerPaths::answers_encrypted_probes));
+                 field(3, "FailedToReceiver", &PeerPaths::has_failed_to_receiver));
   bool operator==(const PeerPaths&) const = default;
 };
 

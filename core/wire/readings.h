@@ -161,7 +161,7 @@ struct NodeReadings {
   std::optional<DiskReadings> volumes_disk = {};  // only if the volumes have a disk of their own
   std::vector<Incident> incidents = {};           // the newest first
   std::optional<ReadingsHistory> history = {};    // if the request asked for it
-  WallTime time = {};  // by the node's clock; absent below feature level 10
+  WallTime time = {};                             // by the node's clock
   TimeSource time_source = TimeSource::kNone;
   ClockReadings clock = {};
   // The names of the volumes of Docker on this board; only with the tasks.

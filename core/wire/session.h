@@ -95,8 +95,8 @@ struct SessionInfo {
   // may still count as running, because they have time to boot, but should get no traffic.
   std::vector<NodeId> absent_nodes = {};
   std::string floating_address = {};  // the cluster's label
-  uint32_t feature_level = 0;         // the cluster's; 0 from a leader below level 10
-  uint32_t hash = 0;  // of all this, except the time floor; 0 from a leader below level 10
+  uint32_t feature_level = 0;         // the cluster's
+  uint32_t hash = 0;                  // of all this, except the time floor
 
   static constexpr auto kFields = field_list(
       field(1, "Session", &SessionInfo::session), field(2, "Managers", &SessionInfo::managers),

@@ -5,11 +5,8 @@
 namespace es::client {
 
 bool ClusterPin::admit(const std::string& endpoint, const BoardIdentity& board) {
-  // A daemon below feature level 10 names no IDs.
-  if (board.node.empty())
-    return cluster.empty() && proof.empty() && !nodes.contains(endpoint) && board.is_manager;
-  if (!cluster.empty() && board.cluster != cluster) return false;
-  // An older manager has given no proof. Then a late board can at least not take the ID of another.
+  if (board.node.empty() || (!cluster.empty() && board.cluster != cluster)) return false;
+  // Until a manager has given its proof, a late board can at least not take the ID of another.
   const auto has_same_id = [&](const auto& one) { return one.second == board.node; };
   if (proof.empty() && !nodes.contains(endpoint) && std::ranges::any_of(nodes, has_same_id))
     return false;

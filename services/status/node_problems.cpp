@@ -126,7 +126,7 @@ void check_memory(const wire::NodeReadings& now, const Findings& found) {
 }
 
 void check_capacity(const wire::NodeReadings& now, const Findings& found) {
-  wire::DiskReadings disk;  // a node outside a cluster, or below level 10, reports only the sizes
+  wire::DiskReadings disk;  // a node outside a cluster reports only the sizes
   disk.total_bytes = now.disk_total_bytes.value_or(0);
   disk.available_bytes = now.disk_available_bytes.value_or(disk.total_bytes);
   check_disk(now.data_disk.value_or(disk), "its disk", found);

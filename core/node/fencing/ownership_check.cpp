@@ -56,7 +56,7 @@ void OwnershipCheck::receive(Step& step, NodeId from, const wire::OwnershipQuery
 void OwnershipCheck::compare_stamps(Step& step, const wire::KnownMirror& mirror,
                                     const wire::OwnershipReply& reply) {
   const auto theirs = std::ranges::find(reply.mirrors, mirror.id, &MirrorSummary::id);
-  const bool has_stamp = theirs != reply.mirrors.end();  // a node of feature level 10 sends none
+  const bool has_stamp = theirs != reply.mirrors.end();
   const VolumeSummary* const own = agent_.volumes().find_volume(mirror.volume);
   if ((!has_stamp && std::ranges::count(reply.confirmed, mirror.id) == 0) ||
       (own != nullptr && own->is_absent && own->fault == DiskFault::kNone) ||

@@ -186,11 +186,8 @@ bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCh
     state.check_delay = kSessionCheckInterval - Duration{step.now.ns % kSessionCheckInterval.ns};
   step.send(from, {}, state);
   if (!current) return false;
-  // A session info may be lost. For a node below level 10, only the role of its certificate shows that.
   wire::SessionInfo info = session_info(from, check.session);
-  const auto node = replica_.tables().node(from);
-  if ((check.info_hash != 0 && check.info_hash != info.hash) ||
-      (node && node->certificate_role != info.role)) {
+  if (check.info_hash != info.hash) {  // a session info may be lost
     sent_infos_[from] = info.hash;
     step.send(from, {}, std::move(info));
   }

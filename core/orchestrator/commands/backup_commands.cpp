@@ -53,9 +53,6 @@ Status set_backup_schedule(const SetBackupSchedule& command, state::Draft& draft
   if (!node || !draft.cluster())
     return not_found("node " + command.spec->node.to_string() + " not found");
   ES_CHECK(check_not_restoring(draft));
-  if (node->feature_level < SetBackupSchedule::kSince)
-    return precondition("node " + node->description.hostname +
-                        " is too old to store backups; upgrade it first");
   put_backup_schedule(
       BackupSchedule{.spec = *command.spec, .passphrase = command.passphrase, .is_requested = true},
       draft, context);

@@ -15,8 +15,6 @@ struct CommandContext;
 // the node, or if there is no schedule to remove; kPrecondition if the node is too old, and during
 // a restore.
 struct SetBackupSchedule {
-  static constexpr uint32_t kSince = 10;
-
   std::optional<BackupSpec> spec = {};  // nothing: removes the schedule
   std::string passphrase = {};
 
@@ -29,16 +27,12 @@ struct SetBackupSchedule {
 // Requests a run of the schedule now, unless one is requested. Errors: kNotFound; kPrecondition
 // during a restore.
 struct RequestBackup {
-  static constexpr uint32_t kSince = SetBackupSchedule::kSince;
-
   static constexpr auto kFields = field_list();
   bool operator==(const RequestBackup&) const = default;
 };
 
 // Stores how a run has ended. It has no effect if the schedule has changed since the run began.
 struct RecordBackup {
-  static constexpr uint32_t kSince = SetBackupSchedule::kSince;
-
   uint64_t revision = 0;  // of the schedule when the run began
   BackupRun run = {};     // the leader sets `ended_at`
 

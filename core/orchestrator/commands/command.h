@@ -182,11 +182,11 @@ struct UpdateVolume {
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &UpdateVolume::name), field(2, "Labels", &UpdateVolume::labels),
-                 field(3, "Pass", &UpdateVolume::requests_pass, since(10)),
-                 field(4, "Comparison", &UpdateVolume::requests_comparison, since(10)),
-                 field(5, "AcceptsLoss", &UpdateVolume::accepts_loss, since(11)),
-                 field(6, "Replacement", &UpdateVolume::replacement, since(11)),
-                 field(7, "Discards", &UpdateVolume::discards, since(11)));
+                 field(3, "Pass", &UpdateVolume::requests_pass),
+                 field(4, "Comparison", &UpdateVolume::requests_comparison),
+                 field(5, "AcceptsLoss", &UpdateVolume::accepts_loss),
+                 field(6, "Replacement", &UpdateVolume::replacement),
+                 field(7, "Discards", &UpdateVolume::discards));
   bool operator==(const UpdateVolume&) const = default;
 };
 
@@ -243,8 +243,6 @@ struct StartUpgrade {
 // the services, their plans and the origin. The result's `id` is the request ID to watch: that of
 // the last release if nothing changes.
 struct SubmitRelease {
-  static constexpr uint32_t kSince = 11;
-
   std::vector<StackRelease> releases;
   bool prunes = false;    // remove the services that a release does not name
   Labels locations = {};  // the prefix for messages about a service, by its name
@@ -257,8 +255,6 @@ struct SubmitRelease {
 
 // Begins a release with the services of an earlier one. The result is that of SubmitRelease.
 struct RollBackStack {
-  static constexpr uint32_t kSince = 11;
-
   std::string stack;
   uint64_t number = 0;  // 0: see rollback_target()
   ReleaseOrigin origin = {};
@@ -271,8 +267,6 @@ struct RollBackStack {
 
 // Stops all services of a stack, or starts them again. A release that is under way pauses meanwhile.
 struct StopStack {
-  static constexpr uint32_t kSince = 11;
-
   std::string stack;
   bool starts = false;
 
@@ -284,8 +278,6 @@ struct StopStack {
 // Creates the service `name` for `stack run`, as a copy of the service `id`. If `id` is such a copy
 // itself, renews it for kOneOffTtl.
 struct RunOneOff {
-  static constexpr uint32_t kSince = 11;
-
   ServiceId id;
   std::string name = {};
   std::vector<std::string> args = {};  // in place of those of the service; empty: these stay
@@ -298,8 +290,6 @@ struct RunOneOff {
 
 // Changes the cluster's AlertSettings. The API checks the URL, the headers and the template.
 struct UpdateAlerts {
-  static constexpr uint32_t kSince = 10;
-
   std::optional<AlertReceiver> added = {};
   std::string removed = {};              // the name of a receiver
   std::optional<Duration> silence = {};  // from now; 0 ends it

@@ -87,8 +87,7 @@ void Overlay::update(const std::vector<wire::NetworkState>& state,
 }
 
 void Overlay::update(wire::PeerRecord peer) {
-  // A change of the others must not disturb the tunnel.
-  peer.paths = {.answers_encrypted_probes = peer.paths.answers_encrypted_probes};
+  peer.paths = {};  // a change of these must not disturb the tunnel
   if (peer.is_self) {
     here_ = peer;
     return;

@@ -48,8 +48,7 @@ ProbePlan make_probe_plan(NetworkNamespace netns, const dns::NameTable& names,
     if (std::ranges::count(nodes, peer.id) > 0 &&
         (all_have_tunnels || has_task_behind_tunnel(names, peer.id)))
       plan.nodes[peer.address] = peer.id;
-    if (plan.nodes.contains(peer.address) && peer.paths.answers_encrypted_probes &&
-        has_encrypted_task(names, peer.id))
+    if (plan.nodes.contains(peer.address) && has_encrypted_task(names, peer.id))
       plan.encrypted.insert(peer.address);
   }
   return plan;

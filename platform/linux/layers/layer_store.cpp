@@ -64,7 +64,7 @@ Result<LayerStore> LayerStore::open(std::string dir) {
 std::string LayerStore::objects_for_new_layers() const {
   const bool lacks_metacopy =
       os::exists("/sys/module/overlay") && !os::exists("/sys/module/overlay/parameters/metacopy");
-  return shared_->uses_objects && !lacks_metacopy ? objects_dir() : std::string();
+  return lacks_metacopy ? std::string() : objects_dir();
 }
 
 Status LayerStore::sync() const {

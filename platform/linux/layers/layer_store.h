@@ -12,7 +12,6 @@
 // A layer or blob with its final name is always complete, because it is synced before it is
 // renamed. Use it from one thread at a time, unless noted otherwise.
 
-#include <atomic>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -28,9 +27,6 @@
 
 namespace es::layers {
 
-// An older version would mount stubs as files of zeros.
-constexpr uint32_t kObjectsFeatureLevel = 10;
-
 class LayerStore {
  public:
   // Errors: kIo.
@@ -42,10 +38,7 @@ class LayerStore {
   Result<TemporaryDirectory> make_temporary() const {
     return TemporaryDirectory::make(dir_ + "/temporary", objects_dir());
   }
-  // Decides the form of new layers; at first, it is the plain one. This and the next function may be
-  // called from any thread.
-  void use_objects(bool is_allowed) const { shared_->uses_objects = is_allowed; }
-  // Returns the value for LayerLimits::objects.
+  // Returns the value for LayerLimits::objects. Any thread may call it.
   std::string objects_for_new_layers() const;
   // Makes everything durable that was written until now. Errors: kIo.
   Status sync() const;
@@ -90,7 +83,6 @@ class LayerStore {
   std::string tar_split_path(std::string_view diff_id) const;
 
   struct SharedState {
-    std::atomic<bool> uses_objects = false;
     std::mutex mutex;  // of `index`
     std::weak_ptr<const ChunkIndex> index;
   };

@@ -227,7 +227,7 @@ inline constexpr auto kAlways<ServiceSpec> = std::array{"Name", "Labels", "TaskT
 
 template <>
 inline constexpr auto kHidden<Service> =
-    std::array{"SpecVersion", "PreviousSpecVersion", "SpecRepeated", "Rollout", "Unused"};
+    std::array{"SpecVersion", "PreviousSpecVersion", "SpecRepeated", "Rollout"};
 
 template <>
 inline constexpr auto kAlways<ContainerStatus> = std::array{"ContainerID", "PID", "ExitCode"};

@@ -38,7 +38,7 @@ Status HistoryReplica::load() {
 void HistoryReplica::publish() {
   save();
   const state::Tables* const tables = node_.member.tables();
-  if (tables == nullptr || node_.member.get()->node().feature_level() < 10) return;
+  if (tables == nullptr) return;
   wire::HistorySync sync{tracker_.hash()};
   if (std::exchange(published_hash_, sync.hash) != sync.hash) sync.history = tracker_.history();
   for (const NodeId other : node_.member.get()->other_live_nodes()) {

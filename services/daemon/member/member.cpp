@@ -132,10 +132,8 @@ void Member::request_shutdown(bool is_requested) {
 
 // After an error, the readings show that the node has another time.
 void Member::set_clocks(const wire::SetClock& request) {
-  for (const NodeId other : other_live_nodes()) {
-    if (node().tables()->node(other)->feature_level >= wire::SetClock::kSince)
-      static_cast<void>(driver_->send_out_of_band(other, driver::Envelope{request}).ok());
-  }
+  for (const NodeId other : other_live_nodes())
+    static_cast<void>(driver_->send_out_of_band(other, driver::Envelope{request}).ok());
   ports_.set_clock(request);
 }
 
@@ -171,7 +169,6 @@ void Member::node_statuses_changed() {
 // Reports changes of containers to clients that watch events.
 void Member::before_event(const node::Event& event) {
   statistics_.before_event(node(), event);
-  ports_.images.store().use_objects(node().feature_level() >= layers::kObjectsFeatureLevel);
   const auto* change = std::get_if<node::ContainerChanged>(&event.body);
   if (change == nullptr) return;
   pressure_.container_changed(change->task, change->event);

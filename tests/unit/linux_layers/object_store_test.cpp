@@ -21,14 +21,14 @@ namespace {
 struct SharingStore {
   TempDir dir;
   LayerStore store = LayerStore::open(dir.path()).value();
+  bool has_metacopy = true;
 
-  SharingStore() { store.use_objects(true); }
   Result<std::string> add(const TarBuilder& tar) {
     ES_TRY(TemporaryDirectory temporary, store.make_temporary());
     ES_TRY(const std::string directory, temporary.add_directory());
     TextSource source(tar.finish());
     LayerLimits limits;
-    limits.objects = store.objects_for_new_layers();
+    if (has_metacopy) limits.objects = store.objects_for_new_layers();
     ES_TRY(const UnpackedLayer layer, unpack_blob(source, directory, limits));
     ES_CHECK(store.add_layer(layer));
     return layer.diff_id;
@@ -116,9 +116,9 @@ TEST_CASE("a task sees the content and metadata of each stub, also beside a plai
           .add({.name = "dir/a", .mode = 04750, .uid = 7}, "same")
           .file("c", "c")
           .hard_link("link", "c"));
-  one.store.use_objects(false);
+  one.has_metacopy = false;
   add(TarBuilder().file("plain", "plain"));
-  one.store.use_objects(true);
+  one.has_metacopy = true;
   add(TarBuilder().file("opaque/.wh..wh..opq", "").file("opaque/b", "same", 0600));
   std::thread([&] {  // mount() changes the working directory of its thread
     const TaskId task{{1, 2}};

@@ -74,14 +74,6 @@ TEST_CASE("backup schedule: what is refused") {
   }
 }
 
-TEST_CASE("backup schedule: it needs feature level 10, also on its node") {
-  BackupRig rig;
-  CHECK(wire::needed_level(Command(rig.command)) == 10);
-  rig.node.feature_level = 9;
-  rig.draft.put(rig.node);
-  CHECK(rig.run(rig.command).error().code == Errc::kPrecondition);
-}
-
 TEST_CASE("backup schedule: during a restore, it can only be removed") {
   BackupRig rig;
   REQUIRE(rig.run(rig.command).ok());
