@@ -88,7 +88,7 @@ struct AnnounceHealth {
 struct RemoveContainer {
   TaskId task;
 };
-// Rename a released volume. Result: Agent::set_volumes, if it succeeds.
+// Rename an abandoned volume. Result: Agent::set_volumes, if it succeeds.
 struct SetVolumeAside {
   std::string name;
   std::string new_name;

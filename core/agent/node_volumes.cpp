@@ -181,7 +181,7 @@ const VolumeSummary* NodeVolumes::absent_volume_of(const LocalTask& local) const
 }
 
 std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name) const {
-  if (is_released(name)) return "waiting until volume " + name + " is set aside";
+  if (is_abandoned(name)) return "waiting until volume " + name + " is set aside";
   if (is_in_transit(name)) return "waiting for the move of volume " + name;
   if (const VolumeSummary* const volume = find_volume(name); volume != nullptr && volume->is_absent)
     return "waiting for volume " + name +
@@ -196,14 +196,13 @@ std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name
            name;
   if (without_lease_.contains(name))
     return "waiting for the lease of volume " + name +
-           "; if no other board runs, use `edgeswarm volume failover --off " + name +
-           "` on this one";
+           "; if no other board runs, use `edgeswarm volume unfence " + name + "` on this one";
   return std::nullopt;
 }
 
-bool NodeVolumes::is_released(const std::string& name) const {
+bool NodeVolumes::is_abandoned(const std::string& name) const {
   return assignments_ &&
-         std::ranges::count(assignments_->volumes, name, &wire::ReleasedVolume::name) > 0;
+         std::ranges::count(assignments_->volumes, name, &wire::AbandonedVolume::name) > 0;
 }
 
 bool NodeVolumes::is_in_transit(const std::string& name) const {
@@ -231,7 +230,7 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
     if (other == nullptr || other->created_at == *one.promoted_at || !other->handed_over.empty() ||
         !has_mirror(one.id) || is_open(one.name))
       continue;
-    const std::string new_name = set_aside_name(one.name, ".released-", one.id.to_string());
+    const std::string new_name = set_aside_name(one.name, ".abandoned-", one.id.to_string());
     requests[new_name] = SetVolumeAside{one.name, new_name};
   }
   for (const auto& [name, replacement] : assignments_->replacements) {
@@ -246,7 +245,7 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
       requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
   }
   for (const VolumeSummary& volume : *volumes_) {
-    if (!volume.handed_over.empty() && !is_released(volume.name) &&
+    if (!volume.handed_over.empty() && !is_abandoned(volume.name) &&
         !passes_.has_move(volume.handed_over))
       requests[volume.name] = MirrorRequest{Change{Change::Kind::kTakeBack, {}, volume.name}};
   }

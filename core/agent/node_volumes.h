@@ -78,7 +78,7 @@ class NodeVolumes {
   using Requests = std::map<std::string, Effect>;
 
   // It stays closed until the leader knows that it was set aside.
-  bool is_released(const std::string& name) const;
+  bool is_abandoned(const std::string& name) const;
   // It is being handed over, or a mirror is about to become it.
   bool is_in_transit(const std::string& name) const;
   void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;

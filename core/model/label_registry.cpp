@@ -114,7 +114,7 @@ constexpr KnownLabel kKnownLabels[] = {
     // Of secrets, configs and volumes
     {kFormerNameLabel, LabelPlace::kFile},
     {kDisposableLabel, LabelPlace::kVolume},
-    {kReleasedLabel, LabelPlace::kVolume},
+    {kFormerVolumeNameLabel, LabelPlace::kVolume},
     {kSingleFileLabel, LabelPlace::kVolume},
     {kProjectFilesLabel, LabelPlace::kVolume},
     {kDamageLabel, LabelPlace::kVolume},

@@ -176,7 +176,7 @@ enum class Connectivity : uint8_t {
   // The leader may then resume it: this is the only case in which a desired state decreases.
   kDisconnected = 1,
   kReconnected = 2,  // its node has reported on it again, so the decision is due
-  kFenced = 3,       // its volume was released; other nodes no longer route to it
+  kFenced = 3,       // its volume was abandoned; other nodes no longer route to it
 };
 constexpr auto enum_names(Connectivity) {
   using enum Connectivity;

@@ -18,7 +18,7 @@ constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 // With the value "true": the volume is a cache, and its tasks may start elsewhere without it.
 constexpr const char* kDisposableLabel = "edgeswarm.volume.disposable";
 // Marks a copy that was set aside; the value is its former name. `volume prune` keeps these.
-constexpr const char* kReleasedLabel = "edgeswarm.volume.released";
+constexpr const char* kFormerVolumeNameLabel = "edgeswarm.volume.former-name";
 // Marks the volume of a single file of a stack. Its mounts give a container only that file, and it
 // holds no state until a container has written to it, which only its node knows.
 constexpr const char* kSingleFileLabel = "edgeswarm.volume.single-file";

@@ -53,20 +53,21 @@ inline VolumeSummary summary_of(const Volume& volume, VolumeMoveId handed_over =
           volume.created_at,
           is_bindable(volume),
           handed_over,
-          volume.labels.contains(kReleasedLabel) ? std::nullopt : mirror_settings_of(volume.labels),
+          volume.labels.contains(kFormerVolumeNameLabel) ? std::nullopt
+                                                         : mirror_settings_of(volume.labels),
           !volume.options.empty()};
 }
 
 enum class CopyState : uint8_t {
-  kUnbound = 0,   // the node has it, and no task was placed for it yet
-  kBound = 1,     // tasks that mount this name run on a node with a bound copy
-  kReleased = 2,  // the node must set it aside
-  kExempt = 3,    // not bindable on this node: NFS, tmpfs or disposable
+  kUnbound = 0,    // the node has it, and no task was placed for it yet
+  kBound = 1,      // tasks that mount this name run on a node with a bound copy
+  kAbandoned = 2,  // the node must set it aside
+  kExempt = 3,     // not bindable on this node: NFS, tmpfs or disposable
 };
 constexpr auto enum_names(CopyState) {
   using enum CopyState;
   return std::array{EnumName{kUnbound, "unbound"}, EnumName{kBound, "bound"},
-                    EnumName{kReleased, "released"}, EnumName{kExempt, "exempt"}};
+                    EnumName{kAbandoned, "abandoned"}, EnumName{kExempt, "exempt"}};
 }
 
 // A slot whose tasks use a copy. It has the service's name, so that it outlasts `stack rm`.
@@ -79,9 +80,9 @@ struct VolumeClaim {
   bool operator==(const VolumeClaim&) const = default;
 };
 
-// Returns "db" for "db.released-4fjq8c1x" and the like; empty for any other name.
+// Returns "db" for "db.abandoned-4fjq8c1x" and the like; empty for any other name.
 inline std::string original_volume_name(const std::string& name) {
-  for (const char* mark : {".released-", ".restored-", ".replaced-", ".mirror-"}) {
+  for (const char* mark : {".abandoned-", ".restored-", ".replaced-", ".mirror-"}) {
     if (const size_t at = name.rfind(mark); at != name.npos) return name.substr(0, at);
   }
   return {};
@@ -136,10 +137,10 @@ struct VolumeCopy {
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
   std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
-  // It was released, or imported beside a volume of its name, and no task has mounted it since.
+  // It was abandoned, or imported beside a volume of its name, and no task has mounted it since.
   bool is_set_aside() const {
     return state == CopyState::kUnbound &&
-           (name.find(".released-") != name.npos || name.find(".restored-") != name.npos);
+           (name.find(".abandoned-") != name.npos || name.find(".restored-") != name.npos);
   }
   bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
   bool wants_failover() const { return mirror && mirror->failover_delay.ns > 0; }
@@ -188,18 +189,18 @@ struct VolumeCopy {
   bool operator==(const VolumeCopy&) const = default;
 };
 
-// "shop_db.released-4fjq8c1x", from a name, a mark and an ID. At most 255 bytes.
+// "shop_db.abandoned-4fjq8c1x", from a name, a mark and an ID. At most 255 bytes.
 inline std::string set_aside_name(const std::string& name, const char* mark,
                                   const std::string& id) {
   constexpr size_t kMaxPrefixBytes = 200;
   constexpr size_t kSuffixDigits = 8;
   return name.substr(0, kMaxPrefixBytes) + mark + id.substr(kIdLength - kSuffixDigits);
 }
-// The name that a released copy gets on its node.
+// The name that an abandoned copy gets on its node.
 inline std::string set_aside_name(const VolumeCopy& copy) {
-  return set_aside_name(copy.name, ".released-", copy.id.to_string());
+  return set_aside_name(copy.name, ".abandoned-", copy.id.to_string());
 }
-// The name that a mirror gets when its volume is gone or was released.
+// The name that a mirror gets when its volume is gone or was abandoned.
 inline std::string set_aside_name(const std::string& name, VolumeMirrorId mirror) {
   return set_aside_name(name, ".mirror-", mirror.to_string());
 }

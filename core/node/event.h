@@ -104,7 +104,7 @@ struct ContainerChanged {
 
 // The daemon is about to exit, and its tasks must outlive it. It waits until no failover is armed.
 struct DaemonStopping {};
-// The operator lets the tasks of the volume run without a lease (`volume failover --off`).
+// The operator lets the tasks of the volume run without a lease (`volume unfence`).
 struct LeaseWaived {
   std::string volume;
 };

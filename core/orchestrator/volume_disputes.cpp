@@ -29,7 +29,7 @@ bool is_of_other_replica(const state::Draft& draft, const VolumeCopy& copy,
 }
 
 // The copy gets the claims of its rival, so that the tasks of these slots find both. It is bound,
-// because releasing the rival would also set an unbound copy aside.
+// because abandoning the rival would also set an unbound copy aside.
 void dispute(state::Draft& draft, VolumeCopyId id, const VolumeCopy& rival) {
   VolumeCopy copy = *draft.find<VolumeCopy>(id);
   copy.state = CopyState::kBound;
@@ -147,7 +147,7 @@ void dispute_if_replaced(state::Draft& draft, VolumeCopyId id) {
 bool mounts_disputed_volume(const state::Draft& draft, const Node& node, const Task& task) {
   for (const std::string& name : state::bindable_volumes(draft, task, node.id, node.description)) {
     for (const Ref<VolumeCopy>& copy : draft.copies_named(name)) {
-      if (copy->state == CopyState::kReleased && copy->node_id == node.id) return true;
+      if (copy->state == CopyState::kAbandoned && copy->node_id == node.id) return true;
       const bool is_its_own =
           copy->node_id == node.id || copy->has_claim({task.service_name, task.slot});
       if (copy->state == CopyState::kBound && (copy->is_disputed || copy->is_missing) && is_its_own)

@@ -17,7 +17,7 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
 // copy with the backup's data; its board has then joined again as another node.
 void dispute_if_replaced(state::Draft& draft, VolumeCopyId copy);
 
-// Also true if the node's copy was released, as by a promotion, while the node was away.
+// Also true if the node's copy was abandoned, as by a promotion, while the node was away.
 bool mounts_disputed_volume(const state::Draft& draft, const Node& node, const Task& task);
 
 // Returns true if the copy's node is gone, has not reported since the restore, or lacks the copy.

@@ -155,7 +155,7 @@ void record_leases(state::Draft& draft, NodeId node, const std::vector<LeaseRepo
   }
   if (reports.empty()) return;
   for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
-    if (copy->state != CopyState::kReleased) record(copy, true);
+    if (copy->state != CopyState::kAbandoned) record(copy, true);
   }
 }
 

@@ -46,7 +46,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
     copy.fault = volume.fault;
     return draft.put(std::move(copy));
   }
-  if (known && known->state == CopyState::kReleased && known->exists &&
+  if (known && known->state == CopyState::kAbandoned && known->exists &&
       known->created_at != volume.created_at) {  // set aside, and another one created since
     draft.remove<VolumeCopy>(known->id);
     known = nullptr;
@@ -72,7 +72,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   }
   copy.is_absent = volume.is_absent;
   copy.created_at = volume.created_at;
-  if (!volume.is_bindable && copy.state != CopyState::kReleased) {
+  if (!volume.is_bindable && copy.state != CopyState::kAbandoned) {
     copy.state = CopyState::kExempt;
     copy.claims.clear();
   } else if (copy.state == CopyState::kExempt) {
@@ -97,12 +97,12 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
     record_volume(draft, *node, volume, known ? known.mapped() : nullptr, prng);
   }
   for (const auto& [name, copy] : missing) {
-    if (!copy->promoted_from.empty() && copy->state != CopyState::kReleased) continue;
+    if (!copy->promoted_from.empty() && copy->state != CopyState::kAbandoned) continue;
     if (copy->is_missing && copy->state == CopyState::kBound) continue;  // the user decides
     // Tasks that came after a release wait for the end of this row.
-    const auto may_create_it = [is_released =
-                                    copy->state == CopyState::kReleased](const auto& task) {
-      return !is_released || task->connectivity == Connectivity::kFenced;
+    const auto may_create_it = [is_abandoned =
+                                    copy->state == CopyState::kAbandoned](const auto& task) {
+      return !is_abandoned || task->connectivity == Connectivity::kFenced;
     };
     if (std::ranges::none_of(state::tasks_using(draft, *copy), may_create_it))
       draft.remove<VolumeCopy>(copy->id);

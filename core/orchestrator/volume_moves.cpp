@@ -87,7 +87,7 @@ Status check_no_host_path(const VolumeCopies& copies) {
   for (const Ref<VolumeCopy>& copy : copies) {
     if (!copy->is_host_path()) continue;
     return precondition(copy->title() + " ties the same task to " + copy->hostname +
-                        "; copy it yourself, and then run `edgeswarm volume release " + copy->name +
+                        "; copy it yourself, and then run `edgeswarm volume abandon " + copy->name +
                         "`");
   }
   return {};
@@ -195,18 +195,18 @@ void fence_users(state::Draft& draft, const VolumeCopy& copy) {
   }
 }
 
-void release_copy(state::Draft& draft, const VolumeCopy& copy) {
+void abandon_copy(state::Draft& draft, const VolumeCopy& copy) {
   fence_users(draft, copy);
   if (copy.is_host_path()) return draft.remove<VolumeCopy>(copy.id);  // its files are the user's
-  VolumeCopy released = copy;
-  released.state = CopyState::kReleased;
-  released.claims.clear();
-  released.mirrors.clear();
-  released.move.reset();
-  released.replacement.clear();
-  released.failover = {};
-  released.move_error.clear();
-  draft.put(std::move(released));
+  VolumeCopy abandoned = copy;
+  abandoned.state = CopyState::kAbandoned;
+  abandoned.claims.clear();
+  abandoned.mirrors.clear();
+  abandoned.move.reset();
+  abandoned.replacement.clear();
+  abandoned.failover = {};
+  abandoned.move_error.clear();
+  draft.put(std::move(abandoned));
 }
 
 void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
@@ -235,7 +235,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
       promoted.mirrors.push_back(other);
   }
   if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
-  release_copy(draft, copy);
+  abandon_copy(draft, copy);
   fence_users(draft, promoted);  // these have another volume with its name
   draft.put(std::move(promoted));
   // The tasks may have crashed again and again on a dying card, which says nothing about this one.

@@ -14,7 +14,7 @@ namespace {
 using state::Ref;
 
 bool needs_supervision(const VolumeCopy& copy) {
-  return copy.state != CopyState::kReleased &&
+  return copy.state != CopyState::kAbandoned &&
          (copy.is_mirrored() || !copy.mirrors.empty() || copy.wants_failover() ||
           copy.service_mirror || !copy.replacement.empty() || !copy.failover.mirror.empty() ||
           !copy.failover.obstacle.empty());
@@ -38,7 +38,7 @@ bool is_useful(Round& round, const VolumeCopy& copy, const VolumeMirror& mirror)
   const Ref<VolumeCopy> other = state::copy_on(round.draft, copy.name, mirror.node_id);
   if (mirror.is_discarded || mirror.has_disk_fault || belongs_elsewhere(round, copy, node->id) ||
       node->spec.availability == NodeAvailability::kDrain ||
-      (other && other->state != CopyState::kReleased))
+      (other && other->state != CopyState::kAbandoned))
     return false;
   if (round.liveness.of(node->id) != NodeState::kDown) return true;
   const Instant deadline = round.down_since(node->id) + kMirrorReplaceDelay;

@@ -36,7 +36,7 @@ Candidate committed_candidate(const state::Draft& draft, const state::Ref<Node>&
   state::subtract(candidate.free, candidate.committed->reserved);
   for (const state::Ref<VolumeCopy>& listed : draft.base().copies_mirrored_on(node->id)) {
     state::Ref<VolumeCopy> copy = draft.find<VolumeCopy>(listed->id);
-    if (!copy || copy->state == CopyState::kReleased)
+    if (!copy || copy->state == CopyState::kAbandoned)
       copy = listed;  // this draft may have promoted it
     const VolumeMirror* const mirror = copy->mirror_on(node->id);
     if (mirror != nullptr && mirror->id == copy->failover.mirror)

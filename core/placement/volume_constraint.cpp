@@ -44,14 +44,14 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
   if (const VolumeMirror* mirror = state::newest_mirror(*older); mirror && newer == nullptr) {
     return PendingReason::advising(text + "; to start with its mirror on " +
                                        state::hostname_of(draft, mirror->node_id) + ", run",
-                                   "edgeswarm volume promote " + name + " --node " + owner);
+                                   "edgeswarm volume promote " + name + " --from " + owner);
   }
   if (newer == nullptr)
     text += "; to start without its data";
   else
     text += "; " + other + " has a copy that may be newer; to use that one";
   return PendingReason::advising(text + ", run",
-                                 "edgeswarm volume release " + name + " --node " +
+                                 "edgeswarm volume abandon " + name + " --node " +
                                      (owner == other ? older->node_id.to_string() : owner));
 }
 
@@ -141,7 +141,7 @@ Copies copies_for(const Draft& draft, const Service& service, const Task& task, 
     conflict = PendingReason::advising(
         location_of(draft, copies) +
             ", and no copy is in use; choose one with a constraint, or set the others aside with",
-        "edgeswarm volume release " + copies.front()->name + " --node NODE");
+        "edgeswarm volume abandon " + copies.front()->name + " --node NODE");
   }
   return copies;
 }
@@ -177,7 +177,7 @@ void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& con
     constraint.conflict = {
         location_of(draft, constraint.copies) + ", but " + location_of(draft, copies) +
             "; bring them together with `edgeswarm volume move`, or start without the "
-            "data of one with `edgeswarm volume release`",
+            "data of one with `edgeswarm volume abandon`",
         "edgeswarm volume move " + copies.front()->name + " " +
             state::hostname_of(draft, *constraint.copies.front())};
   } else {
@@ -210,7 +210,7 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   for (const std::string& name : names) {
     if (std::ranges::count(other_names, name) == 0) continue;
     const Copies all = draft.copies_named(name);
-    for (const Ref<VolumeCopy>& copy : in_state(all, CopyState::kReleased)) {
+    for (const Ref<VolumeCopy>& copy : in_state(all, CopyState::kAbandoned)) {
       constraint.excluded.insert(copy->node_id);
       if (!draft.node(copy->node_id)) constraint.needs_inventory = true;
     }
@@ -240,8 +240,10 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
                       : is_absent
                           ? " is missing on " + hostname + "; the task waits until its disk is back"
                           : " is on " + hostname + ", which " + fault);
-  const std::string arguments = copy.name + (is_only_copy ? "" : " --node " + hostname);
-  const std::string release = "edgeswarm volume release " + arguments;
+  const auto arguments = [&](const char* flag) {
+    return copy.name + (is_only_copy ? "" : flag + hostname);
+  };
+  const std::string abandon = "edgeswarm volume abandon " + arguments(" --node ");
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
@@ -251,16 +253,16 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             (mirror->age_at_loss ? ", which was " + age_text(*mirror->age_at_loss) + " old by then"
                                  : ", of unknown age") +
             ", run",
-        "edgeswarm volume promote " + arguments);
+        "edgeswarm volume promote " + arguments(" --from "));
   }
   if (owner == nullptr || owner->state != NodeState::kReady || copy.has_options || is_absent)
-    return PendingReason::advising(where + "; to start without its data, run", release);
+    return PendingReason::advising(where + "; to start without its data, run", abandon);
   const std::string move =
       "edgeswarm volume move " + copy.name + " NODE" + (is_only_copy ? "" : " --from " + hostname);
   if (!copy.move_error.empty() && owner->node->spec.availability == NodeAvailability::kDrain)
     return PendingReason::advising(where + "; " + copy.move_error + "; try again with", move);
   return {
-      where + "; move it with `" + move + "`, or to start without its data, run `" + release + "`",
+      where + "; move it with `" + move + "`, or to start without its data, run `" + abandon + "`",
       move};
 }
 

@@ -15,7 +15,7 @@ namespace es::placement {
 struct VolumeConstraint {
   // The task must run on the node of one of these copies, all of one volume. Empty: on any node.
   std::vector<state::Ref<VolumeCopy>> copies;
-  // These nodes have yet to set a released copy aside or to promote a mirror, or hand the volume over
+  // These nodes have yet to set an abandoned copy aside or to promote a mirror, or hand the volume over
   std::set<NodeId> excluded;
   PendingReason conflict;  // why no node is possible; empty: no conflict
 

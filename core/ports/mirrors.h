@@ -54,7 +54,7 @@ struct MirrorChange {
   enum class Kind : uint8_t {
     kPromote,   // the complete mirror becomes the volume `name`, which must not exist
     kDemote,    // the volume `name` becomes the complete mirror; mirrors_changed() comes first
-    kSetAside,  // the complete mirror becomes the volume `name`, with kReleasedLabel
+    kSetAside,  // the complete mirror becomes the volume `name`, with kFormerVolumeNameLabel
     kRemove,    // the mirror is deleted
     kTakeBack,  // the volume `name` loses VolumeSummary::handed_over
     kReplace,   // the volume `name` gets the data of `replacement`; see replaced_volume_name()

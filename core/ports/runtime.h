@@ -139,7 +139,7 @@ class Runtime {
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;
 
-  // Renames the volume, and gives it kReleasedLabel. No effect if it does not exist, or if
+  // Renames the volume, and gives it kFormerVolumeNameLabel. No effect if it does not exist, or if
   // `new_name` exists. The host reports the result with the next node::VolumesChanged. Pre: no
   // running container mounts it.
   virtual void set_volume_aside(const std::string& name, const std::string& new_name) = 0;

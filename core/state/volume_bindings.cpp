@@ -125,7 +125,7 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
       copy.has_options = copy.is_host_path();  // it is neither mirrored nor moved
       copy.exists = copy.is_host_path() && find_path(paths, name)->kind != HostPathKind::kMissing;
     }
-    if (copy.state == CopyState::kReleased || copy.state == CopyState::kExempt) continue;
+    if (copy.state == CopyState::kAbandoned || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;
     if (task.status.state == TaskState::kAssigned) copy.is_disputed = false;  // its rival is gone
     copy.hostname = node->description.hostname;

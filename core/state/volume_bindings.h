@@ -26,7 +26,7 @@ std::vector<std::string> bindable_volumes(const Draft& draft, const Task& task, 
 // The tasks on the copy's node that mount it and have not ended.
 std::vector<Ref<Task>> tasks_using(const Draft& draft, const VolumeCopy& copy);
 
-// Binds the task's volumes on its node, and claims them for its slot. Leaves released and exempt
+// Binds the task's volumes on its node, and claims them for its slot. Leaves abandoned and exempt
 // copies as they are. Binds a host path only if `paths`, the report of that node, shows that it
 // holds data. Pre: may_be_bound(service).
 void bind_volumes(Draft& draft, const Service& service, const Task& task,
@@ -47,7 +47,7 @@ std::string hostname_of(const Draft& draft, NodeId node);
 const std::string& hostname_of(const Draft& draft, const VolumeCopy& copy);
 
 // Returns set_aside_name(copy), unless its node has a volume of that name. That happens if a restore
-// has brought back the record of a copy that was released before. `State`: Tables or Draft.
+// has brought back the record of a copy that was abandoned before. `State`: Tables or Draft.
 template <class State>
 std::string unused_set_aside_name(const State& state, const VolumeCopy& copy) {
   const auto is_taken = [&](const std::string& name) {

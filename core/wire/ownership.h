@@ -73,7 +73,7 @@ struct OwnershipQuery {
 // It leaves out what the sender cannot tell.
 struct OwnershipReply {
   std::vector<VolumeMirrorId> confirmed;  // the sender has these, and they are still mirrors
-  std::vector<VolumeMirrorId> replaced;   // their volume was promoted elsewhere, or released
+  std::vector<VolumeMirrorId> replaced;   // their volume was promoted elsewhere, or abandoned
   std::vector<LeaseGrant> grants = {};
   // One for each that the sender should have, for its stamp.
   std::vector<MirrorSummary> mirrors = {};

@@ -113,15 +113,15 @@ struct SessionInfo {
 };
 
 // A volume that the node must rename to `new_name` as soon as no container uses it.
-struct ReleasedVolume {
+struct AbandonedVolume {
   std::string name;
   std::string new_name;
   VolumeMirrorId demoted_to = {};  // set after a move: it becomes this mirror instead
 
-  static constexpr auto kFields = field_list(field(1, "Name", &ReleasedVolume::name),
-                                             field(2, "NewName", &ReleasedVolume::new_name),
-                                             field(3, "DemotedTo", &ReleasedVolume::demoted_to));
-  bool operator==(const ReleasedVolume&) const = default;
+  static constexpr auto kFields = field_list(field(1, "Name", &AbandonedVolume::name),
+                                             field(2, "NewName", &AbandonedVolume::new_name),
+                                             field(3, "DemotedTo", &AbandonedVolume::demoted_to));
+  bool operator==(const AbandonedVolume&) const = default;
 };
 
 // A mirror that the node must keep up to date from one of its volumes.
@@ -182,7 +182,7 @@ struct LeaseAssignment {
 // All that a node must do with volumes. It is one value, because a move ends with changes in several
 // of these lists. A mirror that is in none of them has lost its volume.
 struct VolumeAssignments {
-  std::vector<ReleasedVolume> volumes;
+  std::vector<AbandonedVolume> volumes;
   std::vector<OutgoingMirror> outgoing = {};
   std::vector<IncomingMirror> incoming = {};
   std::vector<std::string> paths = {};        // to examine: the bind sources of all services

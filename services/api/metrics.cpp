@@ -115,7 +115,7 @@ void add_table_metrics(const state::Tables& tables, MetricList& all) {
             "Secrets and configs of the cluster; at most " + std::to_string(kMaxFilesPerCluster),
             tables.rows<StoredFile>().size());
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
-    if (!copy->is_mirrored() || copy->state == CopyState::kReleased) continue;
+    if (!copy->is_mirrored() || copy->state == CopyState::kAbandoned) continue;
     all.gauge("edgeswarm_volume_mirror_max_age_seconds", "The age that a volume's mirror may have",
               copy->mirror->max_age.ns / seconds(1).ns,
               {{"volume", copy->name}, {"node_id", copy->node_id.to_string()}});

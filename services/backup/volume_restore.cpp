@@ -32,7 +32,7 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
   const bool is_bound =
       std::ranges::count(copies, CopyState::kBound, &schema::VolumeOverview::state) > 0;
   std::erase_if(copies, [&](const auto& one) {
-    return one.state == CopyState::kReleased || (is_bound && one.state != CopyState::kBound);
+    return one.state == CopyState::kAbandoned || (is_bound && one.state != CopyState::kBound);
   });
   if (copies.empty()) return std::optional<schema::VolumeOverview>();
   if (copies.size() > 1) std::erase_if(copies, [&](const auto& one) { return one.node != node; });
@@ -45,7 +45,7 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
   if (owner.ok() ? text_at(*owner, "/Status/State") == "down"
                  : owner.error().code == Errc::kNotFound)
     return precondition("volume " + name + " is on " + copies[0].node +
-                        ", which is lost; stop its services, and run `edgeswarm volume release " +
+                        ", which is lost; stop its services, and run `edgeswarm volume abandon " +
                         name + "` first");
   return std::optional(copies[0]);
 }

@@ -61,12 +61,12 @@ Error no_runtime() {
   return unavailable("this node has no volumes, because it cannot run containers");
 }
 
-// The copies with the data: those that are bound, or else any that are not released.
+// The copies with the data: those that are bound, or else any that are not abandoned.
 std::vector<state::Ref<VolumeCopy>> current_copies(const api::Call& call, bool only_bound) {
   std::vector<state::Ref<VolumeCopy>> copies;
   if (const state::Tables* const tables = call.cluster.tables()) {
     for (const auto& copy : tables->copies_named(call.argument(0))) {
-      if (copy->state == CopyState::kBound || (!only_bound && copy->state != CopyState::kReleased))
+      if (copy->state == CopyState::kBound || (!only_bound && copy->state != CopyState::kAbandoned))
         copies.push_back(copy);
     }
   }

@@ -35,9 +35,7 @@ void check_site_mirrors(Report& report, const schema::Overview& overview) {
     ++count;
     if (!volume.max_age_s)
       errors.push_back("volume " + volume.name + " is only on " + volume.node +
-                       "; run `edgeswarm volume update --label-add "
-                       "edgeswarm.volume.mirror=5m " +
-                       volume.name + "`");
+                       "; run `edgeswarm volume update --mirror 5m " + volume.name + "`");
     else if (volume.is_mirror_complete != true)
       errors.push_back("the mirror of volume " + volume.name + " is not complete yet");
   }

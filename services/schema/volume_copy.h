@@ -38,7 +38,7 @@ struct VolumeOverview {
   CopyState state = CopyState::kUnbound;
   bool exists = false;                     // the node has reported the volume's directory
   bool is_former_mirror = false;           // a mirror that its node has set aside
-  bool is_set_aside = false;               // a released or restored copy that no task has mounted
+  bool is_set_aside = false;               // an abandoned or restored copy that no task has mounted
   bool is_absent = false;                  // its node had it and lacks it now, as without its disk
   std::optional<int64_t> max_age_s;        // only if the volume is to be mirrored
   std::optional<double> freeze_timeout_s;  // only if it is to be mirrored

@@ -48,7 +48,7 @@ Result<std::vector<schema::VolumeOverview>> copies_with_data(EngineClient& engin
   ES_TRY(auto copies, read_as<std::vector<schema::VolumeOverview>>(engine.get(
                           "/edgeswarm/v1/volumes/" + path_escape(prefix) + "/copies?prefix=1")));
   std::erase_if(copies, [](const schema::VolumeOverview& one) {
-    return !one.exists || one.state == CopyState::kReleased ||
+    return !one.exists || one.state == CopyState::kAbandoned ||
            (one.state == CopyState::kExempt && one.name.ends_with("-file"));
   });
   return copies;

@@ -34,7 +34,7 @@ bool check_liveness(const NodeOverview& node, const Findings& found) {
   } else if (node.state == NodeCondition::kDown && node.is_rebooting) {
     found.error("node-down",
                 "down, to try a new system; leave its power on for up to " +
-                    age_text(kMaxSystemTrialTime) + ", and do not release its volumes",
+                    age_text(kMaxSystemTrialTime) + ", and do not abandon its volumes",
                 "edgeswarm status --watch");
   } else if (node.state == NodeCondition::kDown) {
     found.error("node-down", "down" + (detail.empty() ? "; check its power and network" : detail),

@@ -70,11 +70,11 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
         "volume-missing",
         "it is missing on " + volume.node + ", so its tasks wait; is its disk connected?",
         volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
-                                          : "if it is lost: edgeswarm volume release {}");
+                                          : "if it is lost: edgeswarm volume abandon {}");
   check_failover(volume, found);
   if (volume.is_set_aside && !volume.failed_over_from)
     found.warn("copy-set-aside",
-               "it is another copy of volume " + volume.name.substr(0, volume.name.rfind(".re")) +
+               "it is another copy of volume " + original_volume_name(volume.name) +
                    ", and may have data that this lacks; mount it, or remove it",
                "edgeswarm volume rm {}");
   if (volume.is_former_mirror) {

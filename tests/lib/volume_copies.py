@@ -37,4 +37,4 @@ def wait_for_pending(manager, service, *words):
 
 
 def reason_while_down(volume, node):
-    return f"volume {volume} is on {node}, which is down; to start without its data, run `edgeswarm volume release {volume}`"
+    return f"volume {volume} is on {node}, which is down; to start without its data, run `edgeswarm volume abandon {volume}`"

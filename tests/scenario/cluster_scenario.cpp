@@ -43,7 +43,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"sender", &ClusterScenario::sender},
       Handler{"volume", &ClusterScenario::volume},
       Handler{"device", &ClusterScenario::device},
-      Handler{"release", &ClusterScenario::release},
+      Handler{"abandon", &ClusterScenario::abandon},
       Handler{"rebalance", &ClusterScenario::rebalance},
       Handler{"run-job", &ClusterScenario::run_job},
       Handler{"compose", &ClusterScenario::compose},
@@ -296,7 +296,7 @@ Status ClusterScenario::volume(Line& line) {
     board->runtime().remove_volume(name);
   else if (verb == "no-space" || verb == "space")
     board->mirrors().set_full(verb == "no-space");
-  else if (verb == "failover-off")
+  else if (verb == "unfence")
     board->handle(node::LeaseWaived{name});
   else
     return invalid(
@@ -320,11 +320,11 @@ Status ClusterScenario::device(Line& line) {
   return line.finish();
 }
 
-Status ClusterScenario::release(Line& line) {
+Status ClusterScenario::abandon(Line& line) {
   ES_TRY(const std::string name, line.word("a volume"));
   ES_TRY(const auto node, line.option("node"));
   return submit_command(line, [&]() -> Result<Command> {
-    return Command(orchestrator::ReleaseVolume{name, node.value_or("")});
+    return Command(orchestrator::AbandonVolume{name, node.value_or("")});
   });
 }
 

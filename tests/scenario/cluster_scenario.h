@@ -36,7 +36,7 @@ class ClusterScenario {
   Status message(Line& line);
   Status volume(Line& line);
   Status device(Line& line);
-  Status release(Line& line);
+  Status abandon(Line& line);
   Status rebalance(Line& line);
   Status run_job(Line& line);
   Status compose(Line& line);

@@ -147,7 +147,7 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   auto removed = stored_.extract(change.mirror);
   if (change.kind != kRemove) {
     Volume& volume = removed.mapped().volume;
-    if (change.kind == kSetAside) volume.labels[kReleasedLabel] = volume.name;
+    if (change.kind == kSetAside) volume.labels[kFormerVolumeNameLabel] = volume.name;
     volume.name = change.name;
     if (change.kind == kPromote) volume.created_at = change.created_at;
     runtime_.put_volume(std::move(volume));

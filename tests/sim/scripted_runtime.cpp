@@ -167,7 +167,7 @@ void ScriptedRuntime::set_volume_aside(const std::string& name, const std::strin
   Volume volume = std::move(volumes_.extract(name).mapped());
   volume.name = new_name;
   volume.labels.erase(kHandedOverLabel);
-  volume.labels[kReleasedLabel] = name;
+  volume.labels[kFormerVolumeNameLabel] = name;
   volumes_.emplace(new_name, std::move(volume));
   report_volumes();
 }

@@ -197,12 +197,12 @@ void Simulation::settle_a_dispute() {
   for (const auto& [id, task] : manager->node()->tables()->rows<Task>()) {
     const auto words = split_nonempty(*task->status.advice, ' ');
     if (!state::needs_node(*task) || words.size() != 6) continue;
-    // The words are "edgeswarm volume release|promote NAME --node NODE".
+    // The words are "edgeswarm volume abandon|promote NAME --node NODE".
     const std::string name(words[3]);
     const std::string node(words[5]);
     if (words[2] == "promote")
       return manager->command(orchestrator::PromoteVolume{name, node}, [](const auto&) {});
-    return manager->command(orchestrator::ReleaseVolume{name, node}, [](const auto&) {});
+    return manager->command(orchestrator::AbandonVolume{name, node}, [](const auto&) {});
   }
 }
 

@@ -20,30 +20,30 @@ std::string VolumeInvariants::check(Board& board, const std::vector<state::Event
   if (tables != nullptr && board.node()->leads() && !events.empty()) {
     for (const auto& [id, copy] : tables->rows<VolumeCopy>()) {
       const Board* owner = owners_[copy->node_id];
-      if (copy->state != CopyState::kReleased || owner == nullptr) continue;
+      if (copy->state != CopyState::kAbandoned || owner == nullptr) continue;
       const auto volume = owner->runtime().volumes().find(copy->name);
-      if (volume != owner->runtime().volumes().end()) released_.insert(volume->second.created_at);
+      if (volume != owner->runtime().volumes().end()) abandoned_.insert(volume->second.created_at);
     }
   }
   for (const state::Event& event : events) {
     const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&event);
-    if (copy != nullptr && !copy->after && copy->before->is_host_path()) {  // released
-      released_paths_.emplace(owners_[copy->before->node_id], copy->before->name);
+    if (copy != nullptr && !copy->after && copy->before->is_host_path()) {  // abandoned
+      abandoned_paths_.emplace(owners_[copy->before->node_id], copy->before->name);
       std::erase_if(uses_, [&](const auto& use) {
         return use.first.second == copy->before->name &&
                use.second.board == owners_[copy->before->node_id];
       });
     }
     if (copy != nullptr && copy->after)
-      released_paths_.erase({owners_[copy->after->node_id], copy->after->name});
+      abandoned_paths_.erase({owners_[copy->after->node_id], copy->after->name});
     if (copy != nullptr && tables != nullptr && board.node()->leads() && copy->before &&
         copy->after && copy->before->state == CopyState::kBound &&
-        copy->after->state == CopyState::kReleased) {
+        copy->after->state == CopyState::kAbandoned) {
       if (std::string violation = check_failover(*tables, *copy->before); !violation.empty())
         return "volume " + copy->before->name + " has failed over, but " + violation;
     }
     if (copy == nullptr || tables == nullptr || !board.node()->leads() || !copy->before ||
-        !copy->after || !copy->before->stops_tasks() || copy->after->state != CopyState::kReleased)
+        !copy->after || !copy->before->stops_tasks() || copy->after->state != CopyState::kAbandoned)
       continue;
     if (std::string violation = check_move(*tables, *copy->before); !violation.empty())
       return "volume " + copy->before->name + " has moved, but " + violation;
@@ -122,19 +122,20 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   }
   if (std::ranges::any_of(failovers_, [&](const auto& one) {
         return one.second.is_in_use && one.second.copy == opening.volume.created_at &&
-               one.second.board == &board && !opening.volume.labels.contains(kReleasedLabel);
+               one.second.board == &board &&
+               !opening.volume.labels.contains(kFormerVolumeNameLabel);
       }))
     return "although another board has taken it over";
   if (opening.has_stopping_user) return "while a task that has it open is stopping";
   if (opening.has_user_in_slot && !may_overlap) return "for two tasks of " + slot;
-  if (slot.empty() || released_.contains(opening.volume.created_at)) return {};
+  if (slot.empty() || abandoned_.contains(opening.volume.created_at)) return {};
   if (board.is_up() && !board.node()->agent().volumes().assignments() &&
-      released_paths_.contains({&board, opening.volume.name}))
+      abandoned_paths_.contains({&board, opening.volume.name}))
     return {};
 
   const Use last =
       std::exchange(uses_[{slot, opening.volume.name}], Use{&board, opening.volume.created_at});
-  if (last.board == nullptr || last.board == &board || released_.contains(last.copy)) return {};
+  if (last.board == nullptr || last.board == &board || abandoned_.contains(last.copy)) return {};
   if (opening.volume.name.starts_with('/'))
     return "for " + slot + ", whose directory is on " + last.board->name();
   const auto& volumes = last.board->runtime().volumes();

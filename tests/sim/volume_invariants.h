@@ -34,18 +34,18 @@ class VolumeInvariants {
   };
 
   std::string check_opening(const Board& board, const VolumeOpening& opening);
-  // `old`: a copy that a committed change has released after a move.
+  // `old`: a copy that a committed change has abandoned after a move.
   std::string check_move(const state::Tables& tables, const VolumeCopy& old);
 
-  // `old`: a copy that a committed change has released in a failover.
+  // `old`: a copy that a committed change has abandoned in a failover.
   std::string check_failover(const state::Tables& tables, const VolumeCopy& old);
 
   std::map<WallTime, Use> failovers_;  // the old copy, by the time of creation of the new one
   std::map<std::pair<std::string, std::string>, Use> uses_;  // by slot and volume
   std::map<NodeId, const Board*> owners_;                    // also of nodes that were removed
-  std::set<WallTime> released_;
-  // Until a leader tells it, a board may restart its task on a host directory that was released.
-  std::set<std::pair<const Board*, std::string>> released_paths_;
+  std::set<WallTime> abandoned_;
+  // Until a leader tells it, a board may restart its task on a host directory that was abandoned.
+  std::set<std::pair<const Board*, std::string>> abandoned_paths_;
   std::set<std::pair<std::string, WallTime>> moved_;  // names and times of creation
   std::set<std::string> start_first_;                 // names of services
 };

@@ -174,11 +174,11 @@ bool Workload::clean_up() {
       return state::needs_node(*row.second) && reason.starts_with(copy->title() + " ") &&
              (!tables.node(copy->node_id) || reason.find("no copy is in use") != std::string::npos);
     };
-    if (copy->state == CopyState::kReleased ||
+    if (copy->state == CopyState::kAbandoned ||
         !std::ranges::any_of(tables.rows<Task>(), waits_in_vain))
       continue;
     ++pending_cleanups_;
-    manager->command(orchestrator::ReleaseVolume{copy->name, copy->node_id.to_string()},
+    manager->command(orchestrator::AbandonVolume{copy->name, copy->node_id.to_string()},
                      [this](const auto&) { --pending_cleanups_; });
     return false;
   }

@@ -166,7 +166,7 @@ void Workload::repair(Board& manager) {
   const VolumeCopy& copy = *draw_from(prng_, copies)->second;
   const std::string owner = prng_.chance(1, 2) ? "" : copy.hostname;
   const std::array<orchestrator::Command, 5> commands{
-      orchestrator::ReleaseVolume{copy.name, owner}, orchestrator::PromoteVolume{copy.name, owner},
+      orchestrator::AbandonVolume{copy.name, owner}, orchestrator::PromoteVolume{copy.name, owner},
       orchestrator::UpdateVolume{copy.name, {{kMirrorLabel, prng_.chance(1, 4) ? "off" : "10s"}}},
       orchestrator::MoveVolume{copy.name, cluster_.board(prng_.below(cluster_.size())).name(),
                                owner},

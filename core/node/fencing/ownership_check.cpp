@@ -10,10 +10,10 @@ namespace {
 
 constexpr const char* kKnownMirrorsRecord = "mirrors";
 
-bool is_released_in(const state::Tables& tables, NodeId owner, const wire::KnownMirror& mirror) {
+bool is_abandoned_in(const state::Tables& tables, NodeId owner, const wire::KnownMirror& mirror) {
   return std::ranges::any_of(tables.copies_named(mirror.volume), [&](const auto& copy) {
     return copy->node_id == owner && copy->created_at == mirror.created_at &&
-           copy->state == CopyState::kReleased;
+           copy->state == CopyState::kAbandoned;
   });
 }
 
@@ -38,7 +38,7 @@ void OwnershipCheck::receive(Step& step, NodeId from, const wire::OwnershipQuery
   wire::OwnershipReply reply;
   for (const wire::KnownMirror& mirror : query.mirrors) {
     const bool is_own = mirror.node == step.self;
-    if ((manager_.tables() != nullptr && is_released_in(*manager_.tables(), from, mirror)) ||
+    if ((manager_.tables() != nullptr && is_abandoned_in(*manager_.tables(), from, mirror)) ||
         (is_own && volumes.was_promoted(mirror.id, mirror.volume)))
       reply.replaced.push_back(mirror.id);
     else if (is_own && volumes.has_mirror(mirror.id))

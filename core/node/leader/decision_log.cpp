@@ -202,10 +202,10 @@ struct DraftDescriber {
         line("volume bound", copy.promoted_from.empty() ? "a task mounts it"
                              : copy.failed_over ? "failover from " + copy.failed_over->hostname
                                                 : "mirror promoted");
-      if (copy.state == CopyState::kReleased)
-        line("volume released", altered.before && altered.before->stops_tasks() ? "it has moved"
-                                : has_failed_over(copy)                         ? "failover"
-                                                        : kRequestedByClient);
+      if (copy.state == CopyState::kAbandoned)
+        line("volume abandoned", altered.before && altered.before->stops_tasks() ? "it has moved"
+                                 : has_failed_over(copy)                         ? "failover"
+                                                         : kRequestedByClient);
     } else if (const bool is_armed = copy.failover.state == FailoverState::kArmed;
                is_armed != (altered.before->failover.state == FailoverState::kArmed)) {
       if (is_armed) line("failover armed", "its node has a lease");

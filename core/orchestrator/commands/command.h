@@ -135,19 +135,19 @@ struct RemoveFile {
 
 // Ends the binding of a volume, and makes its node set the copy aside. The result's `id` is empty;
 // its warnings say which copies were released, and what follows from that.
-struct ReleaseVolume {
+struct AbandonVolume {
   std::string name;
-  // The host name, name or ID of the node whose copy is released. Empty: the only bound copy, or of
+  // The host name, name or ID of the node whose copy is abandoned. Empty: the only bound copy, or of
   // several, those on nodes that are down, drained or removed.
   std::string node;
 
   static constexpr auto kFields =
-      field_list(field(1, "Name", &ReleaseVolume::name), field(2, "Node", &ReleaseVolume::node));
-  bool operator==(const ReleaseVolume&) const = default;
+      field_list(field(1, "Name", &AbandonVolume::name), field(2, "Node", &AbandonVolume::node));
+  bool operator==(const AbandonVolume&) const = default;
 };
 
 // Starts to move a volume, and those that are mounted together with it. If `to` has the volume, ends
-// a move that is under way. Nodes are named as in ReleaseVolume.
+// a move that is under way. Nodes are named as in AbandonVolume.
 struct MoveVolume {
   std::string name;
   std::string to;
@@ -303,14 +303,14 @@ struct UpdateAlerts {
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
-    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
                  RunOneOff, CreateSample>;
 #else
 using LaterCommands =
-    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, ReleaseVolume,
+    state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,

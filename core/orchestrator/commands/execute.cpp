@@ -20,8 +20,8 @@
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
+#include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/commands/volume_commands.h"
-#include "core/orchestrator/commands/volume_release.h"
 #include "core/orchestrator/one_off.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
@@ -303,8 +303,8 @@ Outcome run(const RemoveFile& command, Draft& draft, const CommandContext&) {
   return CommandResult{command.id.to_string(), {}};
 }
 
-Outcome run(const ReleaseVolume& command, Draft& draft, const CommandContext& context) {
-  return release_volume(command, draft, context.liveness);
+Outcome run(const AbandonVolume& command, Draft& draft, const CommandContext& context) {
+  return abandon_volume(command, draft, context.liveness);
 }
 
 Outcome run(const SetBackupSchedule& command, Draft& draft, const CommandContext& context) {

@@ -6,7 +6,7 @@
 #include "core/model/label_registry.h"
 #include "core/model/stack.h"
 #include "core/model/task_volumes.h"
-#include "core/orchestrator/commands/volume_release.h"
+#include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
@@ -162,7 +162,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
   if (state::newest_mirror(*copy) == nullptr) {
     return refuse(
         "has no complete mirror; restore it from a backup, or start without its data with "
-        "`edgeswarm volume release " +
+        "`edgeswarm volume abandon " +
         copy->name + "`");
   }
   VolumeCopy reachable = *copy;
@@ -191,7 +191,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       "volume " + copy->name + " is now on " + holder + ", and lacks the changes of " +
       (mirror->age_at_loss ? "at most the last " + age_text(*mirror->age_at_loss) : "the time") +
       (mirror->age_at_loss ? " before its node was lost" : " since its last pass"));
-  warn_about_release(draft, context.liveness, *copy, result.warnings);
+  warn_about_abandonment(draft, context.liveness, *copy, result.warnings);
   if (const std::string fault =
           OwnerCheck(draft, context.liveness, {copy}).why_ineligible(mirror->node_id);
       !fault.empty())

@@ -20,7 +20,7 @@ Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
   if (change.kind == Kind::kPromote)
     volume.created_at = change.created_at;
   else
-    volume.labels[kReleasedLabel] = volume.name;
+    volume.labels[kFormerVolumeNameLabel] = volume.name;
   volume.name = change.name;
   if (!change.damage.empty()) volume.labels[kDamageLabel] = change.damage;
   return store.move_in(mirror.path(), volume);

@@ -38,7 +38,7 @@ Result<Hello> receive_hello(RecordStream& stream) {
   if (hello.key.size() != crypto::kHashKeyBytes || !volume.options.empty())
     return invalid("the greeting is malformed");
   volume.labels.erase(kAnonymousLabel);
-  volume.labels.erase(kReleasedLabel);
+  volume.labels.erase(kFormerVolumeNameLabel);
   volume.labels.erase(kDamageLabel);
   return hello;
 }

@@ -95,9 +95,9 @@ Result<bool> is_present(const std::string& path) {
   return os::os_error("cannot access " + path);
 }
 
-// The name that the volume had when it was released; empty if it was not.
-std::string released_name(const Volume& volume) {
-  const auto label = volume.labels.find(kReleasedLabel);
+// The name that the volume had when it was abandoned; empty if it was not.
+std::string abandoned_name(const Volume& volume) {
+  const auto label = volume.labels.find(kFormerVolumeNameLabel);
   return label == volume.labels.end() ? std::string() : label->second;
 }
 
@@ -130,7 +130,8 @@ Status apply_definition(const std::string& directory, const VolumeOptions& wante
                     " defines; give it another name, or remove it with `edgeswarm volume rm " +
                     volume.name + "` on this node");
   }
-  if (owner != stack || volume.labels == wanted.labels || !released_name(volume).empty()) return {};
+  if (owner != stack || volume.labels == wanted.labels || !abandoned_name(volume).empty())
+    return {};
   volume.labels = wanted.labels;
   return save_volume(directory, volume);
 }
@@ -254,7 +255,7 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     summaries.back().is_absent = volume.is_bind() && !check_has_disk(volume.option("device")).ok();
     summaries.back().stamp = read_stamp(directory_of(name));
     summaries.back().damage = label_value(volume.labels, kDamageLabel);
-    if (!binds_when_written(volume) || !has_data || !released_name(volume).empty()) continue;
+    if (!binds_when_written(volume) || !has_data || !abandoned_name(volume).empty()) continue;
     ES_TRY(summaries.back().is_bindable, was_written(directory_of(name), volume));
   }
   return summaries;
@@ -310,7 +311,7 @@ Result<Volume> VolumeStore::create(Volume volume) const {
         volume.name + "` on this node");
   }
   ES_CHECK(check_can_add(volume));
-  if (volume.is_bind()) ES_CHECK(check_device_not_released(volume));
+  if (volume.is_bind()) ES_CHECK(check_device_not_abandoned(volume));
   if (volume.is_tmpfs()) {
     ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
   }
@@ -398,14 +399,15 @@ Status VolumeStore::set_handed_over(const std::string& name, VolumeMoveId move) 
 }
 
 // The files of a volume with o=bind are the user's, and stay where they are when it is set aside.
-Status VolumeStore::check_device_not_released(const Volume& volume) const {
+Status VolumeStore::check_device_not_abandoned(const Volume& volume) const {
   const std::string device = normalized_path(volume.option("device"));
   ES_TRY(const std::vector<Volume> all, list());
   for (const Volume& other : all) {
-    if (released_name(other) != volume.name || !other.is_bind() ||
+    if (abandoned_name(other) != volume.name || !other.is_bind() ||
         normalized_path(other.option("device")) != device)
       continue;
-    return conflict(device + " holds a released copy; move its files away if they are outdated, " +
+    return conflict(device +
+                    " holds an abandoned copy; move its files away if they are outdated, " +
                     "then run `edgeswarm volume rm " + other.name + "` on this node");
   }
   return {};
@@ -421,7 +423,7 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
   Volume volume = std::move(record).value_or({name, {}, {}});
   volume.labels.erase(kAnonymousLabel);
-  volume.labels[kReleasedLabel] = name;
+  volume.labels[kFormerVolumeNameLabel] = name;
   ES_CHECK(save_volume(directory_of(name), volume));
   ES_CHECK(set_handed_over(name, {}));
   return os::rename_durably(directory_of(name), directory_of(new_name));
@@ -461,8 +463,8 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
                                   const StackContents& contents) const {
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
   const bool is_single_file = mount.volume.labels.contains(kSingleFileLabel);
-  if (released_name(volume) == volume.name)
-    return conflict("this copy was released; to use it all the same, remove " +
+  if (abandoned_name(volume) == volume.name)
+    return conflict("this copy was abandoned; to use it all the same, remove " +
                     directory_of(volume.name) + "/volume");
   ES_TRY(const VolumeMoveId move, handed_over(volume.name));
   if (!move.empty())
@@ -528,8 +530,9 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
 // The directory itself stays, because a mirror takes a new one for damage.
 Status VolumeStore::move_data_aside(const std::string& name, uint64_t serial) const {
   if (os::DirectoryReader(data_path(name)).next() != nullptr) {
-    ES_TRY(const Volume aside,
-           create({name + ".replaced-" + std::to_string(serial), {{kReleasedLabel, name}}, {}}));
+    ES_TRY(const Volume aside, create({name + ".replaced-" + std::to_string(serial),
+                                       {{kFormerVolumeNameLabel, name}},
+                                       {}}));
     ES_CHECK(move_entries(data_path(name), data_path(aside.name)));
   }
   return os::write_file_atomically(directory_of(name) + kMergeRecordFile,

@@ -57,7 +57,7 @@ class VolumeStore {
   // directory lacks its disk.
   Result<std::vector<VolumeSummary>> summarize() const;
   Result<Volume> find(const std::string& name) const;
-  // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its released copy.
+  // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its abandoned copy.
   Result<Volume> create(Volume volume) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name) const;
@@ -96,7 +96,7 @@ class VolumeStore {
   Result<Volume> read_record(const std::string& name) const;
   Result<std::vector<VolumeSummary>> summarize_present() const;
   Status check_can_add(const Volume& volume) const;
-  Status check_device_not_released(const Volume& volume) const;
+  Status check_device_not_abandoned(const Volume& volume) const;
   Result<std::string> empty_scratch() const;
   Status merge(const std::string& name, const StackContents& contents) const;
   Status move_data_aside(const std::string& name, uint64_t serial) const;

@@ -32,12 +32,12 @@ void join(const CallPtr& call) {
 }
 
 // ?node= selects one of several copies.
-void release_volume(const CallPtr& call) {
+void abandon_volume(const CallPtr& call) {
   const std::string& name = call->argument(0);
   if (const Status valid = check_volume_name(name); !valid.ok() && !name.starts_with('/'))
     return call->fail(valid.error());
   submit_for_warnings(
-      call, orchestrator::ReleaseVolume{name.starts_with('/') ? normalized_path(name) : name,
+      call, orchestrator::AbandonVolume{name.starts_with('/') ? normalized_path(name) : name,
                                         std::string(call->query("node"))});
 }
 
@@ -70,7 +70,7 @@ void list_volume_copies(const CallPtr& call) {
 // ?node= selects one of several copies.
 void promote_volume(const CallPtr& call) {
   submit_for_warnings(
-      call, orchestrator::PromoteVolume{call->argument(0), std::string(call->query("node"))});
+      call, orchestrator::PromoteVolume{call->argument(0), std::string(call->query("from"))});
 }
 
 // The body is an object with the labels to set.
@@ -161,7 +161,7 @@ void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*
 
 constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
-    Route{"POST", "/edgeswarm/v1/volumes/{}/release", Access::kManager, release_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/abandon", Access::kManager, abandon_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/move", Access::kManager, move_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/promote", Access::kManager, promote_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/update", Access::kManager, update_volume},

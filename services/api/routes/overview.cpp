@@ -216,7 +216,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
       out.services.push_back(service_overview(backends, *service));
   }
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
-    if (copy->state != CopyState::kReleased &&
+    if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
          copy->is_former_mirror() || copy->is_set_aside() ||
          ((with_tasks || copy->is_absent) && copy->state == CopyState::kBound)))

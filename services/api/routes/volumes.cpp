@@ -97,7 +97,7 @@ Error with_volume_location(const Backends& backends, const std::string& name, Er
   if (nodes.empty()) return error;
   error.message += " on this node; it is bound to " + nodes +
                    ": run this command there. If that node is gone for good, `edgeswarm volume "
-                   "release " +
+                   "abandon " +
                    name + "` lets its tasks start without the data";
   return error;
 }
@@ -119,7 +119,7 @@ Json volume_document(const Backends& backends, const Volume& volume, bool is_her
     out["Status"]["BoundTo"] = nodes;
   if (const state::Tables* tables = backends.cluster.tables()) {
     for (const auto& copy : tables->copies_named(volume.name)) {
-      if (copy->state != CopyState::kReleased &&
+      if (copy->state != CopyState::kAbandoned &&
           (copy->is_mirrored() || copy->wants_failover() || copy->move))
         out["Status"]["Copies"].push_back(json::write(volume_overview(*tables, *copy)));
     }
@@ -204,7 +204,7 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
       return call->flag("force") ? call->reply_empty(204)
                                  : call->fail(with_volume_location(*call, name, found.error()));
     }
-    // Its task waits for it, and `volume release` takes only named volumes.
+    // Its task waits for it, and `volume abandon` takes only named volumes.
     const bool is_missing = found.ok() && found->labels.contains(kAnonymousLabel) &&
                             found->labels.contains(ports::kMissingVolumeLabel);
     if (const auto user = VolumeUsers(*call).of(name); user && !is_missing)
@@ -230,7 +230,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
     for (const Volume& volume : all) {
       // Like Docker, this keeps volumes with options.
       const bool is_kept = users.of(volume.name) || !volume.options.empty() ||
-                           volume.labels.contains(kReleasedLabel) ||
+                           volume.labels.contains(kFormerVolumeNameLabel) ||
                            filters.excludes(volume.labels);
       const bool is_meant = takes_named == true || volume.labels.contains(kAnonymousLabel);
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))

@@ -56,13 +56,13 @@ Result<int> volume_export(Call& call);
 Result<int> volume_import(Call& call);
 Result<int> volume_ls(Call& call);
 Result<int> volume_prune(Call& call);
-Result<int> volume_release(Call& call);
+Result<int> volume_abandon(Call& call);
 Result<int> volume_restore(Call& call);
 Result<int> volume_move(Call& call);
 Result<int> volume_promote(Call& call);
 Result<int> volume_update(Call& call);
 Result<int> volume_verify(Call& call);
-Result<int> volume_failover(Call& call);
+Result<int> volume_unfence(Call& call);
 
 // For secrets and configs.
 Result<int> file_create(Call& call);

@@ -15,6 +15,7 @@
 #include "services/client/change.h"
 #include "services/client/engine_client.h"
 #include "services/console/document.h"
+#include "services/console/terminal.h"
 #include "services/json/json.h"
 #include "services/progress/wait.h"
 #include "services/schema/volume_copy.h"
@@ -32,7 +33,7 @@ Result<std::string> move_progress(const std::vector<schema::VolumeOverview>& cop
                                   const std::string& target_id, const std::string& target) {
   std::string error = "the move was cancelled, or the volume was removed";
   for (const schema::VolumeOverview& copy : copies) {
-    if (copy.state == CopyState::kReleased) continue;
+    if (copy.state == CopyState::kAbandoned) continue;
     // One that a user has created there meanwhile is not bound.
     if (copy.node_id.to_string() == target_id &&
         (copy.state == CopyState::kBound || copies.size() == 1))
@@ -201,21 +202,22 @@ Result<int> volume_move(Call& call) {
 Result<int> volume_promote(Call& call) {
   std::string node;
   Syntax syntax(call, {"volume promote shop_db"});
-  syntax.text(node, "node", "NODE", "The lost node, if several nodes have a copy");
+  syntax.text(node, "from", "NODE", "The lost node, if several nodes have a copy");
+  syntax.refuse("node", "name the lost node with --from");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  return change_volume(call, names.front(), "/promote" + query({{"node", node}}));
+  return change_volume(call, names.front(), "/promote" + query({{"from", node}}));
 }
 
-Result<int> volume_release(Call& call) {
+Result<int> volume_abandon(Call& call) {
   std::string node;
-  Syntax syntax(call, {"volume release shop_db", "volume release --node pi-2 shop_db"});
-  syntax.text(node, "node", "NODE", "The node whose copy to release, if there are several");
+  Syntax syntax(call, {"volume abandon shop_db", "volume abandon --node pi-2 shop_db"});
+  syntax.text(node, "node", "NODE", "The node whose copy to abandon, if there are several");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  return change_volume(call, names.front(), "/release" + query({{"node", node}}));
+  return change_volume(call, names.front(), "/abandon" + query({{"node", node}}));
 }
 
 // `volume export` and `volume import`
@@ -295,18 +297,18 @@ Result<int> volume_verify(Call& call) {
   }
 }
 
-Result<int> volume_failover(Call& call) {
-  bool is_off = false;
-  Syntax syntax(call, {"volume failover --off shop_db"});
-  syntax.flag(is_off, "off",
-              "Run its tasks on this board without a lease, until a leader arms it again. "
-              "Make sure first that the other boards are off");
+Result<int> volume_unfence(Call& call) {
+  bool is_forced = false;
+  Syntax syntax(call, {"volume unfence shop_db"});
+  syntax.flag(is_forced, "f,force", "Do not ask whether all other boards are off");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (!is_off)
-    return syntax.usage_error(
-        "give --off; to turn it on, use `edgeswarm volume update --label-add " +
-        std::string(kFailoverLabel) + "=30s VOLUME`");
+  constexpr const char* kQuestion =
+      "Another board may have taken this volume over. If it runs, both would write.\n"
+      "Are all other boards off? [y/N] ";
+  if (!is_forced && prompt(call.console, kQuestion, false) != "y")
+    return precondition(
+        "nothing was changed; switch all other boards off, and then answer y or use --force");
   ES_CHECK(EngineClient(call.endpoint)
                .remove("/edgeswarm/v1/volumes/" + path_escape(names[0]) + "/lease"));
   call.console.out(names.front() + "\n");

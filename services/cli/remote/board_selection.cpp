@@ -25,7 +25,7 @@ CommandScope scope_of(const Command& command) {
       {CommandScope::kChangesBoard,
        "init,join,leave,restore,shutdown,swarm unlock,bundle apply,volume create,volume "
        "prune,"
-       "volume rm,volume failover,image pull,image tag,image prune,image rm"},
+       "volume rm,volume unfence,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
        "info,version,system df,container ls,image ls,image inspect,image history,image save,"
        "volume ls,volume inspect"},

@@ -14,7 +14,7 @@ def lab(lab):
 
 
 def test_bound_volume(lab):
-    """A manager names the node of a volume, and the way out; the released copy outlasts a prune."""
+    """A manager names the node of a volume, and the way out; the abandoned copy outlasts a prune."""
     manager, worker = lab["m1"], lab["w1"]
     manager.es("node", "update", "--availability", "pause", "m1")
     manager.es("service", "create", "-d", "--name", "db", "--mount", "src=data,dst=/data", *SLEEPER)
@@ -24,17 +24,17 @@ def test_bound_volume(lab):
     assert manager.docker("volume", "ls", "-q", "--filter", "dangling=true") == ""
     for command in ("rm", "inspect"):
         assert "it is bound to w1" in manager.call("volume", command, "data").stderr
-    assert "not a manager" in worker.call("volume", "release", "data").stderr
+    assert "not a manager" in worker.call("volume", "abandon", "data").stderr
 
     assert "data" in manager.call("node", "update", "--availability", "drain", "w1").stderr
-    wait_for("the whole remedy", lambda: "`edgeswarm volume release data`" in manager.es("service", "ps", "db"))
-    assert "w1" in manager.call("volume", "release", "data").stderr
+    wait_for("the whole remedy", lambda: "`edgeswarm volume abandon data`" in manager.es("service", "ps", "db"))
+    assert "w1" in manager.call("volume", "abandon", "data").stderr
     manager.es("node", "update", "--availability", "active", "m1")  # until now, no node could take the volume
     volumes = f"{worker.data_dir}/volumes"
     wait_for("the copy to be set aside", lambda: not os.path.exists(f"{volumes}/data"))
     worker.es("volume", "prune", "-a", "-f")
     (name,) = worker.es("volume", "ls", "-q").split()
-    assert name.startswith("data.released-")
+    assert name.startswith("data.abandoned-")
     worker.es("volume", "rm", name)
     manager.es("node", "update", "--availability", "active", "w1")
 

@@ -76,7 +76,7 @@ def test_owner_returns(lab):
     lab["w2"].power_on()
     wait_for_pending(manager, "files", "restored from the backup to n1", "w2 has a copy that may be newer")
     wait_for("the end of both tasks", lambda: not manager.running("files") and not manager.shims() and not lab["w2"].shims())
-    manager.es("volume", "release", "files", "--node", "n1")
+    manager.es("volume", "abandon", "files", "--node", "n1")
     wait_for("the task on w2", lambda: manager.placement("files") == {"w2": 1}, 60)
     assert copies_of(lab, "files")["w2"][:2] == ["first", "newer"]
 
@@ -92,7 +92,7 @@ def test_move_after_the_backup(lab):
     remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w2 has a copy that may be newer")
     wait_for_pending(manager, "db", "is on w1 according to the backup, but is no longer there", "w2 has a copy")
     wait_for_copies(lab, "db", w2="first newer again")
-    manager.es("volume", "release", "db", "--node", "w1")
+    manager.es("volume", "abandon", "db", "--node", "w1")
     wait_for_copies(lab, "db", w2="first newer again again")
 
 

@@ -168,7 +168,7 @@ def test_promotion(lab):
 
     def set_aside():
         seen.update(responders_at(manager, 1))
-        return re.findall(r"site\.released-\w+", owner.es("volume", "ls", "-q"))
+        return re.findall(r"site\.abandoned-\w+", owner.es("volume", "ls", "-q"))
     (name,) = wait_for("the copy to be set aside", set_aside, 30)
     assert seen == {new} and copies_of(lab, name) == {"w1": ["mirrored", "later"]}
     wait_for_only(lab, {new})

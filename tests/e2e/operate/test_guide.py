@@ -126,7 +126,7 @@ def test_stranded_volume(lab, reader):
     assert not old.startswith(wait_for_diary(lab, 1))
     (other,) = lab["pi-1"].placement("demo_diary")
     lab["pi-3"].power_on()
-    wait_for("the released copy", lambda: "demo_data.released-" in lab["pi-3"].es("volume", "ls"), 60)
+    wait_for("the abandoned copy", lambda: "demo_data.abandoned-" in lab["pi-3"].es("volume", "ls"), 60)
     reader.follow(VOLUME, "Go back to the old data")
     wait_for("the old data", lambda: fetch(lab, "pi-1", 8081, "starts").startswith(old))
     assert lab["pi-1"].placement("demo_diary") == {"pi-3": 1}

@@ -145,6 +145,7 @@ def test_owner_alone(lab):
     for board in others:
         board.power_off()
     wait_for("the end of the database", lambda: owner.machine.run("pgrep", "-x", "postgres", check=False).returncode == 1, 30, 0.5)
-    owner.es("volume", "failover", "--off", "db")
+    owner.expect_refusal("nothing was changed", "volume", "unfence", "db", input="")
+    owner.es("volume", "unfence", "db", input="y\n")
     with Client(owner) as client:
         client.wait_for_commit(0, 90)

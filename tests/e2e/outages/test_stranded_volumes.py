@@ -1,4 +1,4 @@
-"""The board of a volume is down, drained or removed. Its task waits until the board is back, or the volume is released."""
+"""The board of a volume is down, drained or removed. Its task waits until the board is back, or the volume is abandoned."""
 import pathlib
 import re
 
@@ -52,14 +52,14 @@ def test_cable_out(lab):
 
 
 def test_release(lab):
-    """A released volume starts empty elsewhere. The former owner gets no traffic, stops its task, and sets its copy aside."""
+    """An abandoned volume starts empty elsewhere. The former owner gets no traffic, stops its task, and sets its copy aside."""
     manager, owner = lab["m1"], lab["w1"]
     with placing_on(lab, "w1"):
         (old,) = start_web(lab, 1, *mount("site"))
     pathlib.Path(owner.data_dir, "volumes/site/_data/log").write_text("precious")
     with unplugged(owner):
         wait_for_pending(manager, "web", reason_while_down("site", "w1"))
-        output = all_output(manager, "volume", "release", "site")
+        output = all_output(manager, "volume", "abandon", "site")
         assert "w1" in output and "until" in output, "expected a warning that w1 may go on until it reaches a manager"
         (new,) = wait_for_responders(manager, 1, lambda found: found != {old})
         assert copies_of(lab, "site") == {"w1": ["precious"], new.board: []}
@@ -67,7 +67,7 @@ def test_release(lab):
 
     def set_aside():
         seen.update(responders_at(manager, 1))
-        return [name for name in owner.es("volume", "ls", "-q").split() if re.fullmatch(r"site\.released-[0-9a-z]{8}", name)]
+        return [name for name in owner.es("volume", "ls", "-q").split() if re.fullmatch(r"site\.abandoned-[0-9a-z]{8}", name)]
     seen = set()
     (name,) = wait_for("the copy to be set aside", set_aside, 30)
     assert seen == {new}
@@ -84,7 +84,7 @@ def test_drain(lab):
     start_on(lab, "w2", "readings")
     with placing_on(lab, "w2"):
         assert "volume readings stays on w2" in all_output(manager, "node", "update", "--availability", "drain", "w2")
-        wait_for_pending(manager, "readings", "volume readings is on w2", "drained", "`edgeswarm volume release readings`")
+        wait_for_pending(manager, "readings", "volume readings is on w2", "drained", "`edgeswarm volume abandon readings`")
         wait_for_copies(lab, "readings", w2="opened closed")
         manager.es("node", "update", "--availability", "active", "w2")
     wait_for_copies(lab, "readings", w2="opened closed opened")
@@ -97,8 +97,8 @@ def test_node_rm(lab):
     lab["w2"].power_off()
     wait_for_pending(manager, "archive", reason_while_down("archive", "w2"))
     assert "archive" in all_output(manager, "node", "rm", "--force", "w2")
-    wait_for_pending(manager, "archive", "volume archive is on w2", "`edgeswarm volume release archive`")
+    wait_for_pending(manager, "archive", "volume archive is on w2", "`edgeswarm volume abandon archive`")
     expect_unchanged("the copies", lambda: copies_of(lab, "archive"), STATEFUL_DELAY_S + 2)
     assert copies_of(lab, "archive") == {"w2": ["opened"]}
-    manager.es("volume", "release", "archive")
+    manager.es("volume", "abandon", "archive")
     wait_for("a new copy", lambda: list(copies_of(lab, "archive").values()) == [["opened"], ["opened"]])

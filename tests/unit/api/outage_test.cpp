@@ -40,7 +40,7 @@ TEST_CASE("release and rebalance reach the leader, but not from a worker") {
   ApiFixture it;
   const ServiceId web = *ServiceId::parse(it.create("web"));
   const std::pair<const char*, orchestrator::Command> cases[] = {
-      {"/edgeswarm/v1/volumes/db/release?node=es4", orchestrator::ReleaseVolume{"db", "es4"}},
+      {"/edgeswarm/v1/volumes/db/abandon?node=es4", orchestrator::AbandonVolume{"db", "es4"}},
       {"/edgeswarm/v1/services/web/rebalance", orchestrator::RebalanceService{web}},
       {"/edgeswarm/v1/services/rebalance", orchestrator::RebalanceService{}}};
   for (const auto& one : cases) {

@@ -124,7 +124,7 @@ TEST_CASE("the reason of a failure is shown until the next task of the slot runs
       "volume db is on pi-2, which is down; to start without its data, run `edgeswarm volume "
       "release db`";
   Json advised = made("44", task(1, "running", "pending", "", remedy));
-  advised["Status"]["Advice"] = "edgeswarm volume release db";
+  advised["Status"]["Advice"] = "edgeswarm volume abandon db";
   CHECK(shown({advised, second}) == remedy);
   // A later success hides the error of an earlier task.
   CHECK(shown({first, ended, made("44", task(1, "ready", "preparing"))}) == "preparing");

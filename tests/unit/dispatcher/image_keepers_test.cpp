@@ -65,7 +65,7 @@ TEST_CASE("a loaded image is kept on two nodes") {
       {"one node", "L", "K"},
       {"a second copy is made", "L...", "KK.."},
       {"an existing copy is enough", "L..C", "K..K"},
-      {"a third copy is released", "LC.C", "KK.."},
+      {"a third copy is abandoned", "LC.C", "KK.."},
       {"a dead node is replaced", "lC_.", "kK.K"},
       {"nothing is copied without a source", "l...", "k..."},
       {"a node that fails does not count", "LF..", "KKK."},

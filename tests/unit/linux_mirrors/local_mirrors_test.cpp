@@ -122,7 +122,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mi
   a.local->change({Change::Kind::kSetAside, kMirror, "db.old"});
   a.await("volumes:1");
   CHECK(a.inventory.at(0).handed_over.empty());
-  CHECK(a.store.find("db.old")->labels.at(kReleasedLabel) == "db");
+  CHECK(a.store.find("db.old")->labels.at(kFormerVolumeNameLabel) == "db");
   CHECK(describe_tree(a.store.data_path("db.old")) == data);
 }
 
@@ -157,7 +157,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "passes that must not succeed") {
   }
   SUBCASE("the volume is new") {
     pass.created_at = WallTime{1};
-    expected = "the volume on this node was released, or created again";
+    expected = "the volume on this node was abandoned, or created again";
   }
   SUBCASE("the volume has options") {
     pass.volume = a.create({"bound", {}, {{"o", "bind"}, {"device", "/x"}, {"type", "none"}}}).name;
@@ -175,9 +175,9 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "passes that must not succeed") {
     };
     expected = "the connection was lost";
   }
-  SUBCASE("the volume is released meanwhile") {
+  SUBCASE("the volume is abandoned meanwhile") {
     interrupt = [&] {
-      a.volumes.set_aside("db", "db.released");
+      a.volumes.set_aside("db", "db.abandoned");
       a.local->finish_pass(kMirror);
     };
     expected = "get db: no such volume";

@@ -23,11 +23,11 @@ TEST_CASE("each change of the named volumes is reported once, before its result"
   local.attach(TaskId(), mounts, directory.make("root"), done);
   local.attach(TaskId(), {Mount{MountType::kVolume, "taken", "/data"}}, directory.make("root"),
                done);
-  local.set_aside("db", "db.released-1");
+  local.set_aside("db", "db.abandoned-1");
   bool is_removed = false;
   local.remove({"taken"}, [&](const auto&) { is_removed = true; });
   REQUIRE(event_loop.run_until(event_loop.now() + seconds(10), [&] { return is_removed; }));
-  CHECK(seen == "[ ]ok[ db ]okok[ db taken ]ok[ db.released-1 taken ][ db.released-1 ]");
+  CHECK(seen == "[ ]ok[ db ]okok[ db taken ]ok[ db.abandoned-1 taken ][ db.abandoned-1 ]");
 }
 
 }  // namespace es::volumes

@@ -87,7 +87,7 @@ struct RestoredTables {
   }
   void release(const char* node) {
     size_t state_bytes = 0;
-    REQUIRE(execute(ReleaseVolume{"data", node}, draft, {{}, {}, prng, state_bytes}).ok());
+    REQUIRE(execute(AbandonVolume{"data", node}, draft, {{}, {}, prng, state_bytes}).ok());
   }
 
   state::Tables tables;
@@ -236,7 +236,7 @@ TEST_CASE("a mirror from after the backup is left to be set aside when the old o
   CHECK(state::copy_on(restored.draft, "data", RT::kOld)->mirrors.empty());
 }
 
-TEST_CASE("a task on a copy that was released after the restore is not adopted") {
+TEST_CASE("a task on a copy that was abandoned after the restore is not adopted") {
   RT restored(true);
   restored.release("old");
   const Task late = restored.task(2, 6);

@@ -8,13 +8,13 @@
 
 namespace es::orchestrator {
 
-// Executes `volume release`. Errors: kNotFound; kPrecondition if it is unclear which copy is meant.
-Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft& draft,
+// Executes `volume abandon`. Errors: kNotFound; kPrecondition if it is unclear which copy is meant.
+Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness);
 
-// Adds what becomes of a copy that is released.
-void warn_about_release(const state::Draft& draft, const state::Liveness& liveness,
-                        const VolumeCopy& copy, std::vector<std::string>& warnings);
+// Adds what becomes of a copy that is abandoned.
+void warn_about_abandonment(const state::Draft& draft, const state::Liveness& liveness,
+                            const VolumeCopy& copy, std::vector<std::string>& warnings);
 
 // Returns true if `name` is the host name, the name or the ID of the copy's node.
 bool is_on_node(const state::Draft& draft, const VolumeCopy& copy, const std::string& name);

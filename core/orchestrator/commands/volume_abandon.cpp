@@ -1,4 +1,4 @@
-#include "core/orchestrator/commands/volume_release.h"
+#include "core/orchestrator/commands/volume_abandon.h"
 
 #include <algorithm>
 
@@ -38,7 +38,7 @@ bool is_stale(const state::Draft& draft, const VolumeCopy& copy) {
 }
 
 // Returns the copies that the command means, of those that are bound or unbound.
-Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draft& draft,
+Result<Copies> copies_to_abandon(const AbandonVolume& command, const state::Draft& draft,
                                  const state::Liveness& liveness) {
   const Copies all = only(draft.copies_named(command.name), [](const VolumeCopy& copy) {
     return is_bound(copy) || copy.state == CopyState::kUnbound;
@@ -72,9 +72,9 @@ Result<Copies> copies_to_release(const ReleaseVolume& command, const state::Draf
 
 }  // namespace
 
-Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft& draft,
+Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness) {
-  ES_TRY(Copies copies, copies_to_release(command, draft, liveness));
+  ES_TRY(Copies copies, copies_to_abandon(command, draft, liveness));
   // The next task must not start on one of the stale copies instead.
   if (std::ranges::any_of(
           copies, [&](const auto& one) { return is_bound(*one) && !is_stale(draft, *one); })) {
@@ -85,8 +85,8 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
   }
   CommandResult result;
   for (const state::Ref<VolumeCopy>& copy : copies) {
-    release_copy(draft, *copy);
-    warn_about_release(draft, liveness, *copy, result.warnings);
+    abandon_copy(draft, *copy);
+    warn_about_abandonment(draft, liveness, *copy, result.warnings);
     if (copy->is_mirrored()) {
       result.warnings.push_back(
           "a new volume " + copy->name +
@@ -102,8 +102,8 @@ Result<CommandResult> release_volume(const ReleaseVolume& command, state::Draft&
   return result;
 }
 
-void warn_about_release(const state::Draft& draft, const state::Liveness& liveness,
-                        const VolumeCopy& copy, std::vector<std::string>& warnings) {
+void warn_about_abandonment(const state::Draft& draft, const state::Liveness& liveness,
+                            const VolumeCopy& copy, std::vector<std::string>& warnings) {
   const std::string& hostname = state::hostname_of(draft, copy);
   if (copy.is_host_path()) {
     warnings.push_back(copy.title() + " stays on " + hostname +
@@ -120,7 +120,7 @@ void warn_about_release(const state::Draft& draft, const state::Liveness& livene
                      state::unused_set_aside_name(draft, copy));
   if (liveness.of(copy.node_id) == NodeState::kReady) return;
   warnings.push_back(hostname +
-                     " is cut off and cannot know of the release: it may run its task "
+                     " is cut off and cannot know of this: it may run its task "
                      "until it reaches a manager, but no other node sends it traffic");
 }
 
@@ -150,7 +150,7 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
     warnings.push_back(copy->title() + " stays on " + state::hostname_of(draft, *copy) +
                        ", and tasks that mount it wait; to start them " +
                        (has_mirror ? "with its mirror, run `edgeswarm volume promote "
-                                   : "without its data, run `edgeswarm volume release ") +
+                                   : "without its data, run `edgeswarm volume abandon ") +
                        copy->name + "`");
   }
   return warnings;
