@@ -11,12 +11,12 @@
 #include "core/base/utf8.h"
 #include "core/model/config_archive.h"
 #include "core/model/dependency.h"
-#include "core/model/failover.h"
 #include "core/model/feature_level.h"
 #include "core/model/floating_address.h"
 #include "core/model/host_path.h"
 #include "core/model/job_schedule.h"
 #include "core/model/manager_policy.h"
+#include "core/model/reschedule_policy.h"
 #include "core/model/stack.h"
 #include "core/model/static_address.h"
 #include "core/model/task_settings.h"
@@ -100,10 +100,10 @@ constexpr KnownLabel kKnownLabels[] = {
 
     // Of the cluster
     {kBundleLabelPrefix, LabelPlace::kCluster},
-    {kFailoverSettings[0].label, LabelPlace::kCluster},
-    {kFailoverSettings[1].label, LabelPlace::kCluster},
-    {kFailoverSettings[2].label, LabelPlace::kCluster},
-    {kFailoverSettings[3].label, LabelPlace::kCluster},
+    {kRescheduleSettings[0].label, LabelPlace::kCluster, check_reschedule_label},
+    {kRescheduleSettings[1].label, LabelPlace::kCluster, check_reschedule_label},
+    {kRescheduleSettings[2].label, LabelPlace::kCluster, check_reschedule_label},
+    {kRescheduleSettings[3].label, LabelPlace::kCluster, check_reschedule_label},
     {kFloatingAddressLabel, LabelPlace::kCluster},
     {kManagersLabel, LabelPlace::kCluster, check_manager_label},
     {kManagerReplaceDelayLabel, LabelPlace::kCluster, check_manager_label},

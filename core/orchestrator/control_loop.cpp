@@ -189,7 +189,7 @@ Instant ControlLoop::run(state::Draft& draft, const state::Liveness& liveness, I
                          WallTime wall) {
   Impl& impl = *impl_;
   Round round{draft, liveness, now, wall, impl.prng};
-  round.policy = draft.failover_policy();
+  round.policy = draft.reschedule_policy();
   round.down_times = &impl.orphans.down_times();
   if (!std::exchange(impl.started, true)) impl.restarts.restore(round);
   draft.each_change([&](const auto& altered) { impl.track(altered); });

@@ -22,7 +22,7 @@ struct Round {
   Prng& prng;
   Instant wake = kNever;
   std::vector<RestartDecision> restart_decisions = {};
-  FailoverPolicy policy = {};
+  ReschedulePolicy policy = {};
   // When this leader first saw each node that is down in that state
   const std::map<NodeId, Instant>* down_times = nullptr;
 

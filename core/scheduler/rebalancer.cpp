@@ -197,7 +197,7 @@ void Rebalancer::observe(const state::Liveness& liveness, Instant now) {
   }
 }
 
-Instant Rebalancer::stable_at(NodeId id, const FailoverPolicy& policy) const {
+Instant Rebalancer::stable_at(NodeId id, const ReschedulePolicy& policy) const {
   const auto node = nodes_.find(id);
   if (node == nodes_.end() || node->second.ready_since == kNever) return kNever;
   return node->second.ready_since + policy.rebalance_delay * (int64_t{1} << node->second.flaps);
@@ -246,7 +246,7 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
     if (try_move(id, move_or_finish)) return move_deadline_;
   }
   Instant next = kNever;
-  const FailoverPolicy policy = draft.failover_policy();
+  const ReschedulePolicy policy = draft.reschedule_policy();
   for (const auto& [home, tasks] : displaced_) {
     if (const Instant due = stable_at(home, policy); now < due) {
       next = earlier(next, due);

@@ -10,7 +10,7 @@
 #include <set>
 
 #include "core/base/prng.h"
-#include "core/model/failover.h"
+#include "core/model/reschedule_policy.h"
 #include "core/placement/candidate.h"
 #include "core/state/draft.h"
 #include "core/state/event.h"
@@ -22,7 +22,7 @@ namespace es::scheduler {
 // image is still being pulled, no longer delays those of other services.
 constexpr Duration kMoveTimeout = minutes(2);
 // A node that goes down again within this time after its return flaps. Above the longest delay with
-// the default FailoverPolicy.
+// the default ReschedulePolicy.
 constexpr Duration kFlapWindow = minutes(5);
 
 class Rebalancer {
@@ -52,7 +52,7 @@ class Rebalancer {
   void forget_failed_move(const state::Altered<Task>& task);
   void restore(const state::Tables& tables);
   void observe(const state::Liveness& liveness, Instant now);
-  Instant stable_at(NodeId node, const FailoverPolicy& policy) const;
+  Instant stable_at(NodeId node, const ReschedulePolicy& policy) const;
 
   std::map<NodeId, std::set<TaskId>> displaced_;  // by home node; tasks that should run
   std::set<ServiceId> requested_;

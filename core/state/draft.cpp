@@ -82,9 +82,9 @@ Ref<Cluster> Draft::cluster() const {
 
 // The level in the tables counts, because the draft's first change is encoded for it.
 
-FailoverPolicy Draft::failover_policy() const {
+ReschedulePolicy Draft::reschedule_policy() const {
   const Ref<Cluster> current = cluster();
-  return current ? failover_policy_of(current->spec.labels) : FailoverPolicy();
+  return current ? reschedule_policy_of(current->spec.labels) : ReschedulePolicy();
 }
 
 Ref<Service> Draft::service_by_name(std::string_view name) const {

@@ -11,7 +11,7 @@
 #include <tuple>
 #include <vector>
 
-#include "core/model/failover.h"
+#include "core/model/reschedule_policy.h"
 #include "core/state/change.h"
 #include "core/state/objects.h"
 #include "core/state/tables.h"
@@ -26,7 +26,7 @@ class Draft {
   const Tables& base() const { return base_; }
 
   Ref<Cluster> cluster() const;
-  FailoverPolicy failover_policy() const;
+  ReschedulePolicy reschedule_policy() const;
   template <class T>
   Ref<T> find(const decltype(T::id)& id) const {
     const auto it = pending<T>().find(id);

@@ -6,7 +6,7 @@ from .programs import shell
 from .tasks import output_of
 from .waiting import wait_for
 
-STARTUP_GRACE_S = 30  # the default of edgeswarm.failover.startup-grace
+STARTUP_GRACE_S = 30  # the default of edgeswarm.reschedule.startup-grace
 
 # `container` differs after each start, also for the same task.
 Responder = collections.namedtuple("Responder", "board task container")
@@ -18,7 +18,7 @@ RESPONDER = ("--env", "WHO={{.Node.Hostname}} {{.Task.ID}}", *shell(
 def set_failover(manager, **seconds):
     """Sets the failover times of the cluster, for example startup_grace=5. The others get their defaults."""
     swarm = manager.get("/swarm")
-    labels = {f"edgeswarm.failover.{name.replace('_', '-')}": f"{round(value * 1000)}ms" for name, value in seconds.items()}
+    labels = {f"edgeswarm.reschedule.{name.replace('_', '-')}": f"{round(value * 1000)}ms" for name, value in seconds.items()}
     status, response = manager.request("POST", f"/swarm/update?version={swarm['Version']['Index']}", {**swarm["Spec"], "Labels": labels})
     assert status == 200, response
 

@@ -407,7 +407,7 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
         now - board->changed_at() < kMaxLivenessLag + member->second.extra_timeout)
       continue;
     // The leader waits for boards after the site has started, and after its own link was gone.
-    const Duration grace = FailoverPolicy().startup_grace + seconds(1);
+    const Duration grace = ReschedulePolicy().startup_grace + seconds(1);
     if (!board->is_up() &&
         (reported == NodeState::kUnknown ? now - leader_since_ < grace
                                          : now - leader->link_changed_at() < grace))

@@ -105,7 +105,7 @@ void Leader::nodes_changed() {
 void Leader::update_liveness(Step& step) {
   const auto cluster = replica_.tables().cluster();
   liveness_.set_heartbeat(cluster->spec.heartbeat);
-  liveness_.set_startup_grace(failover_policy_of(cluster->spec.labels).startup_grace);
+  liveness_.set_startup_grace(reschedule_policy_of(cluster->spec.labels).startup_grace);
   if (liveness_.refresh(step.now)) {
     nodes_changed();
     reconciler_.mark_dirty();

@@ -139,7 +139,7 @@ class NodeLiveness {
   void set_startup(Instant first_leader_at, Instant term_start) {
     startup_ = Startup{first_leader_at, term_start};
   }
-  // As in FailoverPolicy.
+  // As in ReschedulePolicy.
   void set_startup_grace(Duration grace) {
     dirty_ = std::exchange(startup_grace_, grace) != grace || dirty_;
   }

@@ -363,7 +363,6 @@ Status validate(const ClusterSpec& spec) {
   if (spec.heartbeat < seconds(1) || spec.heartbeat > hours(24))
     return invalid("the dispatcher heartbeat must be between 1s and 24h");
   ES_CHECK(check_max_duration("certificate expiry", spec.node_certificate_validity));
-  ES_CHECK(check_failover_labels(spec.labels));
   return check_size("the cluster's specification", wire::encoded_size(spec));
 }
 

@@ -1,10 +1,8 @@
 #include "services/cli/args/cluster_settings.h"
 
-#include <array>
-
-#include "core/model/failover.h"
 #include "core/model/floating_address.h"
 #include "core/model/manager_policy.h"
+#include "core/model/reschedule_policy.h"
 #include "services/console/document.h"
 #include "services/spec/values.h"
 
@@ -12,50 +10,31 @@ namespace es::cli {
 
 namespace {
 
-struct FailoverFlag {
-  std::string_view name;
-  std::string_view help;
-};
-
-// In the order of kFailoverSettings.
-constexpr std::array kFailoverFlags{
-    FailoverFlag{"failover-stateful-delay",
-                 "Time until the stateful tasks of a node that is down are replaced (default 1m)"},
-    FailoverFlag{"failover-keep-original",
-                 "A node that returns within this time keeps its running tasks (default 10m)"},
-    FailoverFlag{"failover-startup-grace",
-                 "Time for nodes to appear after the whole cluster has started (default 30s)"},
-    FailoverFlag{"failover-rebalance-delay",
-                 "Time until a node that has returned gets its tasks back (default 30s)"}};
-static_assert(kFailoverFlags.size() == kFailoverSettings.size());
-
-void declare_failover_settings(Syntax& syntax, Json& changes) {
-  for (size_t i = 0; i < kFailoverFlags.size(); ++i) {
-    const std::string label(kFailoverSettings[i].label);
-    syntax.value(
-        kFailoverFlags[i].name, "DURATION", kFailoverFlags[i].help,
-        [&changes, label](const std::string& text) -> Status {
-          if (!check_failover_labels(Labels{{label, text}}).ok())
-            return invalid("must be a duration from 0s to 24h, with its unit, such as 90s");
-          changes["Labels"][label] = text;
-          return {};
-        });
-  }
-}
-
-void declare_manager_settings(Syntax& syntax, Json& changes) {
-  const auto label = [&changes](const char* name) {
-    return [&changes, name](const std::string& text) -> Status {
-      ES_CHECK(check_manager_label(name, text));
-      changes["Labels"][name] = text;
+// Docker's API has no fields for these settings, so they are labels of the cluster.
+void declare_label_settings(Syntax& syntax, Json& changes) {
+  const auto label = [&changes](std::string_view name, auto check) {
+    return [&changes, name, check](const std::string& text) -> Status {
+      ES_CHECK(check(name, text));
+      changes["Labels"][std::string(name)] = text;
       return {};
     };
   };
+  constexpr const char* kHelp[kRescheduleSettings.size()] = {
+      "Time until the stateful tasks of a node that is down are replaced (default 1m)",
+      "A node that returns within this time keeps its running tasks (default 10m)",
+      "Time for nodes to appear after the whole cluster has started (default 30s)",
+      "Time until a node that has returned gets its tasks back (default 30s)"};
+  for (size_t i = 0; i < kRescheduleSettings.size(); ++i) {
+    const std::string_view name = kRescheduleSettings[i].label;
+    const std::string suffix(name.substr(name.rfind('.') + 1));
+    syntax.value("reschedule-" + suffix, "DURATION", kHelp[i], label(name, check_reschedule_label));
+    syntax.refuse("failover-" + suffix, "use --reschedule-" + suffix);
+  }
   syntax.value("managers", "N", "Keep 3, 5 or 7 managers automatically (default 0: by hand)",
-               label(kManagersLabel));
+               label(kManagersLabel, check_manager_label));
   syntax.value("manager-replace-delay", "DURATION",
                "With --managers: time until a manager that is down is replaced (default 10m)",
-               label(kManagerReplaceDelayLabel));
+               label(kManagerReplaceDelayLabel, check_manager_label));
 }
 
 }  // namespace
@@ -78,8 +57,7 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
                setting("Dispatcher", "HeartbeatPeriod", parse_nanoseconds));
   syntax.value("task-history-limit", "N", "Tasks to keep for each replica (default 5)",
                setting("Orchestration", "TaskHistoryRetentionLimit", parse_integer));
-  declare_manager_settings(syntax, changes);
-  declare_failover_settings(syntax, changes);
+  declare_label_settings(syntax, changes);
   syntax.value("floating-addr", "CIDR", "Address that one node holds, or none",
                [&changes](const std::string& text) -> Status {
                  const bool is_none = text.empty() || text == "none";

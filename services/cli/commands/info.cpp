@@ -1,6 +1,6 @@
 #include "core/base/printable.h"
-#include "core/model/failover.h"
 #include "core/model/manager_policy.h"
+#include "core/model/reschedule_policy.h"
 #include "services/cli/args/common_flags.h"
 #include "services/cli/commands/all.h"
 #include "services/client/engine_client.h"
@@ -19,7 +19,7 @@ std::string failover_lines(const Json& cluster) {
   Labels labels;
   for (const auto& label : value_at(cluster, "/Spec/Labels").items())
     labels[label.key()] = text_of(label.value());
-  const FailoverPolicy policy = failover_policy_of(labels);
+  const ReschedulePolicy policy = reschedule_policy_of(labels);
   const ManagerPolicy managers = manager_policy_of(labels);
   return (managers.count == 0
               ? ""

@@ -51,6 +51,6 @@ def test_crash_loop(lab):
 def test_docker_keeps_failover_settings(lab):
     """Docker's client does not know the settings, and leaves them as they are."""
     manager = lab["m1"]
-    manager.es("swarm", "update", "--failover-rebalance-delay", "45s")
+    manager.es("swarm", "update", "--reschedule-rebalance-delay", "45s")
     manager.docker("swarm", "update", "--task-history-limit", "4")
     assert ["Rebalance", "delay:", "45s"] in [line.split() for line in manager.es("info").splitlines()]

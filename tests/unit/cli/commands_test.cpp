@@ -254,14 +254,15 @@ TEST_CASE("a changed network or mode is refused before anything changes") {
 TEST_CASE("failover settings") {
   const Cluster cluster;
   CHECK(cluster.run({"info"}).has("  Stateful delay:       1m0s\n"));
-  REQUIRE(cluster.run({"swarm", "update", "--failover-stateful-delay", "90s"}).code ==
+  REQUIRE(cluster.run({"swarm", "update", "--reschedule-stateful-delay", "90s"}).code ==
           kExitSuccess);
-  REQUIRE(cluster.run({"swarm", "update", "--failover-keep-original", "1h"}).code == kExitSuccess);
+  REQUIRE(cluster.run({"swarm", "update", "--reschedule-keep-original", "1h"}).code ==
+          kExitSuccess);
   CHECK(
       cluster.run({"info"}).has("  Stateful delay:       1m30s\n"
                                 "  Keep original:        1h0m0s\n"
                                 "  Startup grace:        30s\n"));
-  CHECK(cluster.run({"swarm", "update", "--failover-startup-grace", "25h"}).code == kExitUsage);
+  CHECK(cluster.run({"swarm", "update", "--reschedule-startup-grace", "25h"}).code == kExitUsage);
 }
 
 TEST_CASE("nodes") {

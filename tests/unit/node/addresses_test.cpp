@@ -132,7 +132,7 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     CAPTURE(udp);
     Cluster cluster({.seed = 59, .network = network(udp), .sync_time = milliseconds(1)});
     form_and_settle(cluster, 3, 2);
-    cluster.run(FailoverPolicy().startup_grace);
+    cluster.run(ReschedulePolicy().startup_grace);
     Board& leader = *cluster.leader();
     cluster.power_off(leader);
     cluster.power_off(*cluster.find("w4"));
@@ -141,7 +141,7 @@ TEST_CASE("the leader moves while workers are off: they are down within the boun
     cluster.readdress(leader, next_ip());
     cluster.start(leader);
     // Without gossip, a manager that has just started and leads cannot tell this from a site's start.
-    const Duration bound = udp ? node::kSessionTimeout : FailoverPolicy().startup_grace;
+    const Duration bound = udp ? node::kSessionTimeout : ReschedulePolicy().startup_grace;
     CHECK(cluster.run_until(bound + seconds(6), [&] { return has_converged(cluster); }));
   }
 }

@@ -259,7 +259,7 @@ TEST_CASE("a new leader finds out itself which nodes are down and ready, with UD
                      .network = udp ? NetworkOptions{} : no_datagrams(),
                      .sync_time = milliseconds(1)});
     form(cluster, 3, 3);
-    cluster.run(FailoverPolicy().startup_grace);
+    cluster.run(ReschedulePolicy().startup_grace);
     Board& gone = *cluster.find("w6");
     Board& first = *cluster.leader();
     cluster.power_off(gone);

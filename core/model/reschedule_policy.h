@@ -1,5 +1,5 @@
 #pragma once
-// FailoverPolicy: how long the cluster waits for a node (docs/decisions/0027). Docker's API has no
+// ReschedulePolicy: how long the cluster waits for a node (docs/decisions/0027). Docker's API has no
 // fields for these settings, and its clients drop unknown ones, so they are labels of the cluster.
 
 #include <array>
@@ -11,7 +11,7 @@
 
 namespace es {
 
-struct FailoverPolicy {
+struct ReschedulePolicy {
   // A stateful task that is not bound to its node is replaced when the node has been down for this
   // long. Above the time that a board needs to reboot.
   Duration stateful_delay = seconds(60);
@@ -25,21 +25,20 @@ struct FailoverPolicy {
   Duration rebalance_delay = seconds(30);
 };
 
-struct FailoverSetting {
+struct RescheduleSetting {
   std::string_view label;  // its value is a duration such as "90s"
-  Duration FailoverPolicy::* member;
+  Duration ReschedulePolicy::* member;
 };
-inline constexpr std::array kFailoverSettings{
-    FailoverSetting{"edgeswarm.failover.stateful-delay", &FailoverPolicy::stateful_delay},
-    FailoverSetting{"edgeswarm.failover.keep-original", &FailoverPolicy::keep_original},
-    FailoverSetting{"edgeswarm.failover.startup-grace", &FailoverPolicy::startup_grace},
-    FailoverSetting{"edgeswarm.failover.rebalance-delay", &FailoverPolicy::rebalance_delay}};
+inline constexpr std::array kRescheduleSettings{
+    RescheduleSetting{"edgeswarm.reschedule.stateful-delay", &ReschedulePolicy::stateful_delay},
+    RescheduleSetting{"edgeswarm.reschedule.keep-original", &ReschedulePolicy::keep_original},
+    RescheduleSetting{"edgeswarm.reschedule.startup-grace", &ReschedulePolicy::startup_grace},
+    RescheduleSetting{"edgeswarm.reschedule.rebalance-delay", &ReschedulePolicy::rebalance_delay}};
 
-// Checks the labels of a cluster that begin with "edgeswarm.failover.". Errors: kInvalid for an
-// unknown label, or a value that is not a duration from 0 to 24 h.
-Status check_failover_labels(const Labels& labels);
+// Errors: kInvalid unless `value` is a duration from 0 to 24 h.
+Status check_reschedule_label(std::string_view name, std::string_view value);
 
 // Returns the settings in the labels of a cluster. Missing and invalid ones have their defaults.
-FailoverPolicy failover_policy_of(const Labels& labels);
+ReschedulePolicy reschedule_policy_of(const Labels& labels);
 
 }  // namespace es
