@@ -64,7 +64,8 @@ Status check_backup_spec(const BackupSpec& spec) {
   if (spec.keep < 1 || spec.keep > kMaxKeptBackups)
     return invalid("the number of backups to keep must be from 1 to " +
                    std::to_string(kMaxKeptBackups));
-  if (spec.has_bind_volumes && !spec.has_volumes) return invalid("--bind-volumes needs --volumes");
+  if (spec.has_bind_volumes && !spec.has_volumes)
+    return invalid("--bind-volumes does not work with --no-volumes");
   return {};
 }
 

@@ -25,8 +25,8 @@ struct BackupSpec {
   NodeId node = {};               // that has the directory
   std::string directory = {};     // absolute; it is never created
   uint32_t keep = kDefaultKeptBackups;  // how many complete backups stay, 1 to 1,000
-  bool has_images = false;              // the loaded images are included
-  bool has_volumes = false;             // the named volumes are included
+  bool has_images = true;               // the loaded images are included
+  bool has_volumes = true;              // the named volumes are included
   bool has_bind_volumes = false;        // so are the directories of volumes with o=bind
   bool allows_system_disk = false;  // the directory may be on the disk of / or of the daemon's data
 

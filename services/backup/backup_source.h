@@ -10,8 +10,8 @@
 namespace es::client::backup {
 
 struct Selection {
-  bool has_images = false;
-  bool has_volumes = false;
+  bool has_images = true;
+  bool has_volumes = true;
   bool has_bind_volumes = false;  // also the directories of volumes with o=bind
 };
 

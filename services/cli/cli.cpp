@@ -126,10 +126,7 @@ int dispatch(std::vector<std::string> words, const std::string& host, Console& c
   }
   std::string name = words.front();
   words.erase(words.begin());
-  // `backup` is a command, and also the first word of another.
-  const bool is_whole_name = find_command(name) != nullptr &&
-                             (words.empty() || find_command(name + " " + words.front()) == nullptr);
-  if (is_group(name) && !is_whole_name) {
+  if (is_group(name)) {
     if (words.empty() || is_help(words.front())) {
       console.out(group_help(name));
       return kExitSuccess;

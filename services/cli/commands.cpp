@@ -33,7 +33,7 @@ constexpr std::array kCommands{
     Command{"version", "", "[OPTIONS]", "Show client and daemon versions", version},
     Command{"doctor", "", "[OPTIONS] [FILE|-]",
             "Check this board or those of a context, and suggest fixes", doctor},
-    Command{"backup", "", "[OPTIONS] FILE|-", "Write an encrypted backup of the cluster",
+    Command{"backup create", "", "[OPTIONS] FILE|-", "Write an encrypted backup of the cluster",
             backup_create},
     Command{"backup extract", "", "[OPTIONS] FILE|- VOLUME [ARCHIVE|-]",
             "Write one volume of a backup as an archive", backup_extract, false},

@@ -106,7 +106,7 @@ store::StoreOptions DataDirectory::store_options(std::string directory) const {
 }
 
 // A manager that hears of a restore is about to delete its log, which may be newer than the backup.
-// The copy has the layout of a data directory, so `backup --data-dir` can read it.
+// The copy has the layout of a data directory, so `backup create --data-dir` can read it.
 void DataDirectory::set_aside_if_superseded(const std::string& record) const {
   const auto next = wire::decode<wire::Membership>(record);
   if (!next.ok() || next->restored_at == WallTime{}) return;
@@ -132,8 +132,9 @@ void DataDirectory::set_aside_if_superseded(const std::string& record) const {
   };
   if (const Status copied = copy(); !copied.ok())
     return log_.error("cannot keep the state from before the restore", {{"error", copied.error()}});
-  log_.warn("the state from before the restore is kept; `edgeswarm backup --data-dir` can save it",
-            {{"directory", aside}});
+  log_.warn(
+      "the state from before the restore is kept; `edgeswarm backup create --data-dir` can save it",
+      {{"directory", aside}});
 }
 
 // Runs on the store's thread.
@@ -186,11 +187,11 @@ Status DataDirectory::create_store(const std::string& directory, ports::Batch ba
 }
 
 Error DataDirectory::with_remedy(const std::string& damage) const {
-  return corrupt(damage +
-                 "; to save what a manager can still read, run `edgeswarm backup --data-dir " +
-                 settings_.data_dir + " FILE`; then move `store` and `node.pem` out of that " +
-                 "directory, start the daemon, and run `edgeswarm restore`, `init` or `join` " +
-                 "(this ends the node's tasks, and keeps its volumes and images)");
+  return corrupt(
+      damage + "; to save what a manager can still read, run `edgeswarm backup create --data-dir " +
+      settings_.data_dir + " FILE`; then move `store` and `node.pem` out of that " +
+      "directory, start the daemon, and run `edgeswarm restore`, `init` or `join` " +
+      "(this ends the node's tasks, and keeps its volumes and images)");
 }
 
 Status DataDirectory::remove_damaged_store() const {

@@ -50,7 +50,7 @@ void check_site_backup(Report& report, const schema::Overview& overview) {
   const char* const error = !backup ? "none is scheduled; see `edgeswarm backup schedule --help`"
                             : !backup->age_s ? "none has succeeded yet; run `edgeswarm backup run`"
                             : has_data && !backup->has_volumes
-                                ? "it lacks the volumes; schedule it again with --volumes"
+                                ? "it lacks the volumes; schedule it again without --no-volumes"
                                 : "";
   report.add_result("backup", error,
                     !backup ? "" : "to " + backup->directory + " on " + backup->node);

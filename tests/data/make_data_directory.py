@@ -34,7 +34,7 @@ with Lab() as lab:
     board.es("service", "create", "--name", "worker", "--replicas", "2", "--network", "back", *BUSYBOX,
              "trap exit TERM; /busybox sleep 1d & wait")
     wait_for("the first line", lambda: board.files_with("image secret config"))
-    shutil.copyfile(back_up(board, "--images", "--volumes"), sys.argv[1] + ".backup")
+    shutil.copyfile(back_up(board), sys.argv[1] + ".backup")
     board.power_off()
     subprocess.run(["tar", "--sparse", "--xattrs", "--xattrs-include=*", "--numeric-owner", "--sort=name", "-cJf", sys.argv[1] + ".tar.xz",
                     "-C", board.data_dir, "."], check=True)

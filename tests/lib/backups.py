@@ -4,6 +4,7 @@ import shutil
 import subprocess
 
 PASSPHRASE = "correct horse battery staple"
+STATE_ONLY = ("--no-images", "--no-volumes")
 COMMAND_TIMEOUT_S = 600  # for a database of some hundred megabytes
 
 
@@ -12,9 +13,9 @@ def key_flags(lab):
 
 
 def back_up(board, *flags, name="site.backup"):
-    """Returns the path of a complete backup. `flags`: such as --images and --volumes."""
+    """Returns the path of a complete backup. `flags`: such as --no-images."""
     path = os.path.join(board.lab.directory, name)
-    board.es("backup", *key_flags(board.lab), *flags, path, timeout=COMMAND_TIMEOUT_S)
+    board.es("backup", "create", *key_flags(board.lab), *flags, path, timeout=COMMAND_TIMEOUT_S)
     return path
 
 

@@ -35,5 +35,5 @@ class ManyReleases:
                 said = subprocess.run(["du", "-s", flag, "--exclude=*wal*", board.data_dir], capture_output=True, text=True, check=False)
                 sizes[f"{unit} on {name}"] = int(said.stdout.split()[0])
         backup = f"{self.lab.directory}/{self.count}.backup"
-        self.manager.es("backup", "--images", "--key-file", self.lab.write("key", "correct horse battery"), backup)
+        self.manager.es("backup", "create", "--key-file", self.lab.write("key", "correct horse battery"), backup)
         return {**sizes, "bytes of a backup": os.path.getsize(backup)}

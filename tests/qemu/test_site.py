@@ -116,7 +116,7 @@ def test_backup_to_the_stick(lab):
     first = lab[NAMES[0]]
     first.sh("echo 'LABEL=BACKUP /media/usb auto nofail,x-mount.mkdir 0 0' >>/etc/fstab && systemctl daemon-reload && mount -a && sync")
     lab.write("laptop/passphrase", PASSPHRASE)
-    first.sh(f"echo {PASSPHRASE} | edgeswarm backup schedule --node {first.name} --dir /media/usb --images '0 3 * * *'", 240)
+    first.sh(f"echo {PASSPHRASE} | edgeswarm backup schedule --node {first.name} --dir /media/usb '0 3 * * *'", 240)
     for pi in lab.boards.values():
         pi.power_off()
     subprocess.run(["mcopy", "-i", lab.stick, "::*.backup", lab.laptop.directory], check=True)

@@ -1,5 +1,5 @@
 #pragma once
-// `edgeswarm backup` and `edgeswarm restore` in a simulated cluster. The steps are those of
+// `edgeswarm backup create` and `edgeswarm restore` in a simulated cluster. The steps are those of
 // services/backup; all decisions come from core/.
 
 #include <string>

@@ -1,4 +1,4 @@
-// The daemon's side of `edgeswarm backup` and `edgeswarm restore`
+// The daemon's side of `edgeswarm backup create` and `edgeswarm restore`
 // (docs/decisions/0056-backup-and-restore.md). The client encrypts and decrypts.
 
 #include "core/model/volume.h"

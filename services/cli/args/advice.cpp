@@ -96,6 +96,8 @@ constexpr Habit kHabits[] = {
     {"cluster,cluster-info,swarm info,swarm inspect", "info"},
     {"cluster create,cluster init,swarm create", "init"},
     {"get events", "events"},
+    {"backup ls,backup list,backup status", "backup schedule"},
+    {"backup restore", "restore FILE"},
 };
 
 // Verbs of other programs, and ours. They apply after any noun that has our verb.
@@ -129,6 +131,8 @@ std::string advice_for(std::string_view command) {
     const std::string list = std::string(command.substr(0, command.size() - 1)) + " ls";
     if (find_command(list) != nullptr) return use(list);
   }
+  if (noun == "backup" && verb.find(' ') == verb.npos && similar_command(command).empty())
+    return use("backup create FILE");
   return noun == "image" || noun == "container" ? advice_for(verb) : "";
 }
 

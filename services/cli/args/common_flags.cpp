@@ -70,4 +70,17 @@ void declare_stacks(Syntax& syntax, bundling::StackOptions& to) {
                "Build for this platform; can be repeated (default linux/arm64)");
 }
 
+void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes,
+                             bool& has_bind_volumes) {
+  const auto negated = [](const std::string& text) -> Result<bool> {
+    ES_TRY(const bool is_set, parse_bool(text));
+    return !is_set;
+  };
+  syntax.toggle("no-images", "Leave out the loaded images", parse_into(has_images, negated));
+  syntax.toggle("no-volumes", "Leave out the data of volumes", parse_into(has_volumes, negated));
+  syntax.flag(has_bind_volumes, "bind-volumes", "Add the directories of volumes with o=bind");
+  syntax.refuse("images", "a backup has them, unless you give --no-images");
+  syntax.refuse("volumes", "a backup has them, unless you give --no-volumes");
+}
+
 }  // namespace es::cli

@@ -45,4 +45,8 @@ void declare_format(Syntax& syntax, std::string& format);
 // Declares the flags for stacks that `bundle create` and `site create` have in common.
 void declare_stacks(Syntax& syntax, bundling::StackOptions& to);
 
+// Declares --no-images, --no-volumes and --bind-volumes.
+void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes,
+                             bool& has_bind_volumes);
+
 }  // namespace es::cli

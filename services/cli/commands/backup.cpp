@@ -110,21 +110,18 @@ Result<int> backup_create(Call& call) {
   std::string key_file;
   std::string directory;
   backup::Selection selection;
-  Syntax syntax(call, {"backup --images --volumes /media/usb/site.backup",
-                       "backup -k site.key - | ssh nas 'cat > site.backup'",
-                       "backup --data-dir /mnt/var/lib/edgeswarm rescued.backup",
-                       "backup inspect /media/usb/site.backup"});
+  Syntax syntax(call, {"backup create /media/usb/site.backup",
+                       "backup create -k site.key - | ssh nas 'cat > site.backup'",
+                       "backup create --data-dir /mnt/var/lib/edgeswarm rescued.backup"});
   declare_key_file(syntax, key_file);
-  syntax.flag(selection.has_images, "images", "Add the loaded images of all nodes");
-  syntax.flag(selection.has_volumes, "volumes", "Add the data of the named volumes of all nodes");
-  syntax.flag(selection.has_bind_volumes, "bind-volumes",
-              "Also add the directories of volumes with o=bind");
+  declare_backup_contents(syntax, selection.has_images, selection.has_volumes,
+                          selection.has_bind_volumes);
   syntax.text(directory, "data-dir", "DIR",
               "Read the data directory of a manager whose daemon does not start");
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
-    return syntax.usage_error("--bind-volumes needs --volumes, and does not work with --data-dir");
+    return syntax.usage_error("--bind-volumes works neither with --no-volumes nor with --data-dir");
   const bool is_standard_output = paths[0] == "-";
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");

@@ -5,6 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/volume_mirror.h"
 #include "services/backup/summary.h"
+#include "services/cli/args/common_flags.h"
 #include "services/cli/args/passphrase.h"
 #include "services/cli/commands/all.h"
 #include "services/console/document.h"
@@ -71,10 +72,7 @@ void declare_backup_spec(Syntax& syntax, BackupSpec& spec) {
                  return Status();
                });
   syntax.text(spec.time_zone, "timezone", "ZONE", "Time zone, such as Europe/Berlin (default UTC)");
-  syntax.flag(spec.has_images, "images", "Add the loaded images of all nodes");
-  syntax.flag(spec.has_volumes, "volumes", "Add the data of the named volumes of all nodes");
-  syntax.flag(spec.has_bind_volumes, "bind-volumes",
-              "Also add the directories of volumes with o=bind");
+  declare_backup_contents(syntax, spec.has_images, spec.has_volumes, spec.has_bind_volumes);
   syntax.flag(spec.allows_system_disk, "allow-system-disk",
               "Accept a directory on the disk from which the node runs");
 }
@@ -88,8 +86,8 @@ Result<int> backup_schedule(Call& call) {
   std::string node;
   std::string key_file;
   bool detaches = false;
-  Syntax syntax(call, {"backup schedule --node pi-2 --dir /media/usb --volumes @daily",
-                       "backup schedule", "backup schedule none"});
+  Syntax syntax(call, {"backup schedule --node pi-2 --dir /media/usb @daily", "backup schedule",
+                       "backup schedule none"});
   syntax.text(node, "node", "NODE", "The node that stores the backups");
   declare_backup_spec(syntax, spec);
   declare_key_file(syntax, key_file);

@@ -135,6 +135,8 @@ Result<int> bundle_key(Call& call) {
   if (paths.empty()) paths.push_back(default_key_file());
 
   if (!os::exists(paths[0])) {
+    if (std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
+      return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
     ES_CHECK(write_signing_key(paths[0], crypto::PrivateKey::generate()));
     call.console.err("Created " + one_line(paths[0]) +
                      ". Keep it secret; boards need only this line:\n");

@@ -116,7 +116,7 @@ def test_base_travels(lab):
     deploy_and_run(lab, "t", ["./moved:/d"], "true")
     (volume,) = (name for name in board.es("volume", "ls", "-q").split() if name.startswith("t_moved"))
     key, backup = ("--key-file", lab.write("key", "correct horse battery")), f"{lab.directory}/backup"
-    board.es("backup", "--volumes", *key, backup)
+    board.es("backup", "create", *key, backup)
     board.es("volume", "move", volume, *{"m1", "w2"} - set(board.placement("t_app")))
     board.es("stack", "rollback", "t")
     assert board.es("exec", "t_app", "ls", "-A", "/d").split() == ["main", "own"]

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from lib.autolock import restart
-from lib.backups import PASSPHRASE, back_up, destroy, key_flags, restore
+from lib.backups import PASSPHRASE, STATE_ONLY, back_up, destroy, key_flags, restore
 from lib.outages import RESPONDER, on, set_failover, wait_for_responders
 from lib.outside import Outside
 from lib.programs import SLEEPER, shell
@@ -30,7 +30,7 @@ def lab(lab):
     first.wait_running("web", 2)
     first.wait_running("one", 1)
     lab.token = first.es("join-token", "-q", "worker")
-    lab.backup = back_up(lab["m2"])
+    lab.backup = back_up(lab["m2"], *STATE_ONLY)
     lab.board("new")
     return lab
 
@@ -64,7 +64,7 @@ def test_inspect(lab):
 
 def test_pipes(lab):
     """`-` is standard output for a backup, and standard input for its inspection."""
-    command = [lab.binary, "--run-dir", lab["m1"].run_dir, "backup", *key_flags(lab), "-"]
+    command = [lab.binary, "--run-dir", lab["m1"].run_dir, "backup", "create", *STATE_ONLY, *key_flags(lab), "-"]
     written = subprocess.run(command, capture_output=True, check=True).stdout
     listed = subprocess.run([lab.binary, "backup", "inspect", *key_flags(lab), "-"], input=written, capture_output=True, check=True)
     assert b"one, web" in listed.stdout
@@ -73,12 +73,12 @@ def test_pipes(lab):
 def test_refused_backups(lab):
     """A worker gets no backup, not even from its own disk. A failure leaves an earlier file as it was."""
     path = lab.write("earlier.backup", "earlier")
-    lab["w1"].expect_refusal("not a manager", "backup", *key_flags(lab), path)
+    lab["w1"].expect_refusal("not a manager", "backup", "create", *key_flags(lab), path)
     assert lab["w1"].request("POST", "/edgeswarm/v1/backup")[0] == 503
-    lab["m1"].expect_refusal("at least 12", "backup", path, input="short\n")
-    lab["m1"].expect_refusal("a daemon is using", "backup", *key_flags(lab), "--data-dir", lab["m1"].data_dir, path)
+    lab["m1"].expect_refusal("at least 12", "backup", "create", path, input="short\n")
+    lab["m1"].expect_refusal("a daemon is using", "backup", "create", *key_flags(lab), "--data-dir", lab["m1"].data_dir, path)
     lab["gone"].stop_daemon()
-    lab["gone"].expect_refusal("use that of a manager", "backup", *key_flags(lab), "--data-dir", lab["gone"].data_dir, path)
+    lab["gone"].expect_refusal("use that of a manager", "backup", "create", *key_flags(lab), "--data-dir", lab["gone"].data_dir, path)
     lab["gone"].start_daemon()
     assert [one.read_text() for one in pathlib.Path(lab.directory).glob("earlier.backup*")] == ["earlier"]
 
@@ -117,7 +117,7 @@ def test_manager_at_another_address_is_found(lab):
     lab["m2"].move_to(32)
     lab["m2"].power_on()
     lab["new"].expect_refusal(f"still answers at {lab['m2'].ip}", "restore", *key_flags(lab), lab.backup)
-    lab["m2"].expect_refusal("the manager had no leader", "backup", *key_flags(lab), f"{lab.directory}/stale.backup")
+    lab["m2"].expect_refusal("the manager had no leader", "backup", "create", *STATE_ONLY, *key_flags(lab), f"{lab.directory}/stale.backup")
     assert os.path.exists(f"{lab.directory}/stale.backup")
     lab["m2"].power_off()
 
@@ -173,7 +173,7 @@ def test_rotated_ca(lab):
     new = lab["new"]
     for name in ("gone", "late"):
         new.es("node", "rm", "--force", name)
-    path = back_up(new, name="before-rotation.backup")
+    path = back_up(new, *STATE_ONLY, name="before-rotation.backup")
     new.es("swarm", "ca", "--rotate", timeout=120)
     spare = lab.board("spare")
     wait_for("a refusal that names the CA", lambda: "has another CA" in spare.call("restore", *key_flags(lab), path).stderr, 60)
@@ -194,7 +194,7 @@ def test_damaged_and_locked_directory(lab):
     new.power_off()
 
     path = f"{lab.directory}/rescued.backup"
-    command = ("backup", *key_flags(lab), "--data-dir", new.data_dir, path)
+    command = ("backup", "create", *STATE_ONLY, *key_flags(lab), "--data-dir", new.data_dir, path)
     new.expect_refusal("enter its unlock key", *command)
     new.es(*command, input=key + "\n")
     destroy(new)

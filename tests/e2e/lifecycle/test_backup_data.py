@@ -29,7 +29,7 @@ def lab(lab):
             first.wait_running(volume, 1)
     wait_for_copies(lab, "db", w1="first")
     wait_for_copies(lab, "files", w2="first")
-    lab.backup = back_up(first, "--images", "--volumes")
+    lab.backup = back_up(first)
     return lab
 
 
@@ -59,7 +59,7 @@ def test_owner_survives_or_is_lost(lab):
     note(lab, "w1", "db", "newer")
     note(lab, "w2", "files", "newer")
     lab["w2"].power_off()
-    lab["m1"].expect_refusal("lacks volume files of w2", "backup", *key_flags(lab), "--volumes", lab.backup)
+    lab["m1"].expect_refusal("lacks volume files of w2", "backup", "create", *key_flags(lab), lab.backup)
     assert os.path.exists(f"{lab.backup}.incomplete")  # the restore below shows that the complete one has stayed
     destroy(lab["m1"])
     shims = lab["w1"].shims()
@@ -84,7 +84,7 @@ def test_owner_returns(lab):
 def test_move_after_the_backup(lab):
     """The old owner no longer has the volume, and gets neither an empty one nor that of the backup."""
     lab["n1"].es("node", "rm", "--force", "m1")
-    lab.backup = back_up(lab["n1"], "--images", "--volumes")
+    lab.backup = back_up(lab["n1"])
     lab["n1"].es("volume", "move", "db", "w2", timeout=120)
     wait_for_copies(lab, "db", w2="first newer again")
     destroy(lab["n1"])
@@ -100,7 +100,7 @@ def test_mirror_after_the_backup(lab):
     """A surviving mirror is newer than the backup, and is offered instead."""
     manager = lab["n2"]
     manager.es("node", "rm", "--force", "n1")
-    lab.backup = back_up(manager, "--images", "--volumes")
+    lab.backup = back_up(manager)
     note(lab, "w2", "db", "mirrored")
     manager.es("node", "update", "--availability", "drain", "n2")
     manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=1m", "db")
@@ -120,7 +120,7 @@ def test_all_boards_are_lost(lab):
     manager.wait_running("files", 1, 60)
     for name in ("n2", "w2"):
         manager.es("node", "rm", "--force", name)
-    lab.backup = back_up(manager, "--images", "--volumes")
+    lab.backup = back_up(manager)
     before = {volume: copies_of(lab, volume) for volume in ("db", "files")}
     destroy(manager, lab["w1"])
 
@@ -147,7 +147,7 @@ def test_only_manager_is_rescued_in_place(lab):
     board.power_off()
     os.remove(f"{board.data_dir}/store/edge.made")
     path = f"{lab.directory}/rescued.backup"
-    board.es("backup", *key_flags(lab), "--data-dir", board.data_dir, "--images", "--volumes", path)
+    board.es("backup", "create", *key_flags(lab), "--data-dir", board.data_dir, path)
     for name in ("store", "node.pem"):
         os.rename(f"{board.data_dir}/{name}", f"{lab.directory}/old-{name}")
     note(lab, "n4", "db", "later")

@@ -13,7 +13,7 @@ def test_unused_import_of_another_replica(lab):
     first.es("service", "create", "--name", "db", "--replicas", "2", "--env", "NODE={{.Node.Hostname}}", *mount("db"),
              *shell("trap exit TERM; [ -s /data/log ] || echo $NODE >/data/log; sleep 1d & wait"))
     wait_for_copies(lab, "db", m1="m1", w1="w1")
-    path, archive = back_up(first, "--images", "--volumes"), f"{lab.directory}/w1.tar"
+    path, archive = back_up(first), f"{lab.directory}/w1.tar"
     first.es("volume", "export", "--node", "w1", "db", archive)
     destroy(first)
 

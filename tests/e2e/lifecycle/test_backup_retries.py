@@ -19,7 +19,7 @@ def lab(lab):
 def test_silent_board(lab):
     path = f"{lab.directory}/site.backup"
     with lab["w1"].frozen():
-        backup = subprocess.Popen([lab.binary, "--run-dir", lab["m1"].run_dir, "backup", *key_flags(lab), "--volumes", path],
+        backup = subprocess.Popen([lab.binary, "--run-dir", lab["m1"].run_dir, "backup", "create", *key_flags(lab), path],
                                   stderr=subprocess.PIPE, text=True)
         first_line = backup.stderr.readline()
     _, rest = backup.communicate(timeout=60)

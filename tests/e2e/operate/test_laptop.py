@@ -284,7 +284,7 @@ def test_report_and_site(laptop):
 
 
 def test_backup(laptop):
-    laptop.sh("echo a long passphrase >phrase; edgeswarm backup --images --volumes -k phrase site.backup")
+    laptop.sh("echo a long passphrase >phrase; edgeswarm backup create -k phrase site.backup")
     assert "busybox" in laptop.sh("edgeswarm backup inspect -k phrase site.backup")
 
 

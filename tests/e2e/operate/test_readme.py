@@ -97,7 +97,7 @@ def test_walk_through_the_readme(lab):
     expect_pages(lab, "one", "tea milk")
 
     owner = mirror(first)
-    backup = back_up(first, "--images", "--volumes")
+    backup = back_up(first)
 
     # The mirror outlives the card that has the volume.
     destroy(owner)

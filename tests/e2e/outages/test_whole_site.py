@@ -154,14 +154,14 @@ def update(board, rng):
 
 def backup(board, rng):
     path = f"{board.lab.directory}/site.backup"
-    if command(board.lab, rng, "backup", *key_flags(board.lab), path):
+    if command(board.lab, rng, "backup", "create", "--no-images", "--no-volumes", *key_flags(board.lab), path):
         assert any(line.startswith("Services: agent, db, shop_app, shop_step, tick, web") for line in inspect(board.lab, path))
     yield
 
 
 def slow_backup(board, _):
     """Its reader takes nothing while the fault lasts."""
-    program = subprocess.Popen([board.lab.binary, "--run-dir", board.run_dir, "backup", *key_flags(board.lab), "--volumes", "-"],
+    program = subprocess.Popen([board.lab.binary, "--run-dir", board.run_dir, "backup", "create", *key_flags(board.lab), "-"],
                                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     yield
     threading.Thread(target=program.communicate, daemon=True).start()

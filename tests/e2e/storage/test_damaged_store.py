@@ -131,7 +131,7 @@ def test_only_manager(lab):
     start = board.log_size()
     board.start_daemon(wait=False)
     wait_for("the daemon to give up", lambda: not board.is_running, 10)
-    for words in ("superblocks of edge.pages", "no other manager", "backup --data-dir"):
+    for words in ("superblocks of edge.pages", "no other manager", "backup create --data-dir"):
         assert words in board.log_tail(9, since=start)
     assert stores(board) == ["store"]
     shutil.rmtree(os.path.join(board.data_dir, "store"))

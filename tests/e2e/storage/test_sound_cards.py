@@ -45,14 +45,14 @@ def test_power_cuts(site):
 
 def test_restore(site):
     before = mirrors(site)
-    path = back_up(site.third, "--volumes")
+    path = back_up(site.third)
     query(site.third, "DROP TABLE archive")
     site.third.es("volume", "restore", *key_flags(site.lab), path, "db", timeout=300)
     site.check_data()
     expect_no_alarm(site, before)
 
     (old,) = [name for name in site.third.es("volume", "ls", "-q").split() if name.startswith("db.")]
-    assert old not in " ".join(inspect(site.lab, back_up(site.third, "--volumes")))
+    assert old not in " ".join(inspect(site.lab, back_up(site.third)))
     site.third.es("volume", "rm", old)
     wait_for("the removal", lambda: not os.path.exists(f"{site.owner.data_path()}/volumes/{old}"), 60)
 

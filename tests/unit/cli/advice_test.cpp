@@ -62,6 +62,12 @@ TEST_CASE("a habit from another program leads to the command that does the same"
            {"swarm token", "join-token worker"},
            {"swarm create", "init"},
            {"container start 3kx9", "service scale SERVICE=1"},
+           // The names of versions before 0.1.0
+           {"volume release db", "volume abandon"},
+           {"volume failover --off db", "volume update --failover"},
+           {"backup site.backup", "backup create FILE"},
+           {"backup --volumes site.backup", "backup create FILE"},
+           {"backup ls", "backup schedule"},
            // Compose
            {"compose up -d", "stack deploy -c FILE STACK"},
            {"up", "stack deploy -c FILE STACK"},
