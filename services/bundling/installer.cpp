@@ -303,6 +303,16 @@ Status Installer::run() {
   if (!programs.ok()) return invalid(bundle_.path() + " " + programs.error().message);
   const Result<Json> info = engine_.get("/info");
   if (!info.ok() && programs->edgeswarm == nullptr) return info.error();
+  const bool upgrades = manifest_.has(PartKind::kProgram) || manifest_.has(PartKind::kSystem);
+  if (options_.is_local && !upgrades)
+    return invalid(bundle_.path() + " has neither edgeswarm nor a system; leave out --local");
+  // Without a daemon, the bundle can only be meant to repair this node.
+  const bool is_alone = !info.ok() || number_at(*info, "/Swarm/Nodes") == 1 ||
+                        text_at(*info, "/Swarm/LocalNodeState") == "inactive";
+  if (upgrades && !options_.is_local && !is_alone)
+    return precondition(bundle_.path() +
+                        " would upgrade only this node; to do that, add --local. A manager "
+                        "upgrades all nodes, with a bundle that has no images or stacks");
   const std::string data = info.ok() ? text_at(*info, "/DockerRootDir") : options_.data_directory;
   // No daemon may have made the directory yet.
   ES_TRY(const os::FileHandle lock,

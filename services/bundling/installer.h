@@ -18,6 +18,7 @@ struct InstallOptions {
   bool is_system_daemon = false;  // see installed_program()
   std::string endpoint;           // of the daemon
   std::string data_directory;     // used if the daemon does not answer
+  bool is_local = false;          // only this node gets the program or the system
 };
 
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.

@@ -307,6 +307,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   if (info.ok())
     node = {flag_at(*info, "/Swarm/ControlAvailable") ? text_at(*info, "/Swarm/NodeID") : "",
             text_at(*info, "/Name"), text_at(*info, "/DockerRootDir")};
+  if (options.install.is_local) node.id.clear();
   if (node.id.empty() && options.is_scheduled) return kExitSuccess;
 
   // A claim names only the node, so a second process here would take it for its own.

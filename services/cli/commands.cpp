@@ -115,7 +115,7 @@ constexpr std::array kCommands{
     Command{"bundle inspect", "", "[OPTIONS] FILE", "Verify a bundle, and list its parts",
             bundle_inspect, false},
     Command{"bundle apply", "", "[OPTIONS] [FILE|URL]",
-            "Install a bundle on this node, and deploy or replace its stacks", bundle_apply},
+            "Deploy the stacks of a bundle, or upgrade all nodes with it", bundle_apply},
     Command{"bundle dismiss", "", "NAME",
             "End the problems of the bundles of this name in `status`", bundle_dismiss},
     Command{"upgrade", "", "[OPTIONS] [FILE]",

@@ -171,7 +171,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   found.error("data-path", node.data_path, kDoctor);
   if (!node.system_error.empty())
     found.error("system-failed", "its last `bundle apply` has failed: " + node.system_error,
-                "on {}: sudo edgeswarm bundle apply FILE, with this or a corrected bundle");
+                "on {}: sudo edgeswarm bundle apply --local FILE, with this or a corrected bundle");
   if (!node.refused_ports.empty())
     found.error("port-in-use",
                 "another program uses " + joined_with(node.refused_ports, ", ") +

@@ -124,6 +124,22 @@ Status read_apply_settings(const Console& console, const std::string& path,
   return {};
 }
 
+Result<int> apply_file(Call& call, const std::string& path, const std::string& name,
+                       const channel::ChannelOptions& options) {
+  ES_TRY(const auto file, bundle::BundleFile::open(path, &options.settings.bundle_keys));
+  const bundle::Manifest& manifest = file.header().manifest;
+  if (!name.empty() && name != manifest.name) return bundling::other_series(path, manifest, name);
+  EngineClient engine(call.endpoint);
+  const bool may_roll_out = !options.install.is_local && check_is_upgrade(manifest).ok();
+  const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
+  if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
+    Call roll_out{call.command, {"--", path}, call.console, call.endpoint};
+    return upgrade_cluster(roll_out);
+  }
+  ES_CHECK(bundling::install(call.console, engine, file, options.install));
+  return kExitSuccess;
+}
+
 }  // namespace
 
 Result<int> bundle_key(Call& call) {
@@ -240,20 +256,21 @@ Result<int> bundle_apply(Call& call) {
               "Apply the last bundle again, after it has failed or its stacks were removed");
   syntax.value("name", "NAME", "Accept only bundles of this name (default for a URL: \"default\")",
                [&name](const std::string& text) { return bundle::check_bundle_name(name = text); });
+  syntax.flag(install.is_local, "local", "Give only this node the bundle's edgeswarm or system");
   syntax.flag(options.is_scheduled, "scheduled",
               "For the timer: check each bundle-url, only on a manager and inside bundle-window");
   declare_config(syntax, config);
   auto& sources = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (options.is_scheduled && (!sources.empty() || install.reapply))
-    return syntax.usage_error("--scheduled takes neither a bundle nor --again");
+  if (options.is_scheduled && (!sources.empty() || install.reapply || install.is_local))
+    return syntax.usage_error("--scheduled takes no bundle, --again or --local");
   const std::string source = sources.empty() ? "" : sources[0];
   if (is_ssh_endpoint(call.endpoint))
-    return apply_over_ssh(call,
-                          std::string(install.reapply ? " --again" : "") +
-                              (options.is_scheduled ? " --scheduled" : "") +
-                              (name.empty() ? "" : " --name " + name),
-                          config, source);
+    return apply_over_ssh(
+        call,
+        std::string(install.reapply ? " --again" : "") + (install.is_local ? " --local" : "") +
+            (options.is_scheduled ? " --scheduled" : "") + (name.empty() ? "" : " --name " + name),
+        config, source);
 
   ES_CHECK(read_apply_settings(call.console, config, options));
   // A daemon at a socket that the user has chosen may not be the one that systemd runs.
@@ -261,14 +278,7 @@ Result<int> bundle_apply(Call& call) {
   install.data_directory = options.settings.data_dir;
   call.endpoint = configured_endpoint(call.endpoint, options.settings);
   install.endpoint = call.endpoint;
-  if (!sources.empty() && !is_url(source)) {
-    ES_TRY(const auto file, bundle::BundleFile::open(source, &options.settings.bundle_keys));
-    if (!name.empty() && name != file.header().manifest.name)
-      return bundling::other_series(source, file.header().manifest, name);
-    EngineClient engine(call.endpoint);
-    ES_CHECK(bundling::install(call.console, engine, file, install));
-    return kExitSuccess;
-  }
+  if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);
   auto& urls = options.settings.bundle_urls;
   if (!sources.empty()) urls = {{name.empty() ? "default" : name, source}};
   std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });

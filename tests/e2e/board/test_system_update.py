@@ -118,10 +118,10 @@ def test_one_manager_on_trial_at_a_time(lab):
     systems, first, second = lab.systems, lab["m2"], lab["m3"]
     lab.wait_ready(NODES, len(MANAGERS))
     bundle = systems.system_bundle(systems.system())
-    assert first.apply(bundle).returncode == 0
+    assert first.apply("--local", bundle).returncode == 0
     wait_for("its reboot", first.wants_reboot, 60)
     wait_for("its report", lambda: any(node["Rebooting"] for node in second.get("/edgeswarm/v1/overview")["Nodes"]))
-    result = second.apply(bundle)
+    result = second.apply("--local", bundle)
     assert result.returncode == 1 and "would lose its quorum" in result.stderr, result
     systems.reboot_until("the commit", lambda: first.boots[-1] == systems.version and first.has_committed())
     assert not second.wants_reboot() and second.state() == (second.slot, 0, 0)

@@ -67,7 +67,7 @@ def broken_bundle(lab, board, fault):
 @pytest.mark.parametrize("fault", ["crash", "late crash", "hang"])
 def test_bundle_apply(lab, laptop, fault):
     before, old = processes(lab), years(lab)
-    result = lab["pi-2"].run("edgeswarm", "bundle", "apply", broken_bundle(lab, lab["pi-2"], fault))
+    result = lab["pi-2"].run("edgeswarm", "bundle", "apply", "--local", broken_bundle(lab, lab["pi-2"], fault))
     assert result.returncode == 1 and "the old one was restored" in result.stderr, result
     assert (processes(lab), years(lab)) == (before, old)
 
