@@ -7,6 +7,7 @@
 #include "core/base/hash.h"
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
+#include "core/model/problem_kinds.h"
 
 namespace es::alerting {
 
@@ -21,13 +22,10 @@ constexpr Duration kMaxObservationGap = minutes(2);
 // Warnings leave half of the history to errors.
 constexpr size_t kMaxOpenWarnings = wire::kMaxProblemRecords / 2;
 
-// One fault goes through several kinds: a node is silent, then disconnected, then down. The failure of
-// the next bundle is another problem, although no time lies between them.
+// The failure of the next bundle is another problem, although no time lies between them.
 std::string key_of(const ProblemRecord& record) {
-  constexpr std::string_view kStages[] = {
-      "node-silent", "node-disconnected", "node-down",  "manager-unreachable", "tasks-missing",
-      "task-failed", "task-stranded",     "crash-loop", "task-pending",        "task-unhealthy"};
-  const bool is_stage = std::ranges::count(kStages, record.kind) > 0;
+  const problems::Source source = problems::source_of(record.kind);
+  const bool is_stage = source == problems::kLiveness || source == problems::kTasks;
   return record.object + "/" + (record.node ? record.node->to_string() : record.name) + "/" +
          (is_stage                         ? ""
           : record.kind == "bundle-failed" ? record.cause

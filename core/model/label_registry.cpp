@@ -28,16 +28,6 @@ namespace {
 
 constexpr std::string_view kLabelPrefix = "edgeswarm.";
 
-struct KnownLabel {
-  std::string_view name;  // with a final '.': all labels that begin with it, on any object
-  LabelPlace place;
-  // The error's message gives the fault and the remedy; the caller names the label. Null: the value
-  // is free, or is checked with the rest of the object.
-  Status (*check)(std::string_view name, std::string_view value) = nullptr;
-  // The first feature level that knows the setting. Older nodes would ignore it.
-  Since since = {};
-};
-
 Status check_depends_on(std::string_view, std::string_view value) {
   ES_CHECK(parse_dependencies(value));
   return {};
@@ -130,7 +120,7 @@ constexpr KnownLabel kKnownLabels[] = {
 // Prefers the row for `place`. Null: the label is unknown.
 const KnownLabel* find_known_label(LabelPlace place, std::string_view name) {
   const KnownLabel* found = nullptr;
-  for (const KnownLabel& known : kKnownLabels) {
+  for (const KnownLabel& known : known_labels()) {
     if (known.name.ends_with('.') ? !name.starts_with(known.name) : name != known.name) continue;
     if (known.place == place) return &known;
     found = &known;
@@ -163,7 +153,7 @@ Error unknown_label(LabelPlace place, std::string_view name) {
   // The common prefix would make any two names look alike.
   std::vector<std::string> all;
   std::vector<std::string> here;
-  for (const KnownLabel& known : kKnownLabels) {
+  for (const KnownLabel& known : known_labels()) {
     if (known.name.ends_with('.')) continue;
     all.emplace_back(known.name.substr(kLabelPrefix.size()));
     if (known.place == place) here.push_back(all.back());
@@ -176,6 +166,8 @@ Error unknown_label(LabelPlace place, std::string_view name) {
 }
 
 }  // namespace
+
+std::span<const KnownLabel> known_labels() { return kKnownLabels; }
 
 Status check_labels(LabelPlace place, const Labels& labels, const Labels& stored) {
   for (const auto& [name, value] : labels) {

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "core/model/problem_kinds.h"
 #include "services/schema/overview.h"
 
 namespace es::status {
@@ -28,6 +29,7 @@ class Findings {
  private:
   void add(schema::Severity severity, const char* kind, std::string_view cause,
            std::string_view command) const {
+    ES_ASSERT(problems::source_of(kind) != problems::kUnknown);
     if (cause.empty()) return;
     std::string filled(command);
     if (const size_t at = filled.find("{}"); at != std::string::npos) filled.replace(at, 2, name_);

@@ -43,7 +43,7 @@ bool check_liveness(const NodeOverview& node, const Findings& found) {
     found.error("node-disconnected", "no contact with the leader" + detail,
                 detail.empty() ? kJournal : kDoctor);
   } else {
-    found.warn("node-network", node.message, kDoctor);
+    found.warn("node-network-blocked", node.message, kDoctor);
     if (!node.readings)
       found.error("node-silent", "no answer; it has just failed, or is overloaded", kJournal);
     else if (!node.is_reachable)
@@ -67,13 +67,13 @@ void check_hardware(const NodeOverview& node, const Findings& found) {
     found.warn("undervoltage", board::power_condition(node.board), kInspect);
   const std::optional<int64_t> temperature = now.temperature_millicelsius;
   if ((now.is_throttled && !now.has_undervoltage) || temperature >= kHotMillicelsius)
-    found.warn("hot",
+    found.warn("node-hot",
                "the processor is too hot" +
                    (temperature ? " (" + celsius_text(*temperature) + ")" : "") +
                    "; add a heat sink or a fan",
                "edgeswarm node stats {}");
   else
-    found.warn("hot", board::thermal_condition(node.board), kInspect);
+    found.warn("node-hot", board::thermal_condition(node.board), kInspect);
   if (node.board.disk_fault != DiskFault::kNone)
     found.error("disk-failed",
                 std::string("the disk of its volumes ") + disk_fault_text(node.board.disk_fault) +
@@ -168,7 +168,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (!check_liveness(node, found)) return;
   const bool is_reported = node.id == overview.self.id && !overview.self.error.empty();
   if (node.readings && !is_reported) found.error("node-error", node.readings->error, kJournal);
-  found.error("data-path", node.data_path, kDoctor);
+  found.error("data-path-failed", node.data_path, kDoctor);
   if (!node.system_error.empty())
     found.error("system-failed", "its last `bundle apply` has failed: " + node.system_error,
                 "on {}: sudo edgeswarm bundle apply --local FILE, with this or a corrected bundle");
@@ -181,14 +181,14 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);
   if (!node.has_memory_controller)
-    found.warn("kernel",
+    found.warn("kernel-incomplete",
                "the memory controller is off, so memory limits have no effect, and reservations "
                "are not guaranteed",
                "on {}: sudo edgeswarm doctor --fix");
   if (!node.has_task_networks)
-    found.warn("kernel", "its kernel cannot give tasks a network of their own", kDoctor);
+    found.warn("kernel-incomplete", "its kernel cannot give tasks a network of their own", kDoctor);
   else if (!node.has_overlay_networks && overview.nodes.size() > 1)
-    found.warn("kernel", "its kernel cannot connect tasks with other nodes", kDoctor);
+    found.warn("kernel-incomplete", "its kernel cannot connect tasks with other nodes", kDoctor);
 }
 
 }  // namespace es::status

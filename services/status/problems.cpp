@@ -27,7 +27,7 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const Findings self(all, "node", asked.name);
   if (asked.state == SwarmState::kLocked)
-    return self.error("locked", "this manager is locked, and does not count for the quorum",
+    return self.error("manager-locked", "this manager is locked, and does not count for the quorum",
                       "edgeswarm swarm unlock");
   if (asked.state == SwarmState::kInactive)
     return self.error("no-cluster", "it is not in a cluster" + with_colon(asked.error),
@@ -45,7 +45,7 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
                   "only if they are lost for good: edgeswarm init --force-new-cluster");
   } else if (overview.cluster_error) {
     cluster.error(
-        "unavailable", "this manager cannot show the cluster: " + *overview.cluster_error,
+        "cluster-unavailable", "this manager cannot show the cluster: " + *overview.cluster_error,
         advice_for(overview.cluster_reason.value_or(asked.reason), "journalctl -u edgeswarm"));
   } else if (!asked.is_manager && asked.state == SwarmState::kActive && !asked.has_leader) {
     self.error("no-leader",
@@ -56,9 +56,10 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
   if (asked.reason != Reason::kNoLeader)
     self.error("node-error", asked.error, advice_for(asked.reason, kJournal));
   if (overview.is_restoring)
-    cluster.error("restoring", "a restore has not finished, so no task is started or replaced",
+    cluster.error("restore-incomplete",
+                  "a restore has not finished, so no task is started or replaced",
                   "if it was interrupted: edgeswarm restore FILE");
-  cluster.error("floating-address", asked.floating_address_error, "edgeswarm info");
+  cluster.error("floating-address-failed", asked.floating_address_error, "edgeswarm info");
   const std::string tolerance = stale_s ? "" : overview.fault_tolerance;
   cluster.warn("no-fault-tolerance", tolerance,
                either(overview.fault_tolerance_advice, "edgeswarm node ls"));
@@ -132,7 +133,7 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
     found.warn("site-pending", bundle.node + " has not completed the site: " + bundle.cause,
                "on " + bundle.node + ": journalctl -u edgeswarm-site");
   else
-    found.warn(bundle.fault == BundleFault::kRefused ? "bundle-refused" : "channel-failing",
+    found.warn(bundle.fault == BundleFault::kRefused ? "bundle-refused" : "bundle-unreachable",
                bundle.node + " gets no updates: " + bundle.cause,
                "on " + bundle.node + ": sudo edgeswarm bundle apply --name {}");
 }

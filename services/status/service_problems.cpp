@@ -91,7 +91,7 @@ void check_service(const ServiceOverview& service, std::vector<Problem>& all) {
 
   const int64_t exited = service.exited ? service.exited->count : 0;  // a service may run only once
   if (service.mode == Mode::kGlobal && service.desired == 0 && exited == 0)
-    found.warn("no-node", "it runs nowhere: no active node meets its constraints",
+    found.warn("no-suitable-node", "it runs nowhere: no active node meets its constraints",
                "edgeswarm service inspect --pretty {}");
   if (service.running + exited >= service.desired || (is_updating && service.running > 0)) return;
   const std::string starting = slots_text(service.starting, "is starting", "are starting");

@@ -15,7 +15,7 @@ def status(board):
 def problems(board):
     """The problems by kind and name, except for what this machine's kernel or load causes."""
     return {(one["Kind"], one["Name"]): one for one in status(board)["Problems"]
-            if one["Kind"] not in ("kernel", "hot", "memory-low", "memory-pressure", "disk-low")
+            if one["Kind"] not in ("kernel-incomplete", "node-hot", "memory-low", "memory-pressure", "disk-low")
             and (one["Kind"] != "disk-saturated" or hasattr(board, "card"))}
 
 

@@ -161,7 +161,7 @@ def test_blocked_encryption(lab):
     def causes():
         client.run(command)
         problems = json.loads(lab["n1"].call("status", "--format", "json").stdout)["Problems"]
-        return [one["Cause"] for one in problems if one["Kind"] == "data-path"]
+        return [one["Cause"] for one in problems if one["Kind"] == "data-path-failed"]
     assert not causes()
     with firewall(lab.lan.machine, "forward", "udp dport 4790 drop", "bridge"):
         began = time.monotonic()

@@ -4,6 +4,7 @@
 
 #include "core/alerting/cluster_events.h"
 #include "core/membership/lifecycle.h"
+#include "core/model/problem_kinds.h"
 #include "platform/linux/os/atomic_file.h"
 #include "services/api/routes/overview.h"
 #include "services/status/problems.h"
@@ -32,10 +33,8 @@ alerting::Observation observation_of(const schema::Overview& overview, Instant n
   alerting::Observation observation{now, overview.self.time, {}};
   const std::string viewpoint = overview.stale_s ? "as " + overview.self.name + " sees it, " : "";
   for (const schema::Problem& one : *overview.problems) {
-    // Tables without a quorum may be weeks old, so only what the readings show counts.
-    const bool is_from_tables = one.object == "service" || one.object == "volume" ||
-                                one.object == "bundle" || one.object == "stack" ||
-                                (one.object == "cluster" && one.kind != "no-quorum");
+    const problems::Source source = problems::source_of(one.kind);
+    const bool is_from_tables = source == problems::kTables || source == problems::kTasks;
     if (repeats_an_event(overview, one) || (overview.stale_s && is_from_tables)) continue;
     const bool is_error = one.severity == schema::Severity::kError;
     observation.problems.push_back(
@@ -156,7 +155,7 @@ void SiteMonitor::on_readings(Instant asked_at, const wire::NodeReadings& own,
   alerting::ProblemTracker& tracker = current->replica.tracker();
   if (current->starts && current->starts->take_series() &&
       std::ranges::none_of(tracker.history().records, [&](const auto& one) {
-        return one.node == self && one.kind.starts_with("node-");
+        return one.node == self && problems::source_of(one.kind) == problems::kLiveness;
       }))
     tracker.add_event(
         {0, wire::RecordLevel::kEvent, "unclean-restarts", "node", overview.self.name,

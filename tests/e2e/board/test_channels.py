@@ -245,7 +245,7 @@ def test_https_redirect_and_password(lab, channel):
         assert channel.problems() == {}
         expect(result := channel.tick(), 1, "status 401")
         texts.append(result[1])
-    assert f"m1 gets no updates: cannot fetch the file at https://{address}" in channel.problems()["channel-failing"]
+    assert f"m1 gets no updates: cannot fetch the file at https://{address}" in channel.problems()["bundle-unreachable"]
     before = quiet_cards(lab)
     assert channel.tick() == (0, "") and cards(lab) == before
     texts.append(str(lab["m1"].get("/swarm")))

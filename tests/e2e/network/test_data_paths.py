@@ -58,7 +58,7 @@ def test_isolated_node(lab):
     with firewall(lab["w2"].machine, "input", "udp dport 4789 drop"):
         wait_for("the warning", lambda: "gets no new tasks" in manager.call("node", "ls").stderr, 30)
         wait_failed(lab, "w2")
-        assert wait_problem(manager, "data-path", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
+        assert wait_problem(manager, "data-path-failed", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
         wait_for("only m1 and w1", lambda: answers(lab, "m1") == {lab.ids["m1"], lab.ids["w1"]}, 30)
         assert answers(lab, "w2") == {lab.ids["w2"]}
         manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", "--publish", "8081:80", *SLEEPER)

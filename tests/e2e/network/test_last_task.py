@@ -83,7 +83,7 @@ def test_tunnel_that_dies_under_traffic(lab):
     assert not any(node["Status"].get("DataPath") for node in manager.get("/nodes"))
     with firewall(lab.lan.machine, "forward", "udp dport 4790 drop", "bridge"):
         began = time.monotonic()
-        assert "4790/udp" in wait_problem(manager, "data-path", "w2")["Cause"]
+        assert "4790/udp" in wait_problem(manager, "data-path-failed", "w2")["Cause"]
         print(f"reported after {time.monotonic() - began:.0f} s")
 
 

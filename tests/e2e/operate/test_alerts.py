@@ -32,7 +32,7 @@ def wait_quiet(lab):
     lab.wait_ready((*MANAGERS, "w1"), 3)
     wait_for("the end of all problems", lambda: not [
         one for one in lab.leader().get("/edgeswarm/v1/history")
-        if "EndedAt" not in one and one["Kind"] not in ("kernel", "disk-low", "disk-saturated", "memory-pressure")], 240, 0.5)
+        if "EndedAt" not in one and one["Kind"] not in ("kernel-incomplete", "disk-low", "disk-saturated", "memory-pressure")], 240, 0.5)
     return time.monotonic()
 
 

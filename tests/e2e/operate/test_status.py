@@ -139,6 +139,6 @@ def test_locked_manager(lab):
     def is_locked_after_a_restart():
         lab["m3"].stop_daemon()
         lab["m3"].start_daemon()
-        return ("locked", "m3") in problems(lab["m3"])
+        return ("manager-locked", "m3") in problems(lab["m3"])
     wait_for("a locked manager", is_locked_after_a_restart, 60, 1)
     assert "edgeswarm swarm unlock" in screen(lab["m3"])

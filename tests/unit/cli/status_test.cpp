@@ -2,11 +2,14 @@
 
 #include <algorithm>
 
+#include <set>
 #include "core/base/text.h"
+#include "core/model/problem_kinds.h"
 #include "doctest/doctest.h"
 #include "services/console/document.h"
 #include "services/console/status_text.h"
 #include "services/status/problems.h"
+#include "tests/unit/generated_table.h"
 
 namespace es::client {
 namespace {
@@ -59,7 +62,7 @@ TEST_CASE("status finds each kind of problem") {
   };
   const Case cases[] = {
       {"{}", ""},
-      {R"({"/Self/State": "locked"})", "!locked", "locked", "swarm unlock"},
+      {R"({"/Self/State": "locked"})", "!manager-locked", "locked", "swarm unlock"},
       {R"({"/Self/State": "inactive"})", "!no-cluster", "not in a cluster", "edgeswarm init"},
       {R"({"/Self/State": "pending", "/Self/Error": "no manager answers"})", "!no-cluster",
        "no manager answers"},
@@ -72,7 +75,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/StaleSeconds": 42, "/Self/Error": "any words", "/Self/Reason": "no-leader"})",
        "!no-quorum", "42 s old", "--force-new-cluster"},
       {R"({"/ClusterError": "any words", "/ClusterReason": "no-leader"})", "!no-quorum"},
-      {R"({"/ClusterError": "the disk has failed"})", "!unavailable", "the disk has failed"},
+      {R"({"/ClusterError": "the disk has failed"})", "!cluster-unavailable",
+       "the disk has failed"},
       {R"({"/Self/Manager": false, "/Self/HasLeader": false, "/Self/Managers": ["10.0.0.1"]})",
        "!no-leader", "10.0.0.1"},
       {R"({"/Upgrade": {"State": "failed", "Error": "node pi-1: it crashed"}})", "!upgrade-stopped",
@@ -82,7 +86,7 @@ TEST_CASE("status finds each kind of problem") {
        "!bundle-failed", "web exits", "bundle dismiss shop"},
       {R"({"/Bundles/0": {"Name": "shop", "Fault": "refused", "Node": "pi-2"}})", "bundle-refused",
        "pi-2 gets no updates", "on pi-2: sudo edgeswarm bundle apply --name shop"},
-      {R"({"/Bundles/0": {"Fault": "unreachable"}})", "channel-failing"},
+      {R"({"/Bundles/0": {"Fault": "unreachable"}})", "bundle-unreachable"},
       {R"({"/Bundles/0": {"Fault": "pending", "Node": "pi-1", "Cause": "waiting for pi-3"}})",
        "site-pending", "waiting for pi-3", "on pi-1: journalctl -u edgeswarm-site"},
       {R"({"/Nodes/0/System": "20270101-a", "/Nodes/1": {"System": "20270101-b", "State": "ready", "Readings": {}}})",
@@ -92,7 +96,7 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Nodes/0/SystemError": "it did not start"})", "!system-failed", "it did not start"},
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Rebooting": true})", "!node-down",
        "leave its power on"},
-      {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address"},
+      {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address-failed"},
       {R"({"/FaultTolerance": "add two", "/FaultToleranceAdvice": "edgeswarm node promote NODE"})",
        "no-fault-tolerance", "", "edgeswarm node promote NODE"},
       {R"({"/ManagersKept": 3})", ""},  // with fewer than three boards
@@ -123,25 +127,25 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Nodes/0/Readings": null})", "!node-silent"},
       {R"({"/Nodes/0/Readings": {}})", ""},
       {R"({"/Nodes/0/Reachable": false})", "!manager-unreachable"},
-      {R"({"/Nodes/0/Message": "silent on UDP port 7946"})", "node-network", "7946"},
+      {R"({"/Nodes/0/Message": "silent on UDP port 7946"})", "node-network-blocked", "7946"},
       {R"({"/Nodes/0/Readings/Error": "the disk hangs"})", "!node-error", "the disk hangs"},
-      {R"({"/Nodes/0/DataPath": "no data path to pi-2"})", "!data-path", "pi-2", "doctor"},
+      {R"({"/Nodes/0/DataPath": "no data path to pi-2"})", "!data-path-failed", "pi-2", "doctor"},
       {R"({"/Nodes/0/RefusedPorts": ["80/tcp"]})", "!port-in-use", "80/tcp"},
       {R"({"/Nodes/0/Readings/Board": {"Undervoltage": true, "Throttled": true}})",
        "!undervoltage"},
       {R"({"/Nodes/0/Board/HadUndervoltage": true})", "undervoltage", "since the last boot"},
       {R"({"/Nodes/0/Readings/Board/TemperatureMillicelsius": 79999})", ""},
-      {R"({"/Nodes/0/Readings/Board/TemperatureMillicelsius": 80000})", "hot", "80.0 °C"},
-      {R"({"/Nodes/0/Readings/Board": {"Throttled": true}})", "hot"},
-      {R"({"/Nodes/0/Board/WasThrottled": true})", "hot", "since the last boot"},
+      {R"({"/Nodes/0/Readings/Board/TemperatureMillicelsius": 80000})", "node-hot", "80.0 °C"},
+      {R"({"/Nodes/0/Readings/Board": {"Throttled": true}})", "node-hot"},
+      {R"({"/Nodes/0/Board/WasThrottled": true})", "node-hot", "since the last boot"},
       {R"({"/Nodes/0/Board/Card": {"Kind": "eMMC", "SpareBlocks": "low"}})", "card-worn", "eMMC"},
       {R"({"/Nodes/0/Readings/DiskAvailableBytes": 2000000000})", ""},
       {R"({"/Nodes/0/Readings/DiskAvailableBytes": 900000000})", "disk-low", "900MB", "prune"},
       {R"({"/Nodes/0/Readings/DiskAvailableBytes": 0})", "disk-low"},
       {R"({"/Nodes/0/Readings/DiskAvailableBytes": null})", ""},
       {R"({"/Nodes/0/Readings/MemoryAvailableBytes": 40000000})", "memory-low", "40MB"},
-      {R"({"/Nodes/0/MemoryController": false})", "kernel", "memory", "doctor --fix"},
-      {R"({"/Nodes/0/TaskNetworks": false})", "kernel"},
+      {R"({"/Nodes/0/MemoryController": false})", "kernel-incomplete", "memory", "doctor --fix"},
+      {R"({"/Nodes/0/TaskNetworks": false})", "kernel-incomplete"},
       {R"({"/Nodes/0/OverlayNetworks": false})", ""},  // a single node needs none
 
       {R"({"/Services/0/CrashLooping": {"Count": 2, "Reason": "exit 1"}})", "!crash-loop",
@@ -159,7 +163,7 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Services/0/Running": 0, "/Services/0/Exited/Count": 3})", ""},
       {R"({"/Services/0/Running": 0, "/Services/0/Desired": 0})", ""},
       {R"({"/Services/0": {"Name": "a", "Mode": "global", "Running": 0, "Desired": 0}})",
-       "no-node"},
+       "no-suitable-node"},
       {R"({"/Services/0/Running": 2, "/Services/0/Update/State": "updating"})", ""},
       {R"({"/Services/0/Running": 0, "/Services/0/Update/State": "updating"})", "!tasks-missing"},
       {R"({"/Services/0/Update": {"State": "updating", "IdleSeconds": 660}})", "!update-stuck",
@@ -168,9 +172,52 @@ TEST_CASE("status finds each kind of problem") {
        "!update-paused", "exit 1", "service rollback web"},
       {R"({"/Services/0/Update/State": "rollback_paused"})", "!update-paused", "", "service ps"},
       {R"({"/Services/0/Update/State": "rollback_completed"})", ""},
+
+      {R"({"/Restoring": true})", "!restore-incomplete"},
+      {R"({"/ManagersKept": 3, "/Nodes/1": {"State": "ready", "Readings": {}},
+           "/Nodes/2": {"State": "ready", "Readings": {}}})",
+       "managers-missing"},
+      {R"({"/Upgrade": {"State": "completed", "PendingReboots": ["pi-2"]}})", "reboot-pending"},
+      {R"({"/Backup": {"HasClock": true, "Error": "no disk"}})", "!backup-failed"},
+      {R"({"/Backup": {"HasClock": true, "OverdueSeconds": 4000}})", "!backup-overdue"},
+      {R"({"/Backup": {"HasClock": false}})", "!backup-overdue"},
+      {R"({"/Alerts/0": {"Name": "team", "Error": "404"}})", "!alert-failed"},
+      {R"({"/Nodes/0/Board/DiskFault": "read-only"})", "!disk-failed"},
+      {R"({"/Nodes/0/Readings/DataDisk/SaturatedNanoseconds": 30000000000})", "disk-saturated"},
+      {R"({"/Nodes/0/Readings/MemoryPressure": {"SomeAvg10": 10, "SomeAvg60": 10}})",
+       "memory-pressure"},
+      {R"({"/Nodes/0/Readings/MemoryPressure": {"SomeAvg10": 90, "SomeAvg60": 9}})", ""},
+      {R"({"/Nodes/0/Readings/Incidents/0": {"Kind": "eviction", "Task": "web.1"}})",
+       "task-evicted"},
+      {R"({"/Nodes/0/Readings/Incidents/0": {"Kind": "oom-kill", "Task": "web.1"}})", "oom-kill"},
+      {R"({"/Nodes/0/Readings/Incidents/0": {"Kind": "no-disk", "Task": "web.1"}})",
+       "disk-missing"},
+      {R"({"/Nodes/0/Readings": {"Time": "2027-01-01T00:00:00Z", "Clock": {"Error": "no chronyd"}}})",
+       "clock-error"},
+      {R"({"/Nodes/0/Readings/Time": "2027-01-01T00:01:00Z",
+           "/Nodes/1": {"State": "ready", "Role": "leader", "Readings": {"Time": "2027-01-01T00:00:00Z"}}})",
+       "clock-skew"},
+      {R"({"/Stacks/0": {"Phase": "updating", "Cause": "pi-2 is down"}})", "release-waiting"},
+      {R"({"/Stacks/0": {"Phase": "failed", "Kept": ["db"]}})", "!release-mixed"},
+      {R"({"/Services/0/Unhealthy/Count": 1})", "!task-unhealthy"},
+      {R"({"/Services/0/Job/HasClock": false})", "!clock-not-set"},
+      {R"({"/Services/0/Job": {"HasClock": true, "OverdueSeconds": 11}})", "!job-overdue"},
+      {R"({"/Services/0/Job": {"HasClock": true, "OverdueSeconds": 11, "Running": true}})",
+       "!job-overrun"},
+      {R"({"/Services/0/MissingDevice": "/dev/ttyUSB0"})", "!device-missing"},
+      {R"({"/Services/0/DuplicateDevice": "is on pi-1 and pi-2"})", "device-duplicate"},
+      {R"({"/Volumes/0": {"Name": "db", "Absent": true}})", "!volume-missing", "",
+       "volume abandon db"},
+      {R"({"/Volumes/0": {"Absent": true, "Fault": "hung"}})", "!volume-damaged"},
+      {R"({"/Volumes/0": {"Name": "db.abandoned-4fjq8c1x", "SetAside": true}})", "copy-set-aside",
+       "copy of volume db,"},
+      {R"({"/Volumes/0/Mirrors/0/Difference": "a file differs"})", "mirror-differed"},
+      {R"({"/Volumes/0/FailoverArmed": false})", "failover-not-armed"},
+      {R"({"/Volumes/0/FailedOverFrom": "pi-2"})", "failed-over"},
       {R"({"/FaultTolerance": "one manager", "/Services/0/Running": 0, "/Nodes/0/State": "down"})",
        "!node-down !tasks-missing no-fault-tolerance"},
   };
+  std::set<std::string> found;
   for (const Case& one : cases) {
     CAPTURE(std::string(one.changes));
     const std::vector<schema::Problem> problems = *judged(changed_overview(one.changes)).problems;
@@ -178,12 +225,22 @@ TEST_CASE("status finds each kind of problem") {
     for (const schema::Problem& problem : problems) {
       kinds.push_back((problem.severity == schema::Severity::kError ? "!" : "") + problem.kind);
       CHECK(!problem.command.empty());
+      found.insert(problem.kind);
     }
     CHECK(joined_with(kinds, " ") == one.kinds);
     if (problems.empty()) continue;
     CHECK(problems[0].cause.find(one.cause) != std::string::npos);
     CHECK(problems[0].command.find(one.command) != std::string::npos);
   }
+  for (const problems::Kind& kind : problems::kKinds)
+    CHECK_MESSAGE(found.contains(std::string(kind.name)), "no case shows ", std::string(kind.name));
+}
+
+TEST_CASE("the guide lists each kind of problem") {
+  std::string table = "| kind | when |\n|---|---|\n";
+  for (const problems::Kind& kind : problems::kKinds)
+    table += "| `" + std::string(kind.name) + "` | " + std::string(kind.meaning) + " |\n";
+  check_generated_table("docs/guide/monitoring.md", table);
 }
 
 TEST_CASE("status shows problems first, and no control characters") {

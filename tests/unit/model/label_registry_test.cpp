@@ -3,6 +3,7 @@
 #include "core/model/feature_level.h"
 #include "core/model/task_settings.h"
 #include "doctest/doctest.h"
+#include "tests/unit/generated_table.h"
 
 namespace es {
 namespace {
@@ -54,6 +55,67 @@ TEST_CASE("a stored label may get another value, unless it is a setting and that
 }
 
 #ifdef ES_SAMPLE_OBJECTS
+TEST_CASE("docs/labels.md lists each label") {
+  constexpr const char* kInternal = "*only edgeswarm sets it*";
+  const std::map<std::string, const char*> meanings{
+      {"unhealthy", "what a failed health check causes: `report` or `restart`"},
+      {"restart-interrupted", "`true`: a task that a reboot or a power cut has ended starts again"},
+      {"affinity", "the services of a stack with the same value run on one node"},
+      {"binds", "`shared`: its bind mounts are the same on all nodes, and tie it to none"},
+      {"depends-on", "as `--depends-on`"},
+      {"devices", "as `--device`; see [task settings](task-settings.md)"},
+      {"shared-devices", "as `--shared-device`"},
+      {"device-cgroup-rules", "as `--device-cgroup-rule`"},
+      {"group-add", "as `--host-group`"},
+      {"privileged", "as `--privileged`"},
+      {"pid", "as `--pid`"},
+      {"ipc", "as `--ipc`"},
+      {"shm-size", "as `--shm-size`"},
+      {"security-opt", "as `--security-opt`"},
+      {"managers", "as `--managers`"},
+      {"floating-addr", "as `--floating-addr`"},
+      {"network-mode", "as `network_mode` of Compose"},
+      {"create-host-paths", "the sources of bind mounts that are created if they are missing"},
+      {"schedule", "as `--schedule`; see [scheduled jobs](scheduled-jobs.md)"},
+      {"schedule.timezone", "as `--schedule-timezone`"},
+      {"schedule.concurrency", "as `--schedule-concurrency`"},
+      {"schedule.missed", "as `--schedule-missed`"},
+      {"reschedule.stateful-delay", "as `--reschedule-stateful-delay`"},
+      {"reschedule.keep-original", "as `--reschedule-keep-original`"},
+      {"reschedule.startup-grace", "as `--reschedule-startup-grace`"},
+      {"reschedule.rebalance-delay", "as `--reschedule-rebalance-delay`"},
+      {"addresses", "its static addresses, as `ipv4_address` of Compose"},
+      {"reserved-addresses", "the addresses that are kept for such services"},
+      {"volume.mirror", "as `--mirror`; see [data](guide/data.md)"},
+      {"volume.failover", "as `--failover`"},
+      {"volume.freeze-timeout", "how long its tasks may be frozen for a copy"},
+      {"volume.disposable", "`true`: its tasks may start on another node without its data"},
+      {"managers.replace-delay", "as `--manager-replace-delay`"},
+      {"manager-candidate", "whether it may [replace a manager](guide/managers.md)"},
+      {"files.", kInternal},
+      {"one-off", kInternal},
+      {"stack.in-place", kInternal},
+      {"bundle.", kInternal},
+      {"stack.former-name", kInternal},
+      {"volume.former-name", kInternal},
+      {"volume.single-file", kInternal},
+      {"volume.project-files", kInternal},
+      {"volume.damage", kInternal},
+  };
+  constexpr const char* kPlaces[] = {"container", "service",          "cluster", "node",
+                                     "network",   "secret or config", "volume"};
+  std::string table = "| label | of a | meaning |\n|---|---|---|\n";
+  for (const KnownLabel& label : known_labels()) {
+    if (label.since.level > kFeatureLevel) continue;
+    const std::string name(label.name);
+    const auto meaning = meanings.find(name.substr(name.find('.') + 1));
+    REQUIRE_MESSAGE(meaning != meanings.end(), name);
+    table += "| `" + name + (name.ends_with('.') ? "*" : "") + "` | " +
+             kPlaces[static_cast<int>(label.place)] + " | " + meaning->second + " |\n";
+  }
+  check_generated_table("docs/labels.md", table);
+}
+
 TEST_CASE("only a new setting in its place needs a feature level") {
   const Labels sample{{"edgeswarm.sample.a", "1"}};
   CHECK(feature_level_of(LabelPlace::kContainer, sample) == kFeatureLevel + 1);
