@@ -17,15 +17,15 @@ struct AlertRequest {
   std::vector<std::string> headers;  // "Name: value"
   std::string body_template;         // empty: the default body
   std::string site;  // empty: that of the other alerts, or else the name of this manager
-  std::optional<Duration> delay;               // for which a problem must last; default: 2 minutes
-  std::optional<Duration> heartbeat_interval;  // the URL gets heartbeats instead of alerts
+  std::optional<uint32_t> delay_s;  // for which a problem must last; default: 2 minutes
+  std::optional<uint32_t> heartbeat_interval_s;  // the URL gets heartbeats instead of alerts
 
-  static constexpr auto kFields =
-      field_list(field(1, "Name", &AlertRequest::name), field(2, "URL", &AlertRequest::url),
-                 field(3, "Headers", &AlertRequest::headers),
-                 field(4, "Template", &AlertRequest::body_template),
-                 field(5, "Site", &AlertRequest::site), field(6, "Delay", &AlertRequest::delay),
-                 field(7, "HeartbeatInterval", &AlertRequest::heartbeat_interval));
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &AlertRequest::name), field(2, "URL", &AlertRequest::url),
+      field(3, "Headers", &AlertRequest::headers),
+      field(4, "Template", &AlertRequest::body_template), field(5, "Site", &AlertRequest::site),
+      field(6, "DelaySeconds", &AlertRequest::delay_s),
+      field(7, "HeartbeatSeconds", &AlertRequest::heartbeat_interval_s));
 };
 
 // GET /alerts returns a list of these.

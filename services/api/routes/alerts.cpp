@@ -25,7 +25,7 @@ void list_alerts(const CallPtr& call) { call->reply(json::write(alert_overviews(
 
 void add_alert(const CallPtr& call) {
   ES_REPLY_TRY(auto request, call, call->body_as<schema::AlertRequest>());
-  if (request.heartbeat_interval == Duration{})
+  if (request.heartbeat_interval_s == 0U)
     return call->fail(invalid("the interval of a heartbeat must be from 5s to 24h"));
   const std::vector<AlertReceiver> others = alert_settings(*call).receivers;
   if (request.site.empty())
@@ -36,8 +36,8 @@ void add_alert(const CallPtr& call) {
                                request.url,
                                request.headers,
                                request.body_template,
-                               request.delay.value_or(kDefaultAlertDelay),
-                               request.heartbeat_interval.value_or(Duration{})};
+                               request.delay_s ? seconds(*request.delay_s) : kDefaultAlertDelay,
+                               seconds(request.heartbeat_interval_s.value_or(0))};
   ES_REPLY_CHECK(call, call->monitor.check_receiver(receiver));
   submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver});
 }

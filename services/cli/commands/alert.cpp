@@ -26,6 +26,13 @@ Result<std::vector<schema::AlertOverview>> fetch_alerts(EngineClient& engine) {
   return read_as<std::vector<schema::AlertOverview>>(engine.get(kAlertsTarget));
 }
 
+Result<uint32_t> parse_seconds(const std::string& text) {
+  ES_TRY(const Duration duration, parse_duration(text));
+  const auto count = static_cast<uint32_t>(duration.ms() / 1'000);
+  if (seconds(count) != duration) return invalid("must be whole seconds, such as 90s or 5m");
+  return count;
+}
+
 }  // namespace
 
 Result<int> alert_add(Call& call) {
@@ -38,10 +45,10 @@ Result<int> alert_add(Call& call) {
               "What messages call this cluster (default: as in the other alerts, or the name of "
               "this manager)");
   syntax.value("after", "DURATION", "Post a problem when it has lasted this long (default: 2m)",
-               parse_into(request.delay, parse_duration));
+               parse_into(request.delay_s, parse_seconds));
   syntax.value("heartbeat", "INTERVAL",
                "Call the URL at this interval instead, as Healthchecks and Uptime Kuma expect",
-               parse_into(request.heartbeat_interval, parse_duration));
+               parse_into(request.heartbeat_interval_s, parse_seconds));
   syntax.texts(request.headers, "header", "LINE|@FILE", "Send a header: \"Name: value\"");
   syntax.text(request.body_template, "template", "TEXT|@FILE",
               "A Go template for the body (default: JSON for Slack and Mattermost)");
