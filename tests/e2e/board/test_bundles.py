@@ -58,8 +58,8 @@ def apply(board, path, *flags):
     return board.on_board("bundle", "apply", "--config", board.lab.config, *flags, path)
 
 
-def expect_applied(board, path, text="Applied bundle"):
-    result = apply(board, path)
+def expect_applied(board, path, text="Applied bundle", *flags):
+    result = apply(board, path, *flags)
     assert result.returncode == 0 and text in result.stdout, result.stdout + result.stderr
 
 
@@ -77,9 +77,9 @@ def wait_until_no_writes(board):
     return states[-1]
 
 
-def expect_refused(board, path, reason):
+def expect_refused(board, path, reason, *flags):
     before = wait_until_no_writes(board)
-    result = apply(board, path)
+    result = apply(board, path, *flags)
     assert result.returncode == 1 and reason in result.stderr, result.stdout + result.stderr
     assert state_of(board) == before
 
@@ -166,12 +166,13 @@ def test_program_upgrade(lab):
 
     def with_program(sequence, content):
         return create(lab, "p.bundle", "--name", "system", "--sequence", sequence, "-p", lab.write("program", content))
-    expect_refused(board, with_program("1", newer[:18] + b"\x28" + newer[19:]), "has no program for")
-    expect_refused(board, with_program("1", newer[:16] + b"\0" + newer[17:]), "does not run on this board")
-    expect_applied(board, with_program("2", earlier), "Keeping edgeswarm, which is newer")
+    expect_refused(board, with_program("1", newer), "would upgrade only this node")
+    expect_refused(board, with_program("1", newer[:18] + b"\x28" + newer[19:]), "has no program for", "--local")
+    expect_refused(board, with_program("1", newer[:16] + b"\0" + newer[17:]), "does not run on this board", "--local")
+    expect_applied(board, with_program("2", earlier), "Keeping edgeswarm, which is newer", "--local")
     assert pathlib.Path(board.binary).read_bytes() == ours
     processes = board.shims()
-    expect_applied(board, with_program("3", newer), "restarted the daemon")
+    expect_applied(board, with_program("3", newer), "restarted the daemon", "--local")
     assert (board.get("/version")["BuildTime"][:2], board.shims()) == ("21", processes)
 
 
@@ -190,7 +191,7 @@ def test_repair(lab, year, fault, error):
     path = create(lab, "r.bundle", "--name", "repair", "-p", lab.write("program", newer), "--stack", f"repair={stack}", lacks="app:1")
     if fault != "a refused stack":
         lab["m1" if fault == "no quorum" else "m2"].kill_daemon()
-    result = apply(board, path)
+    result = apply(board, path, "--local")
     assert result.returncode == 1 and "Installed " in result.stdout and error in result.stderr, result
     assert pathlib.Path(board.binary).read_bytes() == newer
 

@@ -34,7 +34,16 @@ def test_unlocked_after_going_back(lab):
 
 def test_program_without_a_leader(lab):
     """A program that runs, but does not find the leader that the old one had, is not kept."""
-    result = lab["w1"].on_board("bundle", "apply", "--local", "--config", lab.builds.config, lab.builds.bundle(lab.builds.broken("no network")))
+    bundle = lab.builds.bundle(lab.builds.broken("no network"))
+    result = lab["w1"].on_board("bundle", "apply", "--local", "--config", lab.builds.config, bundle)
     assert result.returncode == 1 and "had no leader" in result.stderr, result
     lab.wait_ready(list(lab.boards), 1)
+    assert set(years(lab).values()) == {lab.builds.year}
+
+
+def test_file_reaches_all_boards(lab):
+    """Without --local, `bundle apply` on a manager is an upgrade of the cluster, as it is for a URL."""
+    lab["m1"].es("swarm", "update", "--autolock=false")
+    result = lab["m1"].on_board("bundle", "apply", "--config", lab.builds.config, lab.builds.bundle(lab.builds.newer()))
+    assert result.returncode == 0, result
     assert set(years(lab).values()) == {lab.builds.year}

@@ -59,8 +59,9 @@ TEST_CASE("docs/labels.md lists each label") {
   constexpr const char* kInternal = "*only edgeswarm sets it*";
   const std::map<std::string, const char*> meanings{
       {"unhealthy", "what a failed health check causes: `report` or `restart`"},
-      {"restart-interrupted", "`true`: a task that a reboot or a power cut has ended starts again"},
-      {"affinity", "the services of a stack with the same value run on one node"},
+      {"restart-interrupted",
+       "`true`: a task that edgeswarm or a shutdown has stopped starts again"},
+      {"affinity", "the replicated services with the same value run on one node"},
       {"binds", "`shared`: its bind mounts are the same on all nodes, and tie it to none"},
       {"depends-on", "as `--depends-on`"},
       {"devices", "as `--device`; see [task settings](task-settings.md)"},
@@ -91,7 +92,7 @@ TEST_CASE("docs/labels.md lists each label") {
       {"volume.freeze-timeout", "how long its tasks may be frozen for a copy"},
       {"volume.disposable", "`true`: its tasks may start on another node without its data"},
       {"managers.replace-delay", "as `--manager-replace-delay`"},
-      {"manager-candidate", "whether it may [replace a manager](guide/managers.md)"},
+      {"manager-candidate", "`true`: it may [replace a manager](guide/managers.md)"},
       {"files.", kInternal},
       {"one-off", kInternal},
       {"stack.in-place", kInternal},
