@@ -31,10 +31,13 @@ Result<NodeIdentity> NodeIdentity::make(Certificate certificate, PrivateKey key,
   if (!belongs_to(certificate, key))
     return invalid("the node's key does not belong to its certificate");
   const auto signs = [&](const Certificate& ca) { return certificate.is_signed_by(ca); };
-  if (std::none_of(ca_certificates.begin(), ca_certificates.end(), signs))
+  const auto issuer =
+      static_cast<size_t>(std::ranges::find_if(ca_certificates, signs) - ca_certificates.begin());
+  if (issuer == ca_certificates.size())
     return invalid("the node's certificate is not signed by a trusted CA");
   ES_TRY(const PeerIdentity self, certificate.identity());
-  return NodeIdentity(self, std::move(certificate), std::move(key), std::move(ca_certificates));
+  return NodeIdentity(self, std::move(certificate), std::move(key), std::move(ca_certificates),
+                      issuer);
 }
 
 Result<NodeIdentity> NodeIdentity::parse(const std::string& certificate, PrivateKey key,
@@ -84,13 +87,6 @@ Status NodeIdentity::save(const std::string& directory, const Aead* seal) const 
 
 Status NodeIdentity::erase(const std::string& directory) {
   return os::remove_file(path_in(directory));
-}
-
-const Certificate& NodeIdentity::issuer() const {
-  const auto signs = [&](const Certificate& ca) { return certificate_.is_signed_by(ca); };
-  const auto found = std::find_if(ca_certificates_.begin(), ca_certificates_.end(), signs);
-  ES_ASSERT(found != ca_certificates_.end());
-  return *found;
 }
 
 }  // namespace es::crypto

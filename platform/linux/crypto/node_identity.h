@@ -34,7 +34,9 @@ class NodeIdentity {
   // Succeeds if there is no file. Errors: kIo.
   static Status erase(const std::string& directory);
 
-  NodeIdentity copy() const { return {self_, certificate_, key_.copy(), ca_certificates_}; }
+  NodeIdentity copy() const {
+    return {self_, certificate_, key_.copy(), ca_certificates_, issuer_};
+  }
 
   const PeerIdentity& self() const { return self_; }
   const Certificate& certificate() const { return certificate_; }
@@ -43,20 +45,22 @@ class NodeIdentity {
   std::vector<std::string> ca_certificates_der() const;
   // The certificate of the CA that signed the node's certificate. TLS sends both, so that a joiner
   // can recognize the CA by its digest.
-  const Certificate& issuer() const;
+  const Certificate& issuer() const { return ca_certificates_[issuer_]; }
 
  private:
   NodeIdentity(PeerIdentity self, Certificate certificate, PrivateKey key,
-               std::vector<Certificate> ca_certificates)
+               std::vector<Certificate> ca_certificates, size_t issuer)
       : self_(self),
         certificate_(std::move(certificate)),
         key_(std::move(key)),
-        ca_certificates_(std::move(ca_certificates)) {}
+        ca_certificates_(std::move(ca_certificates)),
+        issuer_(issuer) {}
 
   PeerIdentity self_;
   Certificate certificate_;
   PrivateKey key_;
   std::vector<Certificate> ca_certificates_;
+  size_t issuer_;  // an index; finding it takes the check of a signature
 };
 
 }  // namespace es::crypto
