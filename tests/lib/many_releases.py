@@ -7,6 +7,7 @@ from .archives import archive_of_layers, busybox_layer, gzip_layer, member, tar_
 from .waiting import wait_for
 
 KEPT_RELEASES = 5
+MAX_LOG_BYTES = 4 << 20  # the store's log grows to this size, and is then used again
 
 
 class ManyReleases:
@@ -31,8 +32,10 @@ class ManyReleases:
         sizes = {}
         for name, board in self.lab.boards.items():
             wait_for("the old images to go", lambda board=board: len(board.get("/images/json")) == 2 * KEPT_RELEASES, 40, 0.5)
+            assert os.path.getsize(f"{board.data_dir}/store/edge.log") <= MAX_LOG_BYTES
             for unit, flag in (("bytes", "-B1"), ("inodes", "--inodes")):
-                said = subprocess.run(["du", "-s", flag, "--exclude=*wal*", board.data_dir], capture_output=True, text=True, check=False)
+                said = subprocess.run(["du", "-s", flag, "--exclude=edge.log", board.data_dir], capture_output=True, text=True,
+                                      check=False)
                 sizes[f"{unit} on {name}"] = int(said.stdout.split()[0])
         backup = f"{self.lab.directory}/{self.count}.backup"
         self.manager.es("backup", "create", "--key-file", self.lab.write("key", "correct horse battery"), backup)
