@@ -17,8 +17,8 @@ from lib.scripted_registry import ScriptedRegistry
 from lib.slow_card import SlowCard, boards_on_cards, synced_rows
 
 BASE, TOP = ["/usr/include"], ["/usr/lib/python3", "/usr/lib/gcc"]
-# The bars for time and for written bytes, as parts of Docker's.
-BARS = {"first deploy": (1.1, 0.9), "update": (0.4, 0.1)}
+# The targets for time and for written bytes, as parts of Docker's.
+TARGETS = {"first deploy": (1.1, 0.9), "update": (0.4, 0.1)}
 
 
 def built_layer(roots, build):
@@ -74,11 +74,11 @@ def main():
             ours = measure(lambda *words: board.es(*words, timeout=600), board.card, board.data_path(), images)
         root = os.environ.get("ES_DOCKER_ENGINE", "")
         theirs = measure_docker(lab, root, flags, images) if os.path.isdir(root) else (None, None)
-    for (name, bars), our, their in zip(BARS.items(), ours, theirs):
+    for (name, targets), our, their in zip(TARGETS.items(), ours, theirs):
         for index, (what, unit) in enumerate((("time", "s"), ("written", "MB"))):
             row(f"{name}: {what}", our[index], unit, digits=1)
             if their:
-                row("  edgeswarm / Docker", our[index] / their[index], "", bars[index], 2)
+                row("  edgeswarm / Docker", our[index] / their[index], "", targets[index], 2)
         row(f"{name}: longest fsync of a neighbour", our[2], "s", 1, 2)
 
 

@@ -41,9 +41,9 @@ def main():
     local, remote, *docker = (median(values) for values in times.values())
     for name, values in times.items():
         row(name, median(values), "ms", digits=1)
-    row("remote, against local", remote / local, "x", bar=2, digits=2)
+    row("remote, against local", remote / local, "x", target=2, digits=2)
     for peer in docker:
-        row("remote, against Docker's local", remote / peer, "x", bar=1, digits=2)
+        row("remote, against Docker's local", remote / peer, "x", target=1, digits=2)
 
 
 main()

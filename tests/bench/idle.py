@@ -55,10 +55,10 @@ def measure_costs(nodes, seconds):
     return {name: [now - then for now, then in zip(values, before[name])] for name, values in read().items()}
 
 
-def show(title, values, unit, bar, digits):
+def show(title, values, unit, target, digits):
     for name, value in values.items():
         is_ours = not name.startswith(" ")
-        row(f"{title}, {name}" if is_ours else name, value, unit, bar if is_ours else None, digits)
+        row(f"{title}, {name}" if is_ours else name, value, unit, target if is_ours else None, digits)
 
 
 def three_managers(lab, seconds):

@@ -61,9 +61,9 @@ def compare_with_docker(lab):
         first = next(iter(engines.machines))
         *theirs, update_mb = measure_cluster(lambda *words: engines.docker(first, *words, timeout=600),
                                              list(engines.machines.values()), images)
-    for (name, unit, bar), our, their in zip(names, ours, (*theirs, update_mb / NODES)):
+    for (name, unit, target), our, their in zip(names, ours, (*theirs, update_mb / NODES)):
         row(f"Docker: {name.strip()}", their, unit, digits=1)
-        row("  edgeswarm / Docker", our / their, "", bar, 2)
+        row("  edgeswarm / Docker", our / their, "", target, 2)
 
 
 def measure_many_nodes(lab, count):

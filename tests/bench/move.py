@@ -99,7 +99,7 @@ def measure_move(manager, source, target, rows):
     writer.wait_for_commits()
     writer.stopping.set()
     writer.join()
-    row("move: committed rows lost", len(set(writer.commits) - set(map(int, query(manager, "SELECT number FROM readings")))), "", bar=0)
+    row("move: committed rows lost", len(set(writer.commits) - set(map(int, query(manager, "SELECT number FROM readings")))), "", target=0)
     row("move: longest time between two commits", writer.longest_gap_s(), "s", digits=1)
     return writer.longest_gap_s()
 
@@ -121,8 +121,8 @@ def measure_mirror(manager, owner, holder, rows):
     query(manager, "CHECKPOINT")
     wait_for_pass(owner, holder, "second")
     percent = size_of(owner) / 100
-    row("mirror, 1 % changed: sent", (sent_bytes(owner.pid) - sent) / percent, "%", bar=10, digits=1)
-    row("mirror, 1 % changed: written", (written_bytes(holder) - written) / percent, "%", bar=10, digits=1)
+    row("mirror, 1 % changed: sent", (sent_bytes(owner.pid) - sent) / percent, "%", target=10, digits=1)
+    row("mirror, 1 % changed: written", (written_bytes(holder) - written) / percent, "%", target=10, digits=1)
 
 
 def measure_rsync(lab, source, target):
@@ -166,7 +166,7 @@ def main():
         manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", VOLUME)
         rsync_s = measure_rsync(lab, target, source)
         row("peer: stop, and rsync -a", rsync_s, "s", digits=1)
-        row("move, against rsync", down_s / rsync_s, "x", bar=0.1, digits=3)
+        row("move, against rsync", down_s / rsync_s, "x", target=0.1, digits=3)
 
 
 main()

@@ -24,7 +24,7 @@ def begin(title):
           f"load {load:.1f} when it began")
     if load > 1:
         print("Others are using this machine: the figures are worse than they would be alone.")
-    print(f"\n{'':44}{'this':>12}{'bar':>12}")
+    print(f"\n{'':44}{'this':>12}{'target':>12}")
 
 
 def processor():
@@ -38,10 +38,10 @@ def processor():
     return os.uname().machine
 
 
-def row(name, value, unit, bar=None, digits=0, least=None):
-    """`bar`: the highest acceptable value, `least`: the lowest one; None if there is no target."""
-    limit = f"≤ {bar:g} {unit}" if bar is not None else "" if least is None else f"≥ {least:g}"
-    is_good = (bar is None or value <= bar) and (least is None or value >= least)
+def row(name, value, unit, target=None, digits=0, least=None):
+    """`target`: the highest acceptable value, `least`: the lowest one; None if there is no target."""
+    limit = f"≤ {target:g} {unit}" if target is not None else "" if least is None else f"≥ {least:g}"
+    is_good = (target is None or value <= target) and (least is None or value >= least)
     verdict = "" if not limit else "ok" if is_good else "missed"
     print(f"{name:44}{value:>{11 - len(unit)}.{digits}f} {unit}{limit:>12}  {verdict}".rstrip())
 
