@@ -88,7 +88,7 @@ class PassSender {
     if (now.data_born_at != origin_.data_born_at)
       return conflict("the directory of the volume was replaced during the copy");
     if (has_stamp()) advance_stamp();
-    if (!source_.sends_index || greeting_.offset == 0) return {};
+    if (!source_.sends_index) return {};
     ES_CHECK(send({.kind = Record::kOwnerIndex}));
     return send_entries(index_.entries, [this](const Record& one) { return send(one); });
   }
@@ -122,8 +122,7 @@ class PassSender {
   }
 
  private:
-  // A receiver of feature level 10 keeps none.
-  bool has_stamp() const { return !source_.directory.empty() && greeting_.offset != 0; }
+  bool has_stamp() const { return !source_.directory.empty(); }
 
   // The record is read before the files, so it is never newer than they are.
   Status send_merge_record() {
