@@ -33,10 +33,8 @@ constexpr uint64_t kFreeCheckIntervalInodes =
 constexpr size_t kMaxXattrBytes = 64 * 1024;        // XATTR_SIZE_MAX
 constexpr size_t kMaxDirectoryTimeBytes = 4 << 20;  // memory for some 40,000 directories
 
-std::string path_of(int descriptor) { return "/proc/self/fd/" + std::to_string(descriptor); }
-
 std::string path_of(const RootedDir::Location& location) {
-  return path_of(location.parent.get()) + "/" + location.name;
+  return location.parent.proc_path() + "/" + location.name;
 }
 
 // Those of overlayfs would redirect files, and labels of security modules are the node's business.
@@ -172,7 +170,7 @@ void Unpacker::restore_directory_times() {
 
 Status Unpacker::whiteout(const std::string& path, const std::string& name) {
   ES_TRY(RootedDir::Location location, root_.create_parents(path));
-  if (name == kOpaque) return set_opaque(path_of(location.parent.get()));
+  if (name == kOpaque) return set_opaque(location.parent.proc_path());
   if (name.starts_with(".wh..wh.")) return {};  // internal files of aufs
   location.name = name.substr(kWhiteout.size());
   if (location.name.empty() || location.name == "." || location.name == "..")

@@ -139,9 +139,8 @@ Result<std::string> Overlay::mount(TaskId task, const std::string& image_id,
       ::open((task_dir + "/upper").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   const os::FileHandle work(::open((task_dir + "/work").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!upper || !work) return os::os_error("cannot open " + task_dir);
-  const std::string options = "lowerdir=" + lower + ",upperdir=/proc/self/fd/" +
-                              std::to_string(upper.get()) + ",workdir=/proc/self/fd/" +
-                              std::to_string(work.get());
+  const std::string options =
+      "lowerdir=" + lower + ",upperdir=" + upper.proc_path() + ",workdir=" + work.proc_path();
   // Without "volatile", the unmount syncs the whole file system of the data directory.
   const std::string volatile_options = options + ",volatile";
   if (volatile_options.size() > kMaxOptionBytes)

@@ -25,22 +25,22 @@ Error path_error(const std::string& path) {
   return os::os_error("cannot open \"" + path + "\"");
 }
 
-std::string parent_of(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return slash == path.npos ? std::string() : path.substr(0, slash);
-}
-
 std::string name_of(const std::string& path) {
   return path.substr(path.rfind('/') + 1);  // npos + 1 is 0
 }
 
 // Returns the absolute path without links, with a slash at its end; empty if it is unknown.
 std::string real_path_of(const os::FileHandle& file) {
-  const std::string path = os::link_target(AT_FDCWD, "/proc/self/fd/" + std::to_string(file.get()));
+  const std::string path = os::link_target(AT_FDCWD, file.proc_path());
   return path.empty() ? path : path + "/";
 }
 
 }  // namespace
+
+std::string parent_path(const std::string& path) {
+  const size_t slash = path.rfind('/');
+  return slash == path.npos ? std::string() : path.substr(0, slash);
+}
 
 Result<RootedDir> RootedDir::open(const std::string& path, Resolver resolver) {
   os::FileHandle root(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW));
@@ -65,7 +65,7 @@ Result<std::string> RootedDir::clean(std::string_view path) {
     if (name == ".") continue;
     if (name == "..") {
       if (depth-- == 0) return invalid("a path with \"..\" in it leads out of the archive");
-      clean = parent_of(clean);
+      clean = parent_path(clean);
       continue;
     }
     if (name.size() > kMaxNameBytes)
@@ -95,7 +95,7 @@ std::optional<std::string> RootedDir::real_path(const std::string& path) const {
 }
 
 std::string RootedDir::with_real_parents(const std::string& path) const {
-  for (std::string parent = parent_of(path); !parent.empty(); parent = parent_of(parent)) {
+  for (std::string parent = parent_path(path); !parent.empty(); parent = parent_path(parent)) {
     if (open_directory(root_.get(), parent)) break;  // it has no links
     if (const auto real = real_path(parent))
       return clean(*real + path.substr(parent.size())).value_or(path);
@@ -104,18 +104,18 @@ std::string RootedDir::with_real_parents(const std::string& path) const {
 }
 
 Result<RootedDir::Location> RootedDir::locate(const std::string& path) const {
-  ES_TRY(os::FileHandle parent, directory(parent_of(path)));
+  ES_TRY(os::FileHandle parent, directory(parent_path(path)));
   return Location{std::move(parent), name_of(path)};
 }
 
 Result<RootedDir::Location> RootedDir::create_parents(const std::string& path) const {
-  const std::string parent_path = parent_of(path);
-  os::FileHandle parent = open_directory(root_.get(), parent_path);
+  const std::string parents = parent_path(path);
+  os::FileHandle parent = open_directory(root_.get(), parents);
   if (!parent && errno == ENOENT) {
     // Creates the parent's own parent first; clean() limits the depth.
-    ES_TRY(const Location above, create_parents(parent_path));
+    ES_TRY(const Location above, create_parents(parents));
     if (mkdirat(above.parent.get(), above.name.c_str(), kParentMode) != 0 && errno != EEXIST) {
-      return os::os_error("cannot create \"" + parent_path + "\"");
+      return os::os_error("cannot create \"" + parents + "\"");
     }
     parent = open_directory(above.parent.get(), above.name);
     // Neither the umask nor a set-group-ID bit above it changes the mode.

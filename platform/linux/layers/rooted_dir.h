@@ -15,6 +15,9 @@
 
 namespace es::layers {
 
+// Returns the parent of a cleaned path; "" is the root.
+std::string parent_path(const std::string& path);
+
 class RootedDir {
  public:
   static constexpr size_t kMaxPathBytes = 4095;  // PATH_MAX without the final zero

@@ -97,9 +97,8 @@ os::FileHandle TarSplitReader::open_file(const std::string& path) const {
   struct stat info{};
   if (!found || fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode) || info.st_size == 0)
     return {};
-  const std::string same_file = "/proc/self/fd/" + std::to_string(found.get());
   constexpr int kFlags = O_RDONLY | O_NOATIME | O_CLOEXEC;
-  os::FileHandle file(::open(same_file.c_str(), kFlags));
+  os::FileHandle file(::open(found.proc_path().c_str(), kFlags));
   const std::string object = object_of(file.get());
   if (object.empty()) return file;
   return os::FileHandle(openat(directory_.get(), object.c_str(), kFlags));

@@ -64,8 +64,7 @@ Result<TarWriter::Member> TreeArchive::describe(const os::FileHandle& file) {
     entry.target = os::link_target(file.get(), "");
   }
   if (!S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode)) return member;
-  os::FileHandle opened(open(("/proc/self/fd/" + std::to_string(file.get())).c_str(),
-                             O_RDONLY | O_NONBLOCK | O_CLOEXEC));
+  os::FileHandle opened(open(file.proc_path().c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC));
   if (!opened) return os::os_error("cannot open " + next_path_);
   if (S_ISREG(info.st_mode)) {
     entry.kind = TarEntry::Kind::kFile;

@@ -45,7 +45,7 @@ Entries directories_of(const Entries& entries) {
   Entries directories;
   for (const auto& [path, entry] : entries) {
     if (entry.type == S_IFDIR) directories[path] = entry;
-    if (!path.empty()) ++directories[parent_path(path)].size;
+    if (!path.empty()) ++directories[layers::parent_path(path)].size;
   }
   return directories;
 }
@@ -75,14 +75,14 @@ std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, con
   std::vector<std::string> lost;
   for (const auto& [path, entry] : index.entries) {
     if (found.contains(path)) continue;
-    const std::string parent = parent_path(path);
+    const std::string parent = layers::parent_path(path);
     if (rests(parent) || (at_boot != nullptr && rests_in(*at_boot, parent) &&
                           at_boot->at(parent).size < mirrored[parent].size))
       lost.push_back(path);
   }
   for (const auto& [path, entry] : found) {
-    if (!index.entries.contains(path) && rests(parent_path(path)) &&
-        index.entries.at(parent_path(path)).inode.number == 0)
+    if (!index.entries.contains(path) && rests(layers::parent_path(path)) &&
+        index.entries.at(layers::parent_path(path)).inode.number == 0)
       index.mirror_fault = about_paths("the mirror's disk had lost ", {path});
   }
   return about_paths("has lost ", std::move(lost));
@@ -141,7 +141,7 @@ Status UnexplainedChanges::examine(const Record& change, const os::Cancellation&
   const Result<Node> node = Node::open(root_, change.path);
   if (!node.ok()) return {};
   if (change.kind == Record::kRemove && node->type() == S_IFDIR) {
-    os::DirectoryReader names(node->proc_path() + "/.");
+    os::DirectoryReader names(node->handle.proc_path() + "/.");
     while (const dirent* one = names ? names.next() : nullptr)
       ES_CHECK(examine({.kind = Record::kRemove, .path = change.path + "/" + one->d_name},
                        cancellation));
@@ -154,7 +154,7 @@ Status UnexplainedChanges::examine(const Record& change, const os::Cancellation&
   if (change.kind == Record::kRemove) {
     ES_TRY(const std::string path, reserve(change.path, size, removed_bytes_));
     const bool is_kept = path.empty() ||
-                         linkat(AT_FDCWD, node->proc_path().c_str(), AT_FDCWD, path.c_str(),
+                         linkat(AT_FDCWD, node->handle.proc_path().c_str(), AT_FDCWD, path.c_str(),
                                 AT_SYMLINK_FOLLOW) == 0 ||
                          errno == EEXIST;
     return is_kept ? Status() : os::os_error("cannot keep " + path);

@@ -48,7 +48,7 @@ bool may_have_writes_in_flight(const Node& node, Duration settling_delay) {
   if (is_older_than(to_wall_time(node.info.st_ctim), settling_delay * kBusyDiskDelays))
     return false;
   const auto disk =
-      os::read_block_counters(os::block_counters_file(os::resolved_path(node.proc_path())));
+      os::read_block_counters(os::block_counters_file(os::resolved_path(node.handle.proc_path())));
   return disk && disk->requests_in_flight > 0;
 }
 
@@ -140,14 +140,14 @@ Status TreeDiffer::check_time() const {
 }
 
 void TreeDiffer::touch_parent(const std::string& path) {
-  Entry& parent = index_.entries[parent_path(path)];
+  Entry& parent = index_.entries[layers::parent_path(path)];
   parent.type = S_IFDIR;
   parent.attributes = {};
   parent.is_trusted = parent.is_settled = false;
 }
 
 bool TreeDiffer::has_room_for(const std::string& path) const {
-  for (std::string above = path;; above = parent_path(above)) {
+  for (std::string above = path;; above = layers::parent_path(above)) {
     const auto entry = index_.entries.find(above);
     if (entry != index_.entries.end()) return above != path && entry->second.type == S_IFDIR;
   }
@@ -174,7 +174,8 @@ Status TreeDiffer::rename_moved(const Entries& found) {
     (entries[path] = std::move(entries[old->second])).is_trusted = false;
     entries.erase(entries.find(old->second));
     touch_parent(old->second);
-    for (std::string below = path; !below.empty(); below = parent_path(below)) touch_parent(below);
+    for (std::string below = path; !below.empty(); below = layers::parent_path(below))
+      touch_parent(below);
     gone.erase(old);
   }
   return round_.has_changes ? emit({.kind = Record::kBarrier}) : Status();
@@ -211,7 +212,7 @@ Result<Entries::iterator> TreeDiffer::remove(Entries::iterator entry) {
 
 // Returns null if something that it needs has vanished.
 Result<Entry*> TreeDiffer::create(const std::string& path, const Entry& found) {
-  const auto parent = index_.entries.find(parent_path(path));
+  const auto parent = index_.entries.find(layers::parent_path(path));
   if (parent == index_.entries.end() ||
       (found.type == kHardLink && !index_.entries.contains(found.target))) {
     round_.is_whole = false;

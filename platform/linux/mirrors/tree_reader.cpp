@@ -119,11 +119,6 @@ Entry entry_of(const struct stat& info) {
   return entry;
 }
 
-std::string parent_path(const std::string& path) {
-  const size_t slash = path.rfind('/');
-  return path.substr(0, slash == path.npos ? 0 : slash);
-}
-
 Result<Entries> scan_tree(const layers::RootedDir& root, const Entries& known,
                           const os::Cancellation& cancellation) {
   TreeScan scan(known, cancellation);
@@ -143,7 +138,7 @@ Result<Node> Node::open(const layers::RootedDir& root, const std::string& path) 
 // Without O_NONBLOCK, a lease of a frozen task would block the call.
 Result<os::FileHandle> Node::reopen(int flags) const {
   if (type() != S_IFREG) return invalid("it is not a regular file");
-  os::FileHandle file = open_quietly(AT_FDCWD, proc_path().c_str(), flags | O_NONBLOCK);
+  os::FileHandle file = open_quietly(AT_FDCWD, handle.proc_path().c_str(), flags | O_NONBLOCK);
   if (!file) return os::os_error("cannot open it");
   return file;
 }
@@ -151,7 +146,7 @@ Result<os::FileHandle> Node::reopen(int flags) const {
 Result<Attributes> Node::attributes() const {
   Attributes found{info.st_mode & 07777, info.st_uid, info.st_gid, to_wall_time(info.st_mtim),
                    to_wall_time(info.st_atim)};
-  const std::string path = proc_path();
+  const std::string path = handle.proc_path();
   const ssize_t needed = listxattr(path.c_str(), nullptr, 0);
   if (needed == 0 || (needed < 0 && errno == ENOTSUP)) return found;
   std::string names(XATTR_LIST_MAX, '\0');

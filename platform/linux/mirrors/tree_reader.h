@@ -16,7 +16,6 @@ namespace es::mirrors {
 timespec to_timespec(WallTime time);
 // Returns the type, size, inode and times.
 Entry entry_of(const struct stat& info);
-std::string parent_path(const std::string& path);
 
 // Returns the entries of the tree, without attributes and blocks. Of several names of a file, all but
 // the first are hard links. `known` saves reading symbolic links again, which counts as an access.
@@ -33,8 +32,6 @@ struct Node {
   static Result<Node> open(const layers::RootedDir& root, const std::string& path);
 
   uint32_t type() const { return info.st_mode & S_IFMT; }
-  // Names this very file in a call that follows links, even if it is a symbolic link.
-  std::string proc_path() const { return "/proc/self/fd/" + std::to_string(handle.get()); }
   // Errors: kInvalid unless it is a regular file, kIo.
   Result<os::FileHandle> reopen(int flags) const;
   // Errors: kIo, kLimit.

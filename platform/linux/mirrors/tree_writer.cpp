@@ -110,7 +110,7 @@ Status TreeWriter::change_content(const Record& change) {
 Status TreeWriter::set_attributes(const Record& change) {
   const Attributes& wanted = change.attributes;
   ES_TRY(const Node node, Node::open(root_, change.path));
-  const std::string path = node.proc_path();
+  const std::string path = node.handle.proc_path();
   ES_CHECK(check_call(fchownat(node.handle.get(), "", wanted.uid, wanted.gid, AT_EMPTY_PATH) == 0,
                       "cannot set its owner"));
   ES_TRY(const Attributes old, node.attributes());

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <string>
 #include <utility>
 
 namespace es::os {
@@ -23,6 +24,8 @@ class FileHandle {
   int get() const { return descriptor_; }
   explicit operator bool() const { return descriptor_ >= 0; }
   int release() { return std::exchange(descriptor_, -1); }
+  // On Linux, names this very file in a call that follows links, even if it is a symbolic link.
+  std::string proc_path() const { return "/proc/self/fd/" + std::to_string(descriptor_); }
 
  private:
   int descriptor_ = -1;

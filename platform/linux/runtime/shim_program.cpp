@@ -35,7 +35,7 @@ Result<ShimProgram> ShimProgram::make(std::string_view bytes, const std::string&
     const bool written = os::write_all(memory.get(), bytes) &&
                          fcntl(memory.get(), F_ADD_SEALS,
                                F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE) == 0;
-    const std::string path = "/proc/self/fd/" + std::to_string(memory.get());
+    const std::string path = memory.proc_path();
     if (written && runs(path)) return ShimProgram(std::move(memory), path);
   }
   const std::string path = directory + "/edgeswarm-shim";

@@ -155,8 +155,7 @@ Result<std::string> read_file_in_root(const std::string& rootfs, const char* pat
   }
   struct stat info{};
   if (fstat(found.get(), &info) != 0 || !S_ISREG(info.st_mode)) return std::string();
-  const os::FileHandle file(
-      open(("/proc/self/fd/" + std::to_string(found.get())).c_str(), O_RDONLY | O_CLOEXEC));
+  const os::FileHandle file(open(found.proc_path().c_str(), O_RDONLY | O_CLOEXEC));
   if (!file) return os::os_error("cannot open " + rootfs + path);
   return os::read_rest(file.get(), rootfs + path, kMaxDatabaseBytes);
 }

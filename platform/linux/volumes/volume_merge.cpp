@@ -131,8 +131,7 @@ bool VolumeMerge::matches(const std::string& path, const ListedFile& file) const
   if (!S_ISREG(info.st_mode) || static_cast<uint64_t>(info.st_size) != file.size_bytes)
     return false;
   if (file.modified_ns != 0 && file.modified_ns == modified_ns_of(info)) return true;
-  auto opened =
-      os::open_file("/proc/self/fd/" + std::to_string(found.get()), O_RDONLY | O_NONBLOCK);
+  auto opened = os::open_file(found.proc_path(), O_RDONLY | O_NONBLOCK);
   if (!opened.ok()) return false;
   layers::FilePart content(std::move(*opened), file.size_bytes);
   return layers::content_digest(content).value_or("") == file.digest;
