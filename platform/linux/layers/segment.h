@@ -29,7 +29,6 @@ constexpr size_t kMaxSegmentBytes = kSegmentBytes + kFileChunkBytes;
 // Each file has a tar header of 512 bytes, so real segments have about half of this at most.
 constexpr size_t kMaxSegmentChunks = kMaxSegmentBytes / 512;
 constexpr size_t kChunkHashBytes = 8;
-constexpr size_t kMaxChunkListBytes = kMaxSegmentChunks * kChunkHashBytes;
 // Data that cannot be compressed grows by less than 1 %.
 constexpr size_t kMaxFrameBytes = kMaxSegmentBytes + kMaxSegmentBytes / 64;
 
@@ -66,7 +65,7 @@ class KnownChunks {
 
   // Returns `omitted` for encode_frame(): a bitmap in which bit i % 8 of byte i / 8 stands for
   // chunk i of the list. It has no trailing zero bytes, so it is empty if no chunk is known, and
-  // equal sets give equal bitmaps. Accepts any input; ignores what exceeds kMaxChunkListBytes.
+  // equal sets give equal bitmaps. Accepts any input; ignores chunks beyond kMaxSegmentChunks.
   std::string select(std::string_view chunk_list) const;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/base/big_endian.h"
 #include "core/wire/codec.h"
 
 namespace es::mirrors {
@@ -51,9 +52,8 @@ Result<Record> RecordStream::receive() {
   ES_CHECK(flush());
   ES_TRY(const bool has_length, fill(kLengthBytes));
   if (!has_length) return input_.empty() ? Result<Record>(Record()) : connection_lost();
-  size_t size = 0;
-  for (size_t i = 0; i < kLengthBytes; ++i)
-    size = size << 8 | static_cast<uint8_t>(input_[consumed_bytes_++]);
+  const auto size = static_cast<size_t>(read_big_endian({&input_[consumed_bytes_], kLengthBytes}));
+  consumed_bytes_ += kLengthBytes;
   if (size == 0 || size > kMaxRecordBytes) return corrupt("a record has an invalid length");
   ES_TRY(const bool is_whole, fill(size));
   if (!is_whole) return connection_lost();
