@@ -85,24 +85,6 @@ std::string cgroup_name_of(const ports::ContainerConfig& config) {
   return cgroup::Tree::name_for(config.task.to_string(), config.resources.reservations.cpu_nano);
 }
 
-BundleInfo bundle_info_of(const BundleContext& context, const TaskDirectory& directory) {
-  const cgroup::Host& host = context.cgroups.host();
-  BundleInfo info;
-  info.directory = directory.path();
-  info.machine = context.machine;
-  info.cgroup_v2 = host.layout == cgroup::Layout::kV2;
-  info.memory_controller = host.has("memory");
-  info.swap_accounting = context.cgroups.swap_accounting();
-  info.cpu_controller = host.has("cpu");
-  info.pids_controller = host.has("pids");
-  info.max_default_pids = context.max_default_pids;
-  info.default_ulimits = context.default_ulimits;
-  info.seccomp = context.seccomp;
-  info.recursive_read_only = context.recursive_read_only;
-  info.default_network_sysctls = context.default_network_sysctls;
-  return info;
-}
-
 // Adds the container's devices, user, capabilities and system call filter.
 Status resolve_permissions(const BundleContext& context, const ports::ContainerConfig& config,
                            BundleInfo& info) {
@@ -172,17 +154,18 @@ BundleContext make_bundle_context(const RuntimeOptions& options, const cgroup::T
   const auto max_threads = leading_number<int64_t>(host_file("/proc/sys/kernel/threads-max"));
   const bool may_raise_limits =
       ((own_bounding_set() >> CAP_SYS_RESOURCE) & 1) != 0 && is_initial_user_namespace("/proc");
-  return {options,
-          cgroups,
-          oci_runtime,
-          names.machine,
-          cgroup::max_default_pids(max_threads),
-          own_bounding_set(),
-          os::exists("/proc/sys/kernel/seccomp/actions_avail"),
-          has_recursive_read_only(),
-          default_network_sysctls("/proc"),
-          default_ulimits(max_threads, may_raise_limits),
-          SeccompCache()};
+  BundleInfo info;
+  info.machine = names.machine;
+  info.cgroup_v2 = cgroups.host().layout == cgroup::Layout::kV2;
+  info.memory_controller = cgroups.host().has("memory");
+  info.cpu_controller = cgroups.host().has("cpu");
+  info.pids_controller = cgroups.host().has("pids");
+  info.max_default_pids = cgroup::max_default_pids(max_threads);
+  info.default_ulimits = default_ulimits(max_threads, may_raise_limits);
+  info.seccomp = os::exists("/proc/sys/kernel/seccomp/actions_avail");
+  info.recursive_read_only = has_recursive_read_only();
+  info.default_network_sysctls = default_network_sysctls("/proc");
+  return {options, cgroups, oci_runtime, std::move(info), own_bounding_set(), SeccompCache()};
 }
 
 // A negative score needs the privilege with which the daemon has lowered its own.
@@ -197,7 +180,9 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
                             const ports::ContainerConfig& config, const StopRecord& stop,
                             std::string network_namespace) {
   ES_CHECK(directory.create(config.log_storage));
-  BundleInfo info = bundle_info_of(context, directory);
+  BundleInfo info = context.host_info;
+  info.directory = directory.path();
+  info.swap_accounting = context.cgroups.swap_accounting();
   info.cgroup_path = context.cgroups.task_path(cgroup_name_of(config));
   info.default_oom_score_adj = default_oom_score_adj(config);
   info.network_namespace = std::move(network_namespace);

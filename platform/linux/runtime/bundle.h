@@ -21,13 +21,8 @@ struct BundleContext {
   const RuntimeOptions& options;
   const cgroup::Tree& cgroups;
   const OciRuntime& oci_runtime;
-  std::string machine;
-  int64_t max_default_pids = 4096;
+  BundleInfo host_info;  // without the members that depend on the task
   uint64_t bounding_capabilities = 0;
-  bool seccomp = true;
-  bool recursive_read_only = true;
-  Labels default_network_sysctls;
-  std::vector<Ulimit> default_ulimits;
   SeccompCache seccomp_cache;
 };
 

@@ -23,12 +23,8 @@ Result<uint64_t> parse(const std::string& name) {
   return bits ? Result<uint64_t>(*bits) : invalid("unknown capability: \"" + name + "\"");
 }
 
-struct RequiredCapability {
-  int number;
-  const char* name;
-};
 // For mounts and namespaces; signals to the container's users; files of any owner in the image.
-constexpr RequiredCapability kRequiredCapabilities[] = {
+constexpr std::pair<int, const char*> kRequiredCapabilities[] = {
     {21, "CAP_SYS_ADMIN"}, {5, "CAP_KILL"}, {1, "CAP_DAC_OVERRIDE"}};
 
 }  // namespace
@@ -79,8 +75,8 @@ Status check_privileges(const std::string& proc_status) {
       at == std::string::npos ? 0
                               : leading_number<uint64_t>(proc_status.substr(at + kKey.size()), 16);
   std::vector<std::string> missing;
-  for (const RequiredCapability& one : kRequiredCapabilities) {
-    if ((effective >> one.number & 1) == 0) missing.emplace_back(one.name);
+  for (const auto& [number, name] : kRequiredCapabilities) {
+    if ((effective >> number & 1) == 0) missing.emplace_back(name);
   }
   if (missing.empty()) return {};
   return precondition("cannot run containers without " + joined_with(missing, ", ") +

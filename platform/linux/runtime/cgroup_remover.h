@@ -16,15 +16,13 @@ class CgroupRemover {
   CgroupRemover(loop::Loop& loop, cgroup::Tree& cgroups, Logger log);
 
   // Removes the cgroup now, or else as soon as its processes have ended.
-  void remove(const std::string& name) { remove(name, kMaxRetries); }
+  void remove(const std::string& name, int tries = kMaxRetries);
   // Makes room for a new container of a task. It may block for 100 ms. Errors: kUnavailable if a
   // process of an earlier container cannot be killed; kIo.
   Status kill_stale_container(const TaskDirectory& directory);
 
  private:
   static constexpr int kMaxRetries = 100;
-
-  void remove(const std::string& name, int tries);
 
   cgroup::Tree& cgroups_;
   const Logger log_;

@@ -1,10 +1,11 @@
 #include "platform/linux/runtime/container_files.h"
 
 #include <sys/mount.h>
-#include <unistd.h>
 
 #include <algorithm>
+#include <tuple>
 
+#include "core/base/text.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/dns/name_server.h"
 #include "platform/linux/os/directory.h"
@@ -17,16 +18,7 @@ namespace {
 constexpr std::string_view kNameServer = "nameserver";
 
 std::string line_of(std::string_view keyword, const std::vector<std::string>& words) {
-  if (words.empty()) return {};
-  std::string line(keyword);
-  for (const std::string& word : words) line += " " + word;
-  return line + "\n";
-}
-
-std::string_view take_resolv_conf_line(std::string_view& text) {
-  const std::string_view line = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(text.size(), line.size() + 1));
-  return line;
+  return words.empty() ? "" : std::string(keyword) + " " + joined_with(words, " ") + "\n";
 }
 
 }  // namespace
@@ -57,8 +49,8 @@ std::string merge_resolv_conf(std::string_view own, std::string_view host) {
   std::string settings;
   bool has_search = false;
   bool has_options = false;
-  while (!own.empty()) {
-    const std::string_view line = take_resolv_conf_line(own);
+  for (std::string_view line; !own.empty();) {
+    std::tie(line, own) = cut_at(own, '\n');
     (line.starts_with(kNameServer) ? servers : settings).append(line) += '\n';
     has_search = has_search || line.starts_with("search");
     has_options = has_options || line.starts_with("options");
@@ -69,8 +61,8 @@ std::string merge_resolv_conf(std::string_view own, std::string_view host) {
            (line.starts_with("options") && has_options) || line.starts_with('#');
   };
   std::string kept;
-  while (!host.empty()) {
-    const std::string_view line = take_resolv_conf_line(host);
+  for (std::string_view line; !host.empty();) {
+    std::tie(line, host) = cut_at(host, '\n');
     if (!is_replaced(line)) kept.append(line) += '\n';
   }
   return servers + kept + settings;
@@ -103,12 +95,6 @@ Status mount_etc(const std::string& task_directory) {
   if (mount("tmpfs", directory.c_str(), "tmpfs", 0, "mode=0700,size=4m,nr_inodes=16") == 0)
     return {};
   return os::os_error("cannot mount a file system for /etc/hosts");
-}
-
-void unmount_etc(const std::string& task_directory) {
-  const std::string directory = task_directory + "/etc";
-  umount2(directory.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
-  rmdir(directory.c_str());
 }
 
 }  // namespace es::runtime

@@ -27,7 +27,4 @@ std::string name_server_lines(const DnsConfig& dns);
 // Mounts it at <task_directory>/etc. Errors: kIo.
 Status mount_etc(const std::string& task_directory);
 
-// A container that has started keeps its files. Does nothing if nothing is mounted.
-void unmount_etc(const std::string& task_directory);
-
 }  // namespace es::runtime

@@ -18,7 +18,6 @@
 #include "platform/linux/runtime/api_socket.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
-#include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_space.h"
 #include "platform/linux/runtime/running_container.h"
 
@@ -35,22 +34,10 @@ Status check_kernel() {
 }
 
 Status check_options(const RuntimeOptions& options) {
-  const auto absolute = [](const std::string& path) { return !path.empty() && path[0] == '/'; };
-  if (!absolute(options.run_directory) || !absolute(options.volumes_directory) ||
-      !absolute(options.cgroup_parent) ||
-      (!options.log_directory.empty() && !absolute(options.log_directory))) {
-    return invalid("the directories of the container runtime must be absolute paths");
-  }
-  if (options.log_segment_bytes < (16 << 10) || options.log_segment_bytes > (1 << 30) ||
-      options.log_segments < 1 || options.log_segments > 16) {
-    return invalid("a task's log is 1 to 16 files of 16 KiB to 1 GiB");
-  }
-  if (options.max_concurrent_starts < 1 || options.max_concurrent_starts > 64 ||
-      options.max_queued_starts < 1) {
-    return invalid(
-        "1 to 64 containers can be started at a time, and at least one must be able to wait");
-  }
-  return {};
+  if (options.run_directory.starts_with('/') && options.volumes_directory.starts_with('/') &&
+      options.cgroup_parent.starts_with('/'))
+    return {};
+  return invalid("the directories of the container runtime must be absolute paths");
 }
 
 }  // namespace
@@ -65,8 +52,8 @@ Result<std::unique_ptr<ContainerRuntime>> ContainerRuntime::open(loop::Loop& loo
        {tasks_directory(options), runtime_state_directory(options), logs_directory(options)}) {
     ES_CHECK(os::make_directories(path, 0711));
   }
-  options.log_segment_bytes = fitting_segment_bytes(logs_directory(options), options.log_segments,
-                                                    options.log_segment_bytes);
+  options.log_segment_bytes =
+      fitting_segment_bytes(logs_directory(options), kLogSegments, options.log_segment_bytes);
   ES_TRY(ShimProgram shim, ShimProgram::make(options.shim, options.run_directory));
   cgroup::Tree cgroups(cgroup::detect(), options.cgroup_parent);
   ES_CHECK(cgroups.prepare(options.cpu_count));
@@ -93,7 +80,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
           options_.log.with_component("network"), options_.has_ipv6),
       resolv_confs_(loop, options_.log),
       volumes_(loop, options_.volumes_directory, options_.log),
-      starts_({loop, options_, volumes_,
+      starts_({loop, volumes_,
                [this](const ports::ContainerConfig& config) { return launch(config); },
                [this](TaskId task, std::string reason) {
                  listener_(task, ports::ContainerStartFailed{std::move(reason)});
@@ -103,7 +90,7 @@ ContainerRuntime::~ContainerRuntime() = default;
 
 std::vector<std::string> ContainerRuntime::warnings() const {
   std::vector<std::string> sentences = cgroup::controller_warnings(cgroups_.host());
-  if (!context_.recursive_read_only)
+  if (!context_.host_info.recursive_read_only)
     sentences.emplace_back(
         "submounts of a read-only bind mount stay writable: update to Linux 5.12 or later");
   return sentences;
@@ -208,7 +195,7 @@ void ContainerRuntime::on_container(TaskId task, ports::ContainerEvent event) {
     const TaskDirectory directory(options_, task);
     if (!last) context_.seccomp_cache.insert(capabilities.mapped(), directory.runtime_state_path());
     // Each mount of the node slows down the start of every container.
-    if (!resolv_confs_.contains(directory)) unmount_etc(directory.path());
+    if (!resolv_confs_.contains(directory)) directory.unmount("/etc");
   }
   cgroups_.update_parents();
   if (last) {

@@ -36,8 +36,8 @@ class RunningContainer;
 
 class ContainerRuntime final : public ports::Runtime {
  public:
-  // Errors: kNotFound without crun and runc, kPrecondition without root, kInvalid for an option out
-  // of its range, kIo.
+  // Errors: kNotFound without crun and runc, kPrecondition without root, kInvalid for a relative
+  // directory, kIo.
   static Result<std::unique_ptr<ContainerRuntime>> open(loop::Loop& loop, RuntimeOptions options);
   ~ContainerRuntime() override;
 
@@ -135,7 +135,7 @@ class ContainerRuntime final : public ports::Runtime {
   std::map<TaskId, std::unique_ptr<loop::Timer>> draining_;  // until they get their stop signal
   std::set<TaskId> removing_;  // containers that are removed when they have ended
   std::map<TaskId, std::unique_ptr<RunningContainer>> containers_;  // those with a shim
-  HealthProber prober_{loop_, options_, context_, shim_.path(), freezer_};
+  HealthProber prober_{loop_, context_, shim_.path(), freezer_};
   dataplane::PathProbe path_probe_{loop_};
   CgroupRemover cgroup_remover_{loop_, cgroups_, options_.log};
 };

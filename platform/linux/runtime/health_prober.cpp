@@ -63,7 +63,7 @@ void HealthProber::probe(TaskId task, std::function<void(Probe)> done, int retri
   const auto fail = [&](std::string why) {
     done({os::wall_now(), os::wall_now(), -1, std::move(why)});
   };
-  const TaskDirectory directory(options_, task);
+  const TaskDirectory directory(context_.options, task);
   const std::optional<HealthCheck> check = read_health(directory.path());
   if (!check) return fail("cannot read the health check in " + directory.path());
   const auto running = running_.emplace(running_.end());

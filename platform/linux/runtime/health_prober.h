@@ -42,13 +42,8 @@ class RunningProbe {
 class HealthProber {
  public:
   // The references outlive this object. `shim` is the path of the shim.
-  HealthProber(loop::Loop& loop, const RuntimeOptions& options, const BundleContext& context,
-               std::string shim, Freezer& freezer)
-      : loop_(loop),
-        options_(options),
-        context_(context),
-        shim_(std::move(shim)),
-        freezer_(freezer) {}
+  HealthProber(loop::Loop& loop, const BundleContext& context, std::string shim, Freezer& freezer)
+      : loop_(loop), context_(context), shim_(std::move(shim)), freezer_(freezer) {}
 
   // A probe that fails after its task was frozen is repeated, at most `retries` times, so that a
   // check that hangs until the next freeze still fails.
@@ -60,7 +55,6 @@ class HealthProber {
 
  private:
   loop::Loop& loop_;
-  const RuntimeOptions& options_;
   const BundleContext& context_;
   const std::string shim_;
   Freezer& freezer_;

@@ -45,7 +45,7 @@ std::vector<std::string> log_arguments(const RuntimeOptions& options,
   const bool is_on_disk = config.log_storage == LogStorage::kDisk;
   // With one file, each rotation would leave the log empty.
   const int64_t segments =
-      is_on_disk ? std::clamp<int64_t>(config.log_files, 2, kMaxSegments) : options.log_segments;
+      is_on_disk ? std::clamp<int64_t>(config.log_files, 2, kMaxSegments) : kLogSegments;
   const int64_t bytes =
       std::clamp<int64_t>(config.log_bytes / segments, kMinSegmentBytes,
                           is_on_disk ? kMaxSegmentBytes : options.log_segment_bytes);

@@ -31,9 +31,8 @@ std::vector<std::string> complete_env(std::vector<std::string> env, const Bundle
     });
     env.push_back(added);
   }
-  const bool has_home = std::any_of(
-      env.begin(), env.end(), [](const std::string& one) { return one.starts_with("HOME="); });
-  if (!has_home) env.push_back("HOME=" + info.user.home);
+  if (std::ranges::none_of(env, [](const std::string& one) { return one.starts_with("HOME="); }))
+    env.push_back("HOME=" + info.user.home);
   return env;
 }
 

@@ -68,14 +68,9 @@ std::string octal(uint32_t value) {
   return text.empty() ? "0" : text;
 }
 
-bool escapes_root(const std::string& target) {
-  return target == ".." || target.starts_with("../") || target.ends_with("/..") ||
-         target.find("/../") != std::string::npos;
-}
-
 Status check_target(const Mount& mount) {
-  if (mount.target.starts_with('/') && mount.target != "/" && !escapes_root(mount.target))
-    return {};
+  const bool escapes_root = (mount.target + "/").find("/../") != std::string::npos;
+  if (mount.target.starts_with('/') && mount.target != "/" && !escapes_root) return {};
   return invalid("invalid mount target \"" + mount.target +
                  "\": it must be an absolute path below /");
 }

@@ -72,17 +72,14 @@ void RunningContainer::check_started() {
   if (stop_now) stop();
 }
 
-bool RunningContainer::open_process() {
-  if (process_) return true;
-  process_ = os::open_process(pid_);
-  // The PID belongs to the container until the shim reaps it, and the shim
-  // records the exit status immediately.
-  if (process_ && read_exit(directory_.path())) process_ = {};
-  return static_cast<bool>(process_);
-}
-
 void RunningContainer::signal(int number) {
-  if (open_process()) syscall(SYS_pidfd_send_signal, process_.get(), number, nullptr, 0);
+  if (!process_) {
+    process_ = os::open_process(pid_);
+    // The PID belongs to the container until the shim reaps it, and the shim
+    // records the exit status immediately.
+    if (process_ && read_exit(directory_.path())) process_ = {};
+  }
+  if (process_) syscall(SYS_pidfd_send_signal, process_.get(), number, nullptr, 0);
 }
 
 void RunningContainer::stop() {

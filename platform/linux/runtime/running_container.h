@@ -51,7 +51,6 @@ class RunningContainer {
   enum class State { kStarting, kRunning, kEnded };
 
   void check_started();
-  bool open_process();
   void on_shim_end();
   void on_start_timeout();
   void end(ports::ContainerEvent event);

@@ -14,13 +14,13 @@
 
 namespace es::runtime {
 
+constexpr uint32_t kLogSegments = 2;  // of a log in memory
+
 struct RuntimeOptions {
-  std::string run_directory;  // absolute, best on a tmpfs; contains tasks/<id> and engine/
-  // Contains a directory for each task: <id>. Empty: <run_directory>/logs. The default is in
-  // memory, because every line of a task wears out an SD card. A task uses at most log_segments *
-  // log_segment_bytes, and less on small boards (log_space.h).
-  std::string log_directory;
-  // The same for tasks whose log driver writes to the disk; absolute. Empty: `log_directory`.
+  // Absolute, best on a tmpfs; contains tasks/<id>, engine/ and logs/<id>. The logs are in memory,
+  // because every line of a task wears out an SD card.
+  std::string run_directory;
+  // For the logs of tasks whose log driver writes to the disk; absolute. Empty: they are in memory.
   std::string disk_log_directory;
   std::string volumes_directory;  // absolute; the files of named volumes
   std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
@@ -29,11 +29,8 @@ struct RuntimeOptions {
   std::function<void(const loop::Handle<uv_pipe_t>& listener)> on_api_client;
   CdiResolver resolve_cdi = nullptr;  // null: no CDI name is known
   std::string cgroup_parent = "/edgeswarm";
-  std::string_view shim;      // the executable of services/shim; must live as long as the runtime
-  uint32_t log_segments = 2;  // 1..16
-  uint32_t log_segment_bytes = kMaxLogBytes / log_segments;  // 16 KiB..1 GiB
-  uint32_t max_concurrent_starts = 8;  // 1..64; crun is CPU-bound, so more do not start faster
-  uint32_t max_queued_starts = 512;    // at least 1; bounds the memory, further starts fail
+  std::string_view shim;  // the executable of services/shim; must live as long as the runtime
+  uint32_t log_segment_bytes = kMaxLogBytes / kLogSegments;  // less on small boards (log_space.h)
   // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);
   bool has_ipv6 = true;   // the kernel can give containers IPv6 addresses

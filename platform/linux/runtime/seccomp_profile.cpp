@@ -75,11 +75,7 @@ constexpr std::string_view kDeniedSyscalls =
     "sethostname setns settimeofday stime swapoff swapon syslog _sysctl sysfs umount umount2 "
     "unshare uselib userfaultfd ustat vhangup vm86 vm86old process_madvise set_mempolicy_home_node";
 
-struct CapabilityRule {
-  std::string_view capability;
-  std::string_view allowed;
-};
-constexpr CapabilityRule kCapabilityRules[] = {
+constexpr std::pair<std::string_view, std::string_view> kSyscallsByCapability[] = {
     {"CAP_BPF", "bpf"},
     {"CAP_DAC_READ_SEARCH", "open_by_handle_at"},
     {"CAP_PERFMON", "perf_event_open"},
@@ -104,20 +100,21 @@ constexpr int64_t kEnosys = 38;
 constexpr int64_t kCloneNewNamespaces = 0x7E020000;  // every CLONE_NEW… flag
 constexpr int64_t kVsockFamily = 40;
 
-template <class Names>
-void begin_rule(JsonWriter& out, const Names& names, bool allow, int64_t error = kEperm) {
+void begin_rule(JsonWriter& out, const std::vector<std::string_view>& names, bool allow,
+                int64_t error = kEperm) {
   out.begin_object();
   out.member_texts("names", names);
   out.member("action", allow ? "SCMP_ACT_ALLOW" : "SCMP_ACT_ERRNO");
   if (!allow) out.member("errnoRet", error);
 }
 
-void allow_if(JsonWriter& out, std::string_view name, int64_t index, int64_t value,
-              const char* operation, std::optional<int64_t> value_two = std::nullopt) {
-  begin_rule(out, std::vector{name}, true);
+// Compares the first argument of the call.
+void allow_if(JsonWriter& out, std::string_view name, int64_t value, const char* operation,
+              std::optional<int64_t> value_two = std::nullopt) {
+  begin_rule(out, {name}, true);
   out.begin_array("args");
   out.begin_object();
-  out.member("index", index);
+  out.member("index", int64_t{0});
   out.member("value", value);
   if (value_two) out.member("valueTwo", *value_two);
   out.member("op", operation);
@@ -137,19 +134,18 @@ std::vector<std::string_view> architectures(std::string_view machine) {
 void write_seccomp(JsonWriter& out, std::string_view machine,
                    const std::vector<std::string>& capabilities) {
   const auto has = [&](std::string_view name) {
-    return std::find(capabilities.begin(), capabilities.end(), name) != capabilities.end();
+    return std::ranges::count(capabilities, name) > 0;
   };
   std::vector<std::string_view> allowed = split_nonempty(kAllowedSyscalls, ' ');
-  for (const CapabilityRule& one : kCapabilityRules) {
-    if (!has(one.capability)) continue;
-    for (const std::string_view name : split_nonempty(one.allowed, ' ')) allowed.push_back(name);
+  for (const auto& [capability, syscalls] : kSyscallsByCapability) {
+    if (!has(capability)) continue;
+    for (const std::string_view name : split_nonempty(syscalls, ' ')) allowed.push_back(name);
   }
   std::sort(allowed.begin(), allowed.end());
   allowed.erase(std::unique(allowed.begin(), allowed.end()), allowed.end());
   std::vector<std::string_view> denied = split_nonempty(kDeniedSyscalls, ' ');
-  std::erase_if(denied, [&](std::string_view name) {
-    return std::binary_search(allowed.begin(), allowed.end(), name);
-  });
+  std::erase_if(denied,
+                [&](std::string_view name) { return std::ranges::binary_search(allowed, name); });
 
   out.begin_object();
   out.member("defaultAction", "SCMP_ACT_ERRNO");
@@ -163,16 +159,14 @@ void write_seccomp(JsonWriter& out, std::string_view machine,
   if (!has("CAP_SYS_ADMIN")) {
     // Allows threads but not namespaces. A filter cannot read the flags of clone3, because they are
     // in memory. So clone3 is refused, and the C library falls back to clone.
-    allow_if(out, "clone", 0, kCloneNewNamespaces, "SCMP_CMP_MASKED_EQ", 0);
-    begin_rule(out, std::vector<std::string_view>{"clone3"}, false, kEnosys);
+    allow_if(out, "clone", kCloneNewNamespaces, "SCMP_CMP_MASKED_EQ", 0);
+    begin_rule(out, {"clone3"}, false, kEnosys);
     out.end_object();
   }
-  for (const int64_t persona :
-       {int64_t{0}, int64_t{8}, int64_t{0x20000}, int64_t{0x20008}, int64_t{0xffffffff}}) {
-    allow_if(out, "personality", 0, persona, "SCMP_CMP_EQ");
-  }
+  for (const int64_t persona : {0u, 8u, 0x20000u, 0x20008u, 0xffffffffu})
+    allow_if(out, "personality", persona, "SCMP_CMP_EQ");
   // vsock reaches the hypervisor and bypasses all network rules.
-  allow_if(out, "socket", 0, kVsockFamily, "SCMP_CMP_NE");
+  allow_if(out, "socket", kVsockFamily, "SCMP_CMP_NE");
   out.end_array();
   out.end_object();
 }

@@ -13,10 +13,6 @@ namespace es::runtime {
 
 namespace {
 
-std::string secrets_directory(const std::string& task_directory) {
-  return task_directory + "/files";
-}
-
 // Boards often swap to their SD cards. tmpfs can refuse that since Linux 6.4; ramfs never swaps.
 Status mount_memory(const std::string& directory) {
   constexpr unsigned long kFlags = MS_NOSUID | MS_NODEV;
@@ -31,17 +27,17 @@ Status mount_memory(const std::string& directory) {
 Status write_secret_mounts(const std::string& task_directory,
                            const std::vector<ports::ContainerFile>& files) {
   if (files.empty()) return {};
-  ES_CHECK(os::make_directories(secrets_directory(task_directory), 0700));
-  ES_CHECK(mount_memory(secrets_directory(task_directory)));
+  const std::string directory = task_directory + kSecretsDirectory;
+  ES_CHECK(os::make_directories(directory, 0700));
+  ES_CHECK(mount_memory(directory));
   for (size_t i = 0; i < files.size(); ++i) {
     const ports::ContainerFile& file = files[i];
-    const std::string path = secrets_directory(task_directory) + "/" + std::to_string(i);
+    const std::string path = directory + "/" + std::to_string(i);
     if (file.is_archive) {
       ES_CHECK(os::make_directories(path, 0700));
       const Status unpacked = layers::unpack_tree(file.data, path, kMaxMountedArchiveBytes);
       if (unpacked.ok()) continue;
-      return Error{unpacked.error().code,
-                   "cannot unpack the files for " + file.path + ": " + unpacked.error().message};
+      return prefixed("cannot unpack the files for " + file.path + ": ", unpacked.error());
     }
     ES_TRY(const os::FileHandle written, os::create_file(path, file.data, file.mode));
     if (fchown(written.get(), file.uid, file.gid) != 0)
@@ -52,14 +48,8 @@ Status write_secret_mounts(const std::string& task_directory,
 
 std::string secret_mount_source(const std::string& task_directory,
                                 const std::vector<ports::ContainerFile>& files, size_t index) {
-  const std::string path = secrets_directory(task_directory) + "/" + std::to_string(index);
+  const std::string path = task_directory + kSecretsDirectory + "/" + std::to_string(index);
   return files[index].is_archive ? path + "/" + kArchiveRoot : path;
-}
-
-void remove_secret_mounts(const std::string& task_directory) {
-  const std::string directory = secrets_directory(task_directory);
-  umount2(directory.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
-  rmdir(directory.c_str());
 }
 
 }  // namespace es::runtime

@@ -11,6 +11,8 @@
 
 namespace es::runtime {
 
+constexpr const char* kSecretsDirectory = "/files";  // in the task's directory
+
 // Mounts a file system in memory, and writes the files to it. Errors: kIo; kInvalid and kLimit for
 // an archive.
 Status write_secret_mounts(const std::string& task_directory,
@@ -18,8 +20,5 @@ Status write_secret_mounts(const std::string& task_directory,
 // Returns the path on the node of the file with this index: the source of its bind mount.
 std::string secret_mount_source(const std::string& task_directory,
                                 const std::vector<ports::ContainerFile>& files, size_t index);
-// Unmounts the file system. A container keeps the files that it has mounted. No effect if there are
-// none.
-void remove_secret_mounts(const std::string& task_directory);
 
 }  // namespace es::runtime

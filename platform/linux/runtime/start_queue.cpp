@@ -10,6 +10,8 @@ namespace es::runtime {
 
 namespace {
 
+constexpr size_t kMaxConcurrentStarts = 8;  // crun is CPU-bound, so more do not start faster
+constexpr size_t kMaxQueuedStarts = 512;    // bounds the memory; further starts fail
 // After this time, a start with a bind mount counts as hanging, and frees its place among the
 // concurrent starts. Must be well above a normal start, and below RuntimeOptions::start_timeout.
 constexpr Duration kSlowStartTimeout = seconds(3);
@@ -27,7 +29,7 @@ void StartQueue::add(ports::ContainerConfig config) {
     if (const Status checked = volumes::check_has_disk(mount.source); !checked.ok())
       return fail_later(config.task, checked.error().message);
   }
-  if (waiting_.size() >= ports_.options.max_queued_starts)
+  if (waiting_.size() >= kMaxQueuedStarts)
     return fail_later(config.task, "too many containers are waiting to start on this node");
   waiting_.push_back(std::move(config));
   timer_.after({});
@@ -88,7 +90,7 @@ void StartQueue::attach_volumes(ports::ContainerConfig config) {
 void StartQueue::process_queue() {
   for (auto& [task, reason] : std::exchange(undelivered_, {}))
     ports_.on_failure(task, std::move(reason));
-  while (count_active_starts() < ports_.options.max_concurrent_starts && !waiting_.empty()) {
+  while (count_active_starts() < kMaxConcurrentStarts && !waiting_.empty()) {
     const ports::ContainerConfig config = std::move(waiting_.front());
     waiting_.pop_front();
     const Result<bool> has_bind_mount = ports_.launch(config);
@@ -106,10 +108,9 @@ void StartQueue::process_queue() {
 // most kMaxHangingStarts starts.
 size_t StartQueue::count_active_starts() const {
   const Instant now = ports_.loop.now();
-  const auto hangs =
-      static_cast<size_t>(std::count_if(starting_.begin(), starting_.end(), [&](const auto& entry) {
-        return entry.second.has_bind_mount && now - entry.second.begun >= kSlowStartTimeout;
-      }));
+  const auto hangs = static_cast<size_t>(std::ranges::count_if(starting_, [&](const auto& entry) {
+    return entry.second.has_bind_mount && now - entry.second.begun >= kSlowStartTimeout;
+  }));
   return starting_.size() - std::min(hangs, kMaxHangingStarts);
 }
 

@@ -10,7 +10,6 @@
 
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/timer.h"
-#include "platform/linux/runtime/runtime_options.h"
 #include "platform/linux/volumes/local_volumes.h"
 
 namespace es::runtime {
@@ -21,7 +20,6 @@ class StartQueue {
   // of its own functions.
   struct Ports {
     loop::Loop& loop;
-    const RuntimeOptions& options;
     volumes::LocalVolumes& volumes;
     // Starts the shim. Returns true if the container has a bind mount, which may hang.
     std::function<Result<bool>(const ports::ContainerConfig&)> launch;
@@ -55,8 +53,8 @@ class StartQueue {
   const Ports ports_;
   // The containers that wait for their volumes; true: stop() was called meanwhile.
   std::map<TaskId, bool> attaching_;
-  std::deque<ports::ContainerConfig> waiting_;  // at most RuntimeOptions::max_queued_starts
-  // At most RuntimeOptions::max_concurrent_starts, plus kMaxHangingStarts starts that hang.
+  std::deque<ports::ContainerConfig> waiting_;  // at most kMaxQueuedStarts
+  // At most kMaxConcurrentStarts, plus kMaxHangingStarts starts that hang.
   std::map<TaskId, Start> starting_;
   std::vector<std::pair<TaskId, std::string>> undelivered_;  // failures
   loop::Timer timer_{ports_.loop, [this] { process_queue(); }};

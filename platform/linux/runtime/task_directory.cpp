@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -15,7 +16,6 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/remove_tree.h"
-#include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_files.h"
 #include "platform/linux/runtime/secret_mounts.h"
 
@@ -34,7 +34,7 @@ std::string tasks_directory(const RuntimeOptions& options) {
   return options.run_directory + "/tasks";
 }
 std::string logs_directory(const RuntimeOptions& options) {
-  return options.log_directory.empty() ? options.run_directory + "/logs" : options.log_directory;
+  return options.run_directory + "/logs";
 }
 
 std::vector<TaskId> tasks_in(const std::string& directory) {
@@ -99,9 +99,13 @@ Status TaskDirectory::write(const char* name, std::string_view bytes, unsigned m
   return {};
 }
 
+void TaskDirectory::unmount(const char* subdirectory) const {
+  umount2((path_ + subdirectory).c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
+  rmdir((path_ + subdirectory).c_str());
+}
+
 void TaskDirectory::unmount() const {
-  remove_secret_mounts(path_);
-  unmount_etc(path_);
+  for (const char* subdirectory : {kSecretsDirectory, "/etc"}) unmount(subdirectory);
 }
 
 void TaskDirectory::shrink() const {

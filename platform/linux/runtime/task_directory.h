@@ -55,6 +55,8 @@ class TaskDirectory {
 
   // Unmounts the file systems in the directory: those of secrets and of the files for /etc.
   void unmount() const;
+  // Unmounts one of them, if it is mounted. A container that has started keeps its files.
+  void unmount(const char* subdirectory) const;
   // Removes files that only a running container needs. Keeps the exit record and the logs.
   void shrink() const;
   // Removes everything except the logs. Does nothing while a shim holds the lock.

@@ -24,9 +24,8 @@ std::optional<uint32_t> parse_id(std::string_view text) {
 
 // Removes the part up to `separator` from `text` and returns it.
 std::string_view take(std::string_view& text, char separator) {
-  const size_t end = std::min(text.find(separator), text.size());
-  const std::string_view part = text.substr(0, end);
-  text.remove_prefix(std::min(end + 1, text.size()));
+  const auto [part, rest] = cut_at(text, separator);
+  text = rest;
   return part;
 }
 
@@ -38,31 +37,24 @@ struct Entry {
   std::string_view rest;
 };
 
-// Calls visit(entry) for each valid line, until it returns true.
-template <class Visit>
-void each_entry(std::string_view database, Visit visit) {
+// Removes the lines up to the next valid one from `database`, and returns that one.
+std::optional<Entry> take_entry(std::string_view& database) {
   while (!database.empty()) {
     std::string_view line = take(database, '\n');
-    Entry entry;
-    entry.name = take(line, ':');
+    const std::string_view name = take(line, ':');
     take(line, ':');
     const auto id = parse_id(take(line, ':'));
-    if (!id || entry.name.empty()) continue;
-    entry.id = *id;
-    entry.rest = line;
-    if (visit(entry)) return;
+    if (id && !name.empty()) return Entry{name, *id, line};
   }
+  return std::nullopt;
 }
 
 std::optional<Entry> find_entry(std::string_view database, std::string_view wanted) {
   const auto number = parse_id(wanted);
-  std::optional<Entry> found;
-  each_entry(database, [&](const Entry& entry) {
-    if (entry.name != wanted && !(number && entry.id == *number)) return false;
-    found = entry;
-    return true;
-  });
-  return found;
+  while (const auto entry = take_entry(database)) {
+    if (entry->name == wanted || entry->id == number) return entry;
+  }
+  return std::nullopt;
 }
 
 bool has_member(std::string_view members, std::string_view name) {
@@ -84,8 +76,7 @@ Result<uint32_t> group_id(std::string_view wanted, std::string_view database) {
 
 Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std::string>& groups,
                                    std::string_view passwd, std::string_view group) {
-  std::string_view user_part = take(user, ':');
-  const std::string_view group_part = user;
+  auto [user_part, group_part] = cut_at(user, ':');
   if (user_part.empty()) user_part = "0";
 
   ContainerUser result;
@@ -96,8 +87,7 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
     result.uid = entry->id;
     result.gid = parse_id(take(rest, ':')).value_or(0);
     take(rest, ':');
-    if (const std::string_view home = take(rest, ':'); !home.empty())
-      result.home = std::string(home);
+    if (const std::string_view home = take(rest, ':'); !home.empty()) result.home = home;
   } else if (const auto number = parse_id(user_part)) {
     result.uid = *number;
   } else {
@@ -108,10 +98,9 @@ Result<ContainerUser> resolve_user(std::string_view user, const std::vector<std:
   if (!group_part.empty()) {
     ES_TRY(result.gid, group_id(group_part, group));
   } else if (!name.empty()) {
-    each_entry(group, [&](const Entry& entry) {
-      if (has_member(entry.rest, name)) result.additional_gids.push_back(entry.id);
-      return false;
-    });
+    for (std::string_view rest = group; const auto entry = take_entry(rest);) {
+      if (has_member(entry->rest, name)) result.additional_gids.push_back(entry->id);
+    }
   }
   for (const std::string& extra : groups) {
     ES_TRY(const uint32_t gid, group_id(extra, group));
