@@ -9,45 +9,30 @@ namespace es::layers {
 
 namespace {
 
-class Reader {
- public:
-  Reader(const ArchiveLimits& limits, const std::function<Result<std::string>()>& make_directory)
-      : limits_(&limits), make_directory_(&make_directory) {}
-
-  Status read(const TarEntry& entry, TarReader& tar);
-  ArchiveContents take() { return std::move(contents_); }
-
- private:
-  const ArchiveLimits* limits_;
-  const std::function<Result<std::string>()>* make_directory_;
-  ArchiveContents contents_;
-  size_t documents_bytes_ = 0;
-};
-
-Status Reader::read(const TarEntry& entry, TarReader& tar) {
+Status read_entry(const TarEntry& entry, TarReader& tar, const ArchiveLimits& limits,
+                  const MakeDirectory& make_directory, ArchiveContents& contents) {
   ES_TRY(const std::string path, RootedDir::clean(entry.path));
-  const size_t files =
-      contents_.documents.size() + contents_.layers.size() + contents_.links.size();
-  if (files >= limits_->max_files) return over_limit("the archive has too many files");
+  const size_t files = contents.documents.size() + contents.layers.size() + contents.links.size();
+  if (files >= limits.max_files) return over_limit("the archive has too many files");
   if (is_link(entry)) {
-    ES_TRY(contents_.links[path], linked_path(entry));
+    ES_TRY(contents.links[path], linked_path(entry));
     return {};
   }
   if (entry.kind != TarEntry::Kind::kFile) return {};
-  if (contents_.documents.contains(path) || contents_.layers.contains(path))
+  if (contents.documents.contains(path) || contents.layers.contains(path))
     return invalid("is listed twice in the archive");
 
   ArchiveFile file(tar);
   ES_TRY(const ArchiveFile::Type type, file.type());
   if (type == ArchiveFile::Type::kLayer) {
-    ES_TRY(const std::string directory, (*make_directory_)());
-    ES_TRY(contents_.layers[path], unpack_blob(file, directory, limits_->layer));
+    ES_TRY(const std::string directory, make_directory());
+    ES_TRY(contents.layers[path], unpack_blob(file, directory, limits.layer));
   } else if (type == ArchiveFile::Type::kDocument) {
-    ES_TRY(std::string text, es::layers::read_all(file, limits_->max_document_bytes));
-    documents_bytes_ += text.size();
-    if (documents_bytes_ > limits_->max_documents_bytes)
+    ES_TRY(std::string text, read_all(file, limits.max_document_bytes));
+    contents.documents_bytes += text.size();
+    if (contents.documents_bytes > limits.max_documents_bytes)
       return over_limit("too many bytes of JSON");
-    contents_.documents[path] = std::move(text);
+    contents.documents[path] = std::move(text);
   }
   return {};
 }
@@ -55,22 +40,18 @@ Status Reader::read(const TarEntry& entry, TarReader& tar) {
 }  // namespace
 
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const std::function<Result<std::string>()>& make_directory) {
+                                     const MakeDirectory& make_directory) {
   Decompressor decompressor(archive);
   TarReader tar(decompressor);
-  Reader reader(limits, make_directory);
-  TarEntry entry;
-  for (;;) {
+  ArchiveContents contents;
+  for (TarEntry entry;;) {
     ES_TRY(const bool has_entry, tar.next(entry));
     if (!has_entry) break;
-    if (Status status = reader.read(entry, tar); !status.ok()) {
-      Error error = std::move(status).error();
-      error.message = "image archive, " + entry.path.substr(0, 200) + ": " + error.message;
-      return error;
-    }
+    if (const Status read = read_entry(entry, tar, limits, make_directory, contents); !read.ok())
+      return prefixed("image archive, " + entry.path.substr(0, 200) + ": ", read.error());
   }
   ES_CHECK(skip_all(decompressor));
-  return reader.take();
+  return contents;
 }
 
 Status scan_archive(ByteSource& archive, size_t max_bytes,

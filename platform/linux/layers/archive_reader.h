@@ -19,6 +19,7 @@ struct ArchiveContents {
   std::map<std::string, std::string> documents;  // path -> JSON text
   std::map<std::string, UnpackedLayer> layers;   // path -> layer
   std::map<std::string, std::string> links;      // path -> path, both cleaned
+  size_t documents_bytes = 0;
 };
 
 struct ArchiveLimits {
@@ -29,12 +30,14 @@ struct ArchiveLimits {
   size_t max_files = 4096;                // documents, layers and links together
 };
 
+using MakeDirectory = std::function<Result<std::string>()>;
+
 // Reads the whole archive. `make_directory` creates an empty directory for a layer, or returns an
 // error, which ends the read. The layer's tar-split metadata is written beside that directory. The
 // caller removes all directories that it does not need, also after an error. Errors: kInvalid,
 // kLimit, kIo; those of the archive contain the name of the file.
 Result<ArchiveContents> read_archive(ByteSource& archive, const ArchiveLimits& limits,
-                                     const std::function<Result<std::string>()>& make_directory);
+                                     const MakeDirectory& make_directory);
 
 // Unpacks nothing, but passes each file of at most `max_bytes` bytes to `take`. Errors: kInvalid,
 // kLimit; those of the source.

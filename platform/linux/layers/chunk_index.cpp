@@ -84,9 +84,7 @@ void ChunkIndex::remove_duplicates() {
   std::sort(entries_.begin(), entries_.end(), [](const Entry& a, const Entry& b) {
     return a.hash != b.hash ? a.hash < b.hash : a.layer < b.layer;
   });
-  entries_.erase(std::unique(entries_.begin(), entries_.end(),
-                             [](const Entry& a, const Entry& b) { return a.hash == b.hash; }),
-                 entries_.end());
+  entries_.erase(std::ranges::unique(entries_, {}, &Entry::hash).begin(), entries_.end());
 }
 
 const ChunkIndex::Entry* ChunkIndex::find(uint64_t hash) const {

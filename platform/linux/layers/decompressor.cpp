@@ -12,50 +12,25 @@
 namespace es::layers {
 
 // Reads the input in chunks, starting with the bytes that were read to detect the method.
-class Decompressor::Method : public ByteSource {
+Result<std::string_view> Decompressor::input() {
+  first_ = std::exchange(start_, {});
+  ES_TRY(const std::string_view chunk, first_.empty() ? from_->next() : std::string_view(first_));
+  bytes_in_ += chunk.size();
+  return chunk;
+}
+
+Status Decompressor::check_ratio(size_t produced) {
+  bytes_out_ += produced;
+  if (bytes_out_ <= kRatioExemptBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
+  return over_limit("the archive unpacks to more than " + std::to_string(kMaxRatio) +
+                    " times its size");
+}
+
+class Decompressor::Gzip final : public ByteSource {
  public:
-  Method(std::string start, ByteSource& from) : start_(std::move(start)), from_(&from) {}
-
- protected:
-  Result<std::string_view> input() {
-    if (!start_.empty()) {
-      first_ = std::move(start_);
-      start_.clear();
-      bytes_in_ += first_.size();
-      return std::string_view(first_);
-    }
-    ES_TRY(const std::string_view chunk, from_->next());
-    bytes_in_ += chunk.size();
-    return chunk;
-  }
-
-  Status check_ratio(size_t produced) {
-    bytes_out_ += produced;
-    if (bytes_out_ <= kRatioExemptBytes || bytes_out_ / kMaxRatio <= bytes_in_) return {};
-    return over_limit("the archive unpacks to more than " + std::to_string(kMaxRatio) +
-                      " times its size");
-  }
-
- private:
-  std::string start_;
-  std::string first_;
-  ByteSource* from_;
-  uint64_t bytes_in_ = 0;
-  uint64_t bytes_out_ = 0;
-};
-
-class Decompressor::Plain final : public Method {
- public:
-  using Method::Method;
-  Result<std::string_view> next() override { return input(); }
-};
-
-class Decompressor::Gzip final : public Method {
- public:
-  Gzip(std::string start, ByteSource& from, Crc crc)
-      : Method(std::move(start), from), out_(kMaxChunkBytes) {
+  explicit Gzip(Decompressor& owner) : owner_(owner), out_(kMaxChunkBytes) {
     ES_ASSERT(inflateInit2(&stream_, 15 + 16) == Z_OK);  // a gzip header, the largest window
-    ES_ASSERT(inflateValidate(&stream_, crc == Crc::kChecked) == Z_OK);
+    ES_ASSERT(inflateValidate(&stream_, owner.crc_ == Crc::kChecked) == Z_OK);
   }
   ~Gzip() override { inflateEnd(&stream_); }
 
@@ -64,7 +39,7 @@ class Decompressor::Gzip final : public Method {
     stream_.avail_out = static_cast<uInt>(out_.size());
     while (stream_.avail_out == out_.size()) {
       if (stream_.avail_in == 0) {
-        ES_TRY(const std::string_view chunk, input());
+        ES_TRY(const std::string_view chunk, owner_.input());
         if (chunk.empty() && between_members_) return std::string_view();
         if (chunk.empty()) return invalid("the gzip data ends too early");
         stream_.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(chunk.data()));
@@ -73,31 +48,28 @@ class Decompressor::Gzip final : public Method {
       ES_CHECK(inflate_some());
     }
     const size_t produced = out_.size() - stream_.avail_out;
-    ES_CHECK(check_ratio(produced));
+    ES_CHECK(owner_.check_ratio(produced));
     return std::string_view(reinterpret_cast<const char*>(out_.data()), produced);
   }
 
  private:
   Status inflate_some() {
     if (between_members_) ES_ASSERT(inflateReset(&stream_) == Z_OK);
-    between_members_ = false;
     const int code = inflate(&stream_, Z_NO_FLUSH);
-    if (code == Z_STREAM_END)
-      between_members_ = true;
-    else if (code != Z_OK)
-      return invalid("the gzip data is damaged");
-    return {};
+    between_members_ = code == Z_STREAM_END;
+    return code == Z_OK || between_members_ ? Status() : invalid("the gzip data is damaged");
   }
 
+  Decompressor& owner_;
   z_stream stream_{};
   std::vector<Bytef> out_;
   bool between_members_ = false;
 };
 
-class Decompressor::Zstd final : public Method {
+class Decompressor::Zstd final : public ByteSource {
  public:
-  Zstd(std::string start, ByteSource& from)
-      : Method(std::move(start), from), context_(ZSTD_createDCtx()), out_(kMaxChunkBytes) {
+  explicit Zstd(Decompressor& owner)
+      : owner_(owner), context_(ZSTD_createDCtx()), out_(kMaxChunkBytes) {
     ES_ASSERT(context_ != nullptr);
     // 128 MB, the default of `zstd`, because a frame may ask for gigabytes. The buffer grows to the
     // window of a frame, but not beyond the frame's content. This object frees it.
@@ -112,7 +84,7 @@ class Decompressor::Zstd final : public Method {
     ZSTD_outBuffer out{out_.data(), out_.size(), 0};
     while (out.pos == 0) {
       if (in_.pos == in_.size && !flushing_) {
-        ES_TRY(const std::string_view chunk, input());
+        ES_TRY(const std::string_view chunk, owner_.input());
         if (chunk.empty() && between_frames_) return std::string_view();
         if (chunk.empty()) return invalid("the zstd data ends too early");
         in_ = {chunk.data(), chunk.size(), 0};
@@ -124,7 +96,7 @@ class Decompressor::Zstd final : public Method {
       between_frames_ = code == 0;
       flushing_ = code != 0 && out.pos == out.size;  // there may be more output without more input
     }
-    ES_CHECK(check_ratio(out.pos));
+    ES_CHECK(owner_.check_ratio(out.pos));
     return std::string_view(out_.data(), out.pos);
   }
 
@@ -140,6 +112,7 @@ class Decompressor::Zstd final : public Method {
   }
 
   static inline std::atomic<size_t> all_bytes_{0};
+  Decompressor& owner_;
   size_t bytes_ = 0;
   ZSTD_DCtx* context_;
   ZSTD_inBuffer in_{nullptr, 0, 0};
@@ -157,30 +130,27 @@ Status Decompressor::choose_method() {
     if (chunk.empty()) break;
     start_ += chunk;
   }
-  const std::string_view start = start_;
-  if (start.starts_with("\x1f\x8b"))
-    method_ = std::make_unique<Gzip>(std::move(start_), *from_, crc_);
-  else if (start.starts_with("\x28\xb5\x2f\xfd"))
-    method_ = std::make_unique<Zstd>(std::move(start_), *from_);
-  else if (start.starts_with("BZh"))
+  if (start_.starts_with("\x1f\x8b"))
+    method_ = std::make_unique<Gzip>(*this);
+  else if (start_.starts_with("\x28\xb5\x2f\xfd"))
+    method_ = std::make_unique<Zstd>(*this);
+  else if (start_.starts_with("BZh"))
     return invalid("bzip2 is not supported; use gzip, zstd or no compression");
-  else if (start.starts_with("\xfd"
-                             "7zXZ"))
+  else if (start_.starts_with("\xfd"
+                              "7zXZ"))
     return invalid("xz is not supported; use gzip, zstd or no compression");
-  else
-    is_compressed_ = false;
-  if (!is_compressed_) method_ = std::make_unique<Plain>(std::move(start_), *from_);
+  has_chosen_ = true;
   return {};
 }
 
 Result<bool> Decompressor::is_compressed() {
-  if (!method_) ES_CHECK(choose_method());
-  return is_compressed_;
+  if (!has_chosen_) ES_CHECK(choose_method());
+  return method_ != nullptr;
 }
 
 Result<std::string_view> Decompressor::next() {
-  if (!method_) ES_CHECK(choose_method());
-  return method_->next();
+  if (!has_chosen_) ES_CHECK(choose_method());
+  return method_ ? method_->next() : input();
 }
 
 }  // namespace es::layers

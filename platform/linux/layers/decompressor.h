@@ -34,18 +34,21 @@ class Decompressor final : public ByteSource {
   Result<std::string_view> next() override;
 
  private:
-  class Method;
-  class Plain;
   class Gzip;
   class Zstd;
 
   Status choose_method();
+  Result<std::string_view> input();
+  Status check_ratio(size_t produced);
 
   ByteSource* from_;
   Crc crc_;
-  bool is_compressed_ = true;
+  bool has_chosen_ = false;
   std::string start_;  // read to detect the method
-  std::unique_ptr<Method> method_;
+  std::string first_;  // `start_`, while it is the current input
+  uint64_t bytes_in_ = 0;
+  uint64_t bytes_out_ = 0;
+  std::unique_ptr<ByteSource> method_;  // null: no compression
 };
 
 }  // namespace es::layers

@@ -91,7 +91,7 @@ class DeltaLayer final : public RebuiltLayer {
 class DeltaReader {
  public:
   DeltaReader(RecordSource& records, const LayerStore& store, const ArchiveLimits& limits,
-              const std::function<Result<std::string>()>& make_directory)
+              const MakeDirectory& make_directory)
       : records_(records), store_(store), limits_(limits), make_directory_(make_directory) {}
 
   Result<ArchiveContents> run();
@@ -104,11 +104,10 @@ class DeltaReader {
   RecordSource& records_;
   const LayerStore& store_;
   const ArchiveLimits& limits_;
-  const std::function<Result<std::string>()>& make_directory_;
+  const MakeDirectory& make_directory_;
   std::vector<std::string> base_;
   std::shared_ptr<const ChunkIndex> index_;
   ArchiveContents contents_;
-  size_t documents_bytes_ = 0;
 };
 
 Result<UnpackedLayer> DeltaReader::stored_layer(const std::string& diff_id) const {
@@ -140,8 +139,9 @@ Status DeltaReader::add(DeltaRecord type, const std::string& path, std::string_v
   if (contents_.documents.contains(path) || contents_.layers.contains(path))
     return invalid("is listed twice in the archive");
   if (type == DeltaRecord::kDocument) {
-    documents_bytes_ += value.size();
-    if (value.size() > limits_.max_document_bytes || documents_bytes_ > limits_.max_documents_bytes)
+    contents_.documents_bytes += value.size();
+    if (value.size() > limits_.max_document_bytes ||
+        contents_.documents_bytes > limits_.max_documents_bytes)
       return over_limit("too many bytes of JSON");
     contents_.documents[path] = value;
     return {};
@@ -168,10 +168,8 @@ Result<ArchiveContents> DeltaReader::run() {
     }
     const auto [name, value] = cut_at(record.content, '\0');
     ES_TRY(const std::string path, RootedDir::clean(name));
-    if (const Status added = add(record.type, path, value); !added.ok()) {
-      return Error{added.error().code,
-                   "image archive, " + path.substr(0, 200) + ": " + added.error().message};
-    }
+    if (const Status added = add(record.type, path, value); !added.ok())
+      return prefixed("image archive, " + path.substr(0, 200) + ": ", added.error());
   }
   // The sender may still fail, if it verifies what it has read.
   ES_TRY(const std::string_view rest, records_.next());
@@ -181,9 +179,9 @@ Result<ArchiveContents> DeltaReader::run() {
 
 }  // namespace
 
-Result<ArchiveContents> read_whole_or_delta_archive(
-    ByteSource& archive, const LayerStore& store, const ArchiveLimits& limits,
-    const std::function<Result<std::string>()>& make_directory) {
+Result<ArchiveContents> read_whole_or_delta_archive(ByteSource& archive, const LayerStore& store,
+                                                    const ArchiveLimits& limits,
+                                                    const MakeDirectory& make_directory) {
   RecordSource records(archive);
   ES_TRY(const bool is_delta, records.is_delta());
   if (!is_delta) return read_archive(records, limits, make_directory);

@@ -7,7 +7,6 @@
 #include <functional>
 
 #include "core/base/assert.h"
-#include "core/base/big_endian.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/atomic_file.h"
@@ -109,7 +108,7 @@ Result<std::unique_ptr<SegmentReader>> LayerStore::layer_segments(std::string_vi
 }
 
 std::vector<std::string> LayerStore::list_layers() const {
-  std::set<std::string> by_time;  // the time in 8 bytes, and the diff ID
+  std::set<std::pair<uint64_t, std::string>, std::greater<>> by_time;
   os::DirectoryReader names(dir_ + "/recipes");
   while (const dirent* entry = names ? names.next() : nullptr) {
     const std::string diff_id = std::string(kAlgorithm) + entry->d_name;
@@ -117,13 +116,10 @@ std::vector<std::string> LayerStore::list_layers() const {
     if (!is_digest(diff_id) || !has_layer(diff_id) ||
         fstatat(names.descriptor(), entry->d_name, &info, 0) != 0)
       continue;
-    std::string key;
-    append_big_endian(static_cast<uint64_t>(info.st_mtime), 8, key);
-    by_time.insert(key + diff_id);
+    by_time.emplace(static_cast<uint64_t>(info.st_mtime), diff_id);
   }
   std::vector<std::string> diff_ids;
-  for (auto key = by_time.rbegin(); key != by_time.rend(); ++key)
-    diff_ids.push_back(key->substr(8));
+  for (const auto& [time, diff_id] : by_time) diff_ids.push_back(diff_id);
   return diff_ids;
 }
 

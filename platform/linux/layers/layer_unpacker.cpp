@@ -111,12 +111,11 @@ Status set_opaque(const std::string& directory) {
   return os::os_error("cannot mark a directory as opaque (trusted attributes need root)");
 }
 
-Error with_entry_path(const TarEntry& entry, Error error) {
+Error with_entry_path(const TarEntry& entry, const Error& error) {
   constexpr size_t kMaxShownBytes = 200;
   std::string shown = entry.path.substr(0, kMaxShownBytes);
   if (shown.size() < entry.path.size()) shown += "…";
-  error.message = "\"" + shown + "\": " + error.message;
-  return error;
+  return prefixed("\"" + shown + "\": ", error);
 }
 
 Status Unpacker::open_objects() {
@@ -194,7 +193,9 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
     ES_CHECK(make_directory(location));
     return set_metadata(entry, location);
   }
-  ES_CHECK(os::remove_tree(location.parent.get(), location.name));  // a later entry replaces it
+  const int parent = location.parent.get();
+  const char* name = location.name.c_str();
+  ES_CHECK(os::remove_tree(parent, name));  // a later entry replaces it
   switch (entry.kind) {
     case TarEntry::Kind::kFile:
       ES_CHECK(objects_ && entry.size > 0 && entry.offset != 0  // a sparse file keeps its holes
@@ -204,9 +205,8 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
     case TarEntry::Kind::kSymlink:
       if (entry.target.empty() || entry.target.size() > RootedDir::kMaxPathBytes)
         return invalid("a link without a target");
-      if (symlinkat(entry.target.c_str(), location.parent.get(), location.name.c_str()) != 0) {
+      if (symlinkat(entry.target.c_str(), parent, name) != 0)
         return os::os_error("cannot create a symbolic link");
-      }
       break;
     case TarEntry::Kind::kHardLink:
       ES_CHECK(make_hard_link(entry, location));
@@ -214,15 +214,12 @@ Status Unpacker::make(const TarEntry& entry, const RootedDir::Location& location
     case TarEntry::Kind::kCharacterDevice:
     case TarEntry::Kind::kBlockDevice: {
       const mode_t type = entry.kind == TarEntry::Kind::kBlockDevice ? S_IFBLK : S_IFCHR;
-      if (mknodat(location.parent.get(), location.name.c_str(), type,
-                  makedev(entry.device_major, entry.device_minor)) == 0)
-        break;
+      if (mknodat(parent, name, type, makedev(entry.device_major, entry.device_minor)) == 0) break;
       // A user namespace cannot have device nodes. Docker leaves them out there, too.
       return errno == EPERM ? Status() : os::os_error("cannot create a device node");
     }
     default:
-      if (mkfifoat(location.parent.get(), location.name.c_str(), 0600) != 0)
-        return os::os_error("cannot create a fifo");
+      if (mkfifoat(parent, name, 0600) != 0) return os::os_error("cannot create a fifo");
   }
   return set_metadata(entry, location);
 }
@@ -253,12 +250,9 @@ Status Unpacker::make_file(const RootedDir::Location& location, uint64_t size, T
     end = chunk.offset + chunk.bytes.size();
     ES_CHECK(account_bytes(chunk.bytes.size()));
     ES_CHECK(ensure_free_space(chunk.bytes.size()));
-    for (std::string_view rest = chunk.bytes; !rest.empty();) {
-      const auto where = static_cast<off_t>(end - rest.size());
-      const ssize_t written = pwrite(file.get(), rest.data(), rest.size(), where);
-      if (written < 0) return os::os_error("cannot write");
-      rest.remove_prefix(static_cast<size_t>(written));
-    }
+    if (lseek(file.get(), static_cast<off_t>(chunk.offset), SEEK_SET) < 0 ||
+        !os::write_all(file.get(), chunk.bytes))
+      return os::os_error("cannot write");
     ES_CHECK(pacer_.wrote(file.get(), chunk.bytes.size()));
   }
   if (end >= size) return {};
@@ -356,12 +350,11 @@ Result<LayerStats> unpack_layer(ByteSource& source, const std::string& directory
   if (tar_split != nullptr)
     tar_split->before_write = [&](uint64_t bytes) { return unpacker.ensure_free_space(bytes); };
   TarReader tar(source);
-  TarEntry entry;
-  for (;;) {
+  for (TarEntry entry;;) {
     ES_TRY(const bool has_entry, tar.next(entry));
     if (!has_entry) break;
     if (Status status = unpacker.entry(entry, tar); !status.ok())
-      return with_entry_path(entry, std::move(status).error());
+      return with_entry_path(entry, status.error());
   }
   unpacker.restore_directory_times();
   ES_CHECK(skip_all(source));  // the digest includes the padding after the archive

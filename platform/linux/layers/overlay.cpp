@@ -46,8 +46,7 @@ std::string lower_option(const std::vector<std::string>& names) {
   std::set<std::string> seen;
   std::string option;
   for (auto name = names.rbegin(); name != names.rend(); ++name) {
-    if (!seen.insert(*name).second) continue;
-    option += *name + ':';
+    if (seen.insert(*name).second) option += *name + ':';
   }
   return option + kInitLayer;
 }

@@ -102,10 +102,9 @@ Result<bool> TarReader::next(TarEntry& out) {
   out.path = text(archive_entry_pathname(entry));
   out.target = text(out.kind == TarEntry::Kind::kHardLink ? archive_entry_hardlink(entry)
                                                           : archive_entry_symlink(entry));
-  content_end_ = static_cast<uint64_t>(archive_filter_bytes(reader_, 0)) +
-                 static_cast<uint64_t>(archive_entry_size(entry));
   out.mode = archive_entry_perm(entry);
   out.size = static_cast<uint64_t>(archive_entry_size(entry));
+  content_end_ = static_cast<uint64_t>(archive_filter_bytes(reader_, 0)) + out.size;
   if (archive_entry_sparse_count(entry) == 0) out.offset = content_end_ - out.size;
   out.uid = static_cast<uint32_t>(archive_entry_uid(entry));
   out.gid = static_cast<uint32_t>(archive_entry_gid(entry));
