@@ -21,8 +21,7 @@ std::set<std::string, std::less<>> disabled_controllers(std::string_view proc_cg
 void read_unified_controllers(Host& host, const std::string& root) {
   const auto text = os::read_small_file(root + host.unified + "/cgroup.controllers");
   if (!text.ok()) return;
-  std::string names = *text;
-  while (!names.empty() && names.back() == '\n') names.pop_back();
+  const std::string_view names = trimmed(*text);
   if (host.layout == Layout::kHybrid) {
     if (!names.empty()) host.hidden_mount = host.unified;
     return;
@@ -61,20 +60,9 @@ Host detect(const std::string& root) {
 }
 
 std::string describe(const Host& host) {
-  std::string text;
-  switch (host.layout) {
-    case Layout::kNone:
-      return "no cgroups";
-    case Layout::kV1:
-      text = "cgroup v1";
-      break;
-    case Layout::kV2:
-      text = "cgroup v2";
-      break;
-    case Layout::kHybrid:
-      text = "cgroup v1 and v2 (hybrid)";
-      break;
-  }
+  if (host.layout == Layout::kNone) return "no cgroups";
+  std::string text = host.layout == Layout::kV2 ? "cgroup v2" : "cgroup v1";
+  if (host.layout == Layout::kHybrid) text += " and v2 (hybrid)";
   if (!host.hidden_mount.empty()) {
     text += "; crun does not support " + host.hidden_mount +
             ", so it runs in a mount namespace without it";

@@ -28,9 +28,7 @@ struct Host {
   // anything if it sees this mount. Empty otherwise.
   std::string hidden_mount;
 
-  bool has(std::string_view controller) const {
-    return controllers.find(controller) != controllers.end();
-  }
+  bool has(std::string_view controller) const { return controllers.contains(controller); }
 };
 
 // Detects the layout. `mountinfo`: /proc/self/mountinfo. `proc_cgroups`: /proc/cgroups, which shows

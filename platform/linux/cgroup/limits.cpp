@@ -10,22 +10,19 @@ namespace {
 
 // Scales whole CPUs and the rest separately to avoid an overflow.
 int64_t scale(int64_t cpu_nano, int64_t per_cpu) {
+  constexpr int64_t kMaxCpuNano = 1'000'000 * kNanoPerCpu;  // more CPUs than any machine has
+  cpu_nano = std::clamp<int64_t>(cpu_nano, 0, kMaxCpuNano);
   return cpu_nano / kNanoPerCpu * per_cpu + cpu_nano % kNanoPerCpu * per_cpu / kNanoPerCpu;
 }
-
-// More CPUs than any machine has; bounds scale().
-constexpr int64_t kMaxCpuNano = 1'000'000 * kNanoPerCpu;
 
 }  // namespace
 
 int64_t cpu_shares(int64_t reserved_cpu_nano) {
-  return std::clamp<int64_t>(scale(std::clamp<int64_t>(reserved_cpu_nano, 0, kMaxCpuNano), 1024), 2,
-                             262'144);
+  return std::clamp<int64_t>(scale(reserved_cpu_nano, 1024), 2, 262'144);
 }
 
 int64_t cpu_weight(int64_t reserved_cpu_nano) {
-  return std::clamp<int64_t>(scale(std::clamp<int64_t>(reserved_cpu_nano, 0, kMaxCpuNano), 100), 1,
-                             10'000);
+  return std::clamp<int64_t>(scale(reserved_cpu_nano, 100), 1, 10'000);
 }
 
 int64_t unreserved_cpu_nano(int64_t cpu_count, int64_t reserved_cpu_nano) {
@@ -35,7 +32,7 @@ int64_t unreserved_cpu_nano(int64_t cpu_count, int64_t reserved_cpu_nano) {
 
 int64_t cpu_quota_us(int64_t limit_cpu_nano) {
   ES_ASSERT(limit_cpu_nano > 0);
-  return std::max<int64_t>(scale(std::min(limit_cpu_nano, kMaxCpuNano), kCpuPeriodUs), 1000);
+  return std::max<int64_t>(scale(limit_cpu_nano, kCpuPeriodUs), 1000);
 }
 
 int64_t oom_score_adj(int64_t reserved_bytes, int64_t total_bytes, int64_t lowest) {

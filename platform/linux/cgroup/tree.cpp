@@ -111,9 +111,8 @@ Status Tree::set_cpu_weight(const std::string& name, int64_t cpu_nano) const {
 
 Status Tree::prepare_v1() const {
   for (const char* name : kTaskControllers) {
-    if (!host_.has(name)) continue;
-    const std::string& hierarchy = host_.controllers.find(name)->second;
-    ES_CHECK(os::make_directories(directory(hierarchy, kUnreserved), 0755));
+    if (host_.has(name))
+      ES_CHECK(os::make_directories(directory(host_.controllers.at(name), kUnreserved), 0755));
   }
   return {};
 }
@@ -130,14 +129,10 @@ Status Tree::prepare_v2() const {
   ES_CHECK(os::make_directories(directory(host_.unified, kUnreserved), 0755));
   // A cgroup can use a controller only if every cgroup above it enables it in
   // cgroup.subtree_control.
-  std::string path = host_.unified;
-  for (size_t slash = 0;;) {
-    ES_CHECK(enable_controllers(path));
-    if (slash == std::string::npos) break;
-    slash = parent_.find('/', slash + 1);
-    path = host_.unified + parent_.substr(0, slash);
-  }
-  return enable_controllers(directory(host_.unified, kUnreserved));
+  const std::string path = task_path(kUnreserved) + "/";
+  for (size_t slash = 0; slash != path.npos; slash = path.find('/', slash + 1))
+    ES_CHECK(enable_controllers(host_.unified + path.substr(0, slash)));
+  return {};
 }
 
 bool Tree::swap_accounting() const {

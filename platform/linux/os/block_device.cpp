@@ -11,16 +11,16 @@ namespace es::os {
 
 namespace {
 
-std::string sysfs_directory(dev_t device) {
-  return "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
-}
-
 std::string file_of(dev_t device) {
   std::string file = sysfs_directory(device) + "/stat";
   return exists(file) ? file : std::string();
 }
 
 }  // namespace
+
+std::string sysfs_directory(uint64_t device) {
+  return "/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device));
+}
 
 uint64_t device_of(const std::string& path) {
   struct stat info{};

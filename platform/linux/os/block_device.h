@@ -11,6 +11,8 @@ namespace es::os {
 
 // Returns the device number (`st_dev`) of the file system that has `path`; 0 after an error.
 uint64_t device_of(const std::string& path);
+// Exists only for a block device.
+std::string sysfs_directory(uint64_t device);
 // Returns false if the number was never that of a block device, or if its disk has been removed.
 bool has_block_device(uint64_t device);
 // Returns the block devices of the mounts that the process sees, also those that have been removed.

@@ -1,8 +1,6 @@
 #include "platform/linux/os/process_usage.h"
 
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -10,6 +8,7 @@
 
 #include "core/base/text.h"
 #include "core/base/time.h"
+#include "platform/linux/os/block_device.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 
@@ -58,13 +57,8 @@ ProcessUsage process_usage() {
 uint64_t written_bytes(const std::string& path) {
   constexpr size_t kWrittenSectorsColumn = 6;  // the kernel's Documentation/block/stat.rst
   constexpr uint64_t kSectorBytes = 512;       // on every device, and in getrusage(2)
-  struct stat info{};
-  std::string statistics;
-  if (stat(path.c_str(), &info) == 0) {
-    statistics = read_small_file("/sys/dev/block/" + std::to_string(major(info.st_dev)) + ":" +
-                                 std::to_string(minor(info.st_dev)) + "/stat")
-                     .value_or("");
-  }
+  const std::string statistics =
+      read_small_file(sysfs_directory(device_of(path)) + "/stat").value_or("");
   if (const auto all = split_nonempty(statistics, ' '); all.size() > kWrittenSectorsColumn)
     return leading_number<uint64_t>(all[kWrittenSectorsColumn]) * kSectorBytes;
   uint64_t sectors = 0;

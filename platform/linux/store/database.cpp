@@ -168,13 +168,10 @@ Statement& Statement::bind(int number, std::string_view bytes) {
 Result<bool> Statement::step() {
   const int code = sqlite3_step(statement_.get());
   if (code == SQLITE_ROW) return true;
-  if (code == SQLITE_DONE) {
-    reset();
-    return false;
-  }
-  Error error = error_of(sqlite3_db_handle(statement_.get()), *vfs_);
+  Result<bool> result = false;
+  if (code != SQLITE_DONE) result = error_of(sqlite3_db_handle(statement_.get()), *vfs_);
   reset();
-  return error;
+  return result;
 }
 
 Status Statement::run() {

@@ -116,10 +116,8 @@ Status EdgeDb::load_snapshot(LogTable& log, ports::Loaded& loaded) {
   auto snapshot = read_snapshot(disk_, aead_, root_.snapshot);
   if (snapshot.ok()) {
     loaded.snapshot = std::move(snapshot).value();
-    const auto covered = [&](const ports::StoredEntry& entry) {
-      return entry.index <= root_.snapshot.index;
-    };
-    std::erase_if(loaded.entries, covered);
+    std::erase_if(loaded.entries,
+                  [&](const auto& one) { return one.index <= root_.snapshot.index; });
     return {};
   }
   ES_CHECK(record_corruption(snapshot.error()));

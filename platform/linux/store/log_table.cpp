@@ -30,15 +30,10 @@ Result<LogTable> LogTable::open(Database& database, const crypto::Aead& aead) {
   ES_TRY(log.select_tag_,
          database.prepare("SELECT substr(data,-" + std::to_string(crypto::kTagSize) +
                           ") FROM log WHERE idx=?1"));
-  const std::string limit = " LIMIT " + std::to_string(kMaxSweepRows) + ")";
-  ES_TRY(
-      log.sweep_below_,
-      database.prepare(
-          "DELETE FROM log WHERE idx IN (SELECT idx FROM log WHERE idx<?1 ORDER BY idx" + limit));
-  ES_TRY(
-      log.sweep_above_,
-      database.prepare(
-          "DELETE FROM log WHERE idx IN (SELECT idx FROM log WHERE idx>?1 ORDER BY idx" + limit));
+  const std::string sweep = "DELETE FROM log WHERE idx IN (SELECT idx FROM log WHERE ";
+  const std::string limit = " ORDER BY idx LIMIT " + std::to_string(kMaxSweepRows) + ")";
+  ES_TRY(log.sweep_below_, database.prepare(sweep + "idx<?1" + limit));
+  ES_TRY(log.sweep_above_, database.prepare(sweep + "idx>?1" + limit));
   ES_TRY(log.select_,
          database.prepare(
              "SELECT idx,term,type,data FROM log WHERE idx BETWEEN ?1 AND ?2 ORDER BY idx"));

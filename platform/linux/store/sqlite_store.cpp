@@ -66,9 +66,7 @@ void SqliteStore::reopen(std::function<void(Result<ports::Loaded>)> done) {
   ES_ASSERT(thread_.joinable());
   {
     const std::lock_guard lock(mutex_);
-    Request last;
-    last.reopen_done = std::move(done);
-    queue_.push_back(std::move(last));
+    queue_.emplace_back().reopen_done = std::move(done);
   }
   queue_changed_.notify_one();
 }
@@ -162,11 +160,8 @@ Status SqliteStore::commit(const Group& group) {
 
   const std::lock_guard lock(mutex_);
   ++counters_.transactions;
-  for (const Request& request : group) {
-    if (request.rejected) continue;
-    ++counters_.batches;
-    counters_.entries += request.batch.entries.size();
-  }
+  counters_.batches += batches.size();
+  for (const ports::Batch* batch : batches) counters_.entries += batch->entries.size();
   return status;
 }
 

@@ -55,6 +55,15 @@ LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
 
 LocalVolumes::~LocalVolumes() { disk_.wait_until_idle(); }
 
+template <class Work>
+auto LocalVolumes::with_rescan(Work work) {
+  return [this, work = std::move(work)](const loop::Job&) {
+    auto result = work();
+    rescan();
+    return result;
+  };
+}
+
 void LocalVolumes::list(Done<std::vector<Volume>> done) {
   disk_.start<std::vector<Volume>>([this](const loop::Job&) { return store_.list(); },
                                    std::move(done));
@@ -67,21 +76,13 @@ void LocalVolumes::find(std::string name, Done<Volume> done) {
 }
 
 void LocalVolumes::create(Volume volume, Done<Volume> done) {
-  const auto work = [this, volume = std::move(volume)](const loop::Job&) {
-    Result<Volume> created = store_.create(volume);
-    rescan();
-    return created;
-  };
-  disk_.start<Volume>(work, std::move(done));
+  const auto work = [this, volume = std::move(volume)] { return store_.create(volume); };
+  disk_.start<Volume>(with_rescan(work), std::move(done));
 }
 
 void LocalVolumes::remove(std::vector<std::string> names, Done<uint64_t> done) {
-  const auto work = [this, names = std::move(names)](const loop::Job&) {
-    Result<uint64_t> freed = remove_each(names);
-    rescan();
-    return freed;
-  };
-  disk_.start<uint64_t>(work, std::move(done));
+  const auto work = [this, names = std::move(names)] { return remove_each(names); };
+  disk_.start<uint64_t>(with_rescan(work), std::move(done));
 }
 
 Result<uint64_t> LocalVolumes::remove_each(const std::vector<std::string>& names) const {
@@ -146,12 +147,10 @@ void LocalVolumes::release(TaskId task) {
 }
 
 void LocalVolumes::set_aside(std::string name, std::string new_name) {
-  const auto work = [this, name, new_name = std::move(new_name)](const loop::Job&) {
-    Status renamed = store_.set_aside(name, new_name);
-    rescan();
-    return renamed;
+  const auto work = [this, name, new_name = std::move(new_name)] {
+    return store_.set_aside(name, new_name);
   };
-  disk_.start(work, [this, name = std::move(name)](const Status& renamed) {
+  disk_.start(with_rescan(work), [this, name = std::move(name)](const Status& renamed) {
     if (!renamed.ok())
       log_.error("cannot set a volume aside", {{"volume", name}, {"error", renamed.error()}});
   });
@@ -163,13 +162,10 @@ std::string LocalVolumes::new_transfer_path() {
 }
 
 void LocalVolumes::move_in(std::string directory, Volume volume, Done<void> done) {
-  const auto work = [this, directory = std::move(directory),
-                     volume = std::move(volume)](const loop::Job&) {
-    Status moved = store_.move_in(directory, volume);
-    rescan();
-    return moved;
+  const auto work = [this, directory = std::move(directory), volume = std::move(volume)] {
+    return store_.move_in(directory, volume);
   };
-  disk_.start(work, std::move(done));
+  disk_.start(with_rescan(work), std::move(done));
 }
 
 void LocalVolumes::watch(Listener listener) {
@@ -192,11 +188,7 @@ void LocalVolumes::poll_disk() {
 }
 
 void LocalVolumes::start_scan() {
-  const auto work = [this](const loop::Job&) {
-    rescan();
-    return Status();
-  };
-  disk_.start(work, [this](const Status& started) {
+  disk_.start(with_rescan([] { return Status(); }), [this](const Status& started) {
     if (!started.ok()) report(started.error());
   });
 }

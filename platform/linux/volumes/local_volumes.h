@@ -74,6 +74,9 @@ class LocalVolumes final : public ports::Volumes {
   std::string mirrors_path() const { return store_.directory_of(".mirrors"); }
 
  private:
+  // Returns a job that calls `work`, and then rescan().
+  template <class Work>
+  auto with_rescan(Work work);
   // Runs in jobs.
   Result<uint64_t> remove_each(const std::vector<std::string>& names) const;
 

@@ -33,8 +33,6 @@ std::optional<VolumeIndex::Entry> VolumeIndex::find(const std::string& name) con
                text.ends_with(kAnonymousSuffix)};
 }
 
-bool VolumeIndex::contains(const std::string& name) const { return find(name).has_value(); }
-
 Status VolumeIndex::add(const std::string& name, const Entry& entry) const {
   const std::string text = std::to_string((entry.created_at - WallTime{}).ns) +
                            (entry.is_anonymous ? kAnonymousSuffix : "");

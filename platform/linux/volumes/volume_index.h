@@ -27,7 +27,7 @@ class VolumeIndex {
 
   std::map<std::string, Entry> entries() const;
   std::optional<Entry> find(const std::string& name) const;
-  bool contains(const std::string& name) const;
+  bool contains(const std::string& name) const { return find(name).has_value(); }
   // These two are durable when they return. Errors: kIo.
   Status add(const std::string& name, const Entry& entry) const;
   Status remove(const std::string& name) const;

@@ -24,6 +24,7 @@ namespace es::volumes {
 namespace {
 
 using layers::ListedFile;
+using layers::parent_path;
 using FileKind = layers::TarEntry::Kind;
 
 // In the base, this ListedFile::modified_ns marks a version that the volume has not got.
@@ -33,8 +34,6 @@ std::string version_of(const ports::VolumeContent& content) {
   return " " + std::to_string(content.serial) + " " +
          (content.image.empty() ? layers::digest_of(content.archive) : content.image);
 }
-
-std::string parent_of(const std::string& path) { return path.substr(0, path.rfind('/')); }
 
 int64_t modified_ns_of(const struct stat& info) {
   return int64_t{info.st_mtim.tv_sec} * 1'000'000'000 + info.st_mtim.tv_nsec;
@@ -164,7 +163,7 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
   // A database may not tolerate a new directory without its data files.
   std::set<std::string> data_directories;
   for (const std::string& path : changed_data) {
-    for (std::string up = parent_of(path); !up.empty() && is_missing(up); up = parent_of(up))
+    for (std::string up = parent_path(path); !up.empty() && is_missing(up); up = parent_path(up))
       data_directories.insert(up);
   }
   for (std::string& path : std::exchange(plan.taken, {})) {
@@ -184,7 +183,7 @@ std::vector<std::string> VolumeMerge::written_paths(size_t max_count) const {
   for (auto member = tree.next_member(); !member.ok() || *member; member = tree.next_member()) {
     if (!member.ok() || paths.size() == max_count) return {"/*"};
     const std::string& found = (*member)->entry.path;
-    const std::string path = found.ends_with('/') ? parent_of(found) : found;
+    const std::string path = found.ends_with('/') ? parent_path(found) : found;
     const auto base = base_.find(path);
     if (!path.empty() && (base == base_.end() || !matches(path, base->second)))
       paths.push_back(found);
@@ -199,9 +198,9 @@ bool VolumeMerge::touches_written_directory(const std::vector<std::string>& path
   if (paths.empty()) return false;
   std::set<std::string> written;
   for (const std::string& path : written_paths(layers::kMaxListedFiles / 10))
-    written.insert(parent_of(path));
+    written.insert(parent_path(path));
   return std::ranges::any_of(paths, [&](std::string path) {
-    while (!path.empty() && !written.contains(path)) path = parent_of(path);
+    while (!path.empty() && !written.contains(path)) path = parent_path(path);
     return written.contains(path);
   });
 }

@@ -97,8 +97,7 @@ Result<bool> is_present(const std::string& path) {
 
 // The name that the volume had when it was abandoned; empty if it was not.
 std::string abandoned_name(const Volume& volume) {
-  const auto label = volume.labels.find(kFormerVolumeNameLabel);
-  return label == volume.labels.end() ? std::string() : label->second;
+  return label_value(volume.labels, kFormerVolumeNameLabel);
 }
 
 Volume absent_volume(const std::string& name, const VolumeIndex::Entry& entry) {
@@ -143,24 +142,20 @@ Result<os::FileHandle> new_tmpfs(const std::string& options) {
                                                               {"noexec", MOUNT_ATTR_NOEXEC},
                                                               {"noatime", MOUNT_ATTR_NOATIME},
                                                               {"exec", 0},
-                                                              {"ro", 0},
-                                                              {"", 0}};  // attach() handles "ro"
+                                                              {"ro", 0}};  // attach() handles "ro"
   const os::FileHandle context(os::fsopen("tmpfs", FSOPEN_CLOEXEC));
+  if (!context) return os::os_error("cannot create a tmpfs");
   unsigned flags = 0;
-  for (size_t at = 0; context && at < options.size();) {
-    const std::string option = options.substr(at, options.find(',', at) - at);
-    at += option.size() + 1;
+  for (const std::string_view option : split_nonempty(options, ',')) {
     const auto* flag = std::ranges::find(kFlags, option, [](const auto& one) { return one.first; });
-    const std::string key = option.substr(0, option.find('='));
-    const char* value = key == option ? nullptr : &option[key.size() + 1];
+    const auto [key, value, has_value] = split_key_value(option);
     if (flag != std::end(kFlags))
       flags |= flag->second;
-    else if (os::fsconfig(context.get(), value != nullptr ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG,
-                          key.c_str(), value, 0) != 0)
+    else if (os::fsconfig(context.get(), has_value ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG,
+                          key.c_str(), has_value ? value.c_str() : nullptr, 0) != 0)
       return invalid("invalid option for a tmpfs: " + shortened(option));
   }
-  const bool is_made =
-      context && os::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
+  const bool is_made = os::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
   os::FileHandle mounted(is_made ? os::fsmount(context.get(), FSMOUNT_CLOEXEC, flags) : -1);
   if (!mounted) return os::os_error("cannot create a tmpfs");
   return mounted;
@@ -312,9 +307,7 @@ Result<Volume> VolumeStore::create(Volume volume) const {
   }
   ES_CHECK(check_can_add(volume));
   if (volume.is_bind()) ES_CHECK(check_device_not_abandoned(volume));
-  if (volume.is_tmpfs()) {
-    ES_TRY([[maybe_unused]] const auto trial, new_tmpfs(volume.option("o")));
-  }
+  if (volume.is_tmpfs()) ES_CHECK(new_tmpfs(volume.option("o")));
   volume.created_at = os::wall_now();
   ES_TRY(const std::string scratch, empty_scratch());
   ES_CHECK(make_data_directory(scratch));
