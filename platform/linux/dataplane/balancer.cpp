@@ -25,9 +25,12 @@ std::string hairpin_key(const std::pair<uint32_t, uint32_t>& hairpin) {
   return IpAddress(hairpin.first).bytes() + IpAddress(hairpin.second).bytes();
 }
 
-std::string target_key(const IpAddress& address, const PortKey& port) {
-  return address.bytes() + nft::protocol_bytes(port.first) +
-         nft::port_bytes(static_cast<uint16_t>(port.second));
+std::string port_key(const PortKey& port) {
+  return nft::protocol_bytes(port.first) + nft::port_bytes(static_cast<uint16_t>(port.second));
+}
+
+std::string target_key(const std::pair<IpAddress, PortKey>& target) {
+  return target.first.bytes() + port_key(target.second);
 }
 
 }  // namespace
@@ -50,8 +53,7 @@ bool Balancer::Frontend::has_same_elements(const Frontend& next, Family family) 
 const char* Balancer::Frontend::map() const { return vip != 0 ? kVipMap : kPublishedPortMap; }
 
 std::string Balancer::Frontend::key(Family family) const {
-  if (vip != 0) return ip_address(family, vip, ipv6_prefix).bytes();
-  return nft::protocol_bytes(port.first) + nft::port_bytes(static_cast<uint16_t>(port.second));
+  return vip != 0 ? ip_address(family, vip, ipv6_prefix).bytes() : port_key(port);
 }
 
 bool Balancer::Frontend::accepts_udp() const {
@@ -91,8 +93,8 @@ Duration Balancer::drain_time(TaskId task) const {
 }
 
 void Balancer::forget_rules() {
-  for (const auto& [id, rules] : installed_) changed_.insert(id);
   for (auto& [id, rules] : installed_) {
+    changed_.insert(id);
     rules.frontends.clear();
     rules.hairpins.clear();
     rules.targets.clear();
@@ -150,8 +152,7 @@ Balancer::ServiceRules Balancer::rules_for(ServiceId id) {
     for (const PublishedPort& port : task->host_ports) add_port(port, id, {task}, rules);
   }
   std::ranges::sort(rules.hairpins);
-  rules.hairpins.erase(std::unique(rules.hairpins.begin(), rules.hairpins.end()),
-                       rules.hairpins.end());
+  rules.hairpins.erase(std::ranges::unique(rules.hairpins).begin(), rules.hairpins.end());
   rules.hairpins.shrink_to_fit();
   return rules;
 }
@@ -221,8 +222,7 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
     const auto now = std::ranges::find(after.frontends, frontend.chain, &Frontend::chain);
     for (const Backend& backend : frontend.backends) {
       if (!frontend.accepts_udp()) break;
-      if (now == after.frontends.end() ||
-          std::ranges::find(now->backends, backend) == now->backends.end())
+      if (now == after.frontends.end() || std::ranges::count(now->backends, backend) == 0)
         stale_.backends.insert(backend.address);
     }
     for (const Family family : kFamilies) {
@@ -232,15 +232,13 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
   }
   for (const Target& target : before.targets) {
     if (std::ranges::binary_search(after.targets, target)) continue;
-    nft::Elements elements = nft::Elements::remove_from(target.first.family, kTargetPortSet);
-    messages.push_back(std::move(elements.put(target_key(target.first, target.second))).take());
+    messages.push_back(
+        nft::remove_element(target.first.family, kTargetPortSet, target_key(target)));
   }
   for (const Family family : kFamilies) {
     for (const Hairpin& hairpin : before.hairpins) {
       if (!before.has(family, hairpin) || after.has(family, hairpin)) continue;
-      messages.push_back(
-          std::move(nft::Elements::remove_from(family, kHairpinSet).put(hairpin_key(hairpin)))
-              .take());
+      messages.push_back(nft::remove_element(family, kHairpinSet, hairpin_key(hairpin)));
     }
   }
 }
@@ -262,14 +260,12 @@ void Balancer::add_new(const ServiceRules& before, const ServiceRules& after,
   }
   for (const Target& target : after.targets) {
     if (std::ranges::binary_search(before.targets, target)) continue;
-    nft::Elements elements = nft::Elements::add_to(target.first.family, kTargetPortSet);
-    messages.push_back(std::move(elements.put(target_key(target.first, target.second))).take());
+    messages.push_back(nft::add_element(target.first.family, kTargetPortSet, target_key(target)));
   }
   for (const Family family : kFamilies) {
     for (const Hairpin& hairpin : after.hairpins) {
       if (!after.has(family, hairpin) || before.has(family, hairpin)) continue;
-      messages.push_back(
-          std::move(nft::Elements::add_to(family, kHairpinSet).put(hairpin_key(hairpin))).take());
+      messages.push_back(nft::add_element(family, kHairpinSet, hairpin_key(hairpin)));
     }
   }
 }
@@ -277,14 +273,10 @@ void Balancer::add_new(const ServiceRules& before, const ServiceRules& after,
 void Balancer::add_frontend(const Frontend& frontend, Family family,
                             std::vector<Message>& messages) {
   messages.push_back(nft::new_chain(family, frontend.chain));
-  const auto add_to_map = [&](const char* map) {
-    messages.push_back(
-        std::move(
-            nft::Elements::add_to(family, map).put_chain(frontend.key(family), frontend.chain))
-            .take());
-  };
-  add_to_map(frontend.map());
-  if (frontend.is_at_localhost) add_to_map(kLocalhostPortMap);
+  const std::string key = frontend.key(family);
+  messages.push_back(nft::add_element(family, frontend.map(), key, frontend.chain));
+  if (frontend.is_at_localhost)
+    messages.push_back(nft::add_element(family, kLocalhostPortMap, key, frontend.chain));
 }
 
 // Established connections keep their backends.
@@ -296,7 +288,7 @@ void Balancer::replace_rule(const Frontend& frontend, Family family,
   if (frontend.host_range.prefix_bits != 0) rule.daddr(frontend.host_range);
   if (backends.has_ports)
     rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
-  messages.push_back(std::move(rule.dnat_round_robin(backends)).take());
+  messages.push_back(rule.dnat_round_robin(backends).take());
 }
 
 nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family,
@@ -316,24 +308,19 @@ nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family
       family, has_ports ? nft::kNumberToAddressAndPort : nft::kNumberToAddress, map.id, map.size));
   // numgen restarts at 0 after each change. Rotate the backends, so that the first connection does
   // not always go to the same task, on all nodes.
-  const uint32_t start = first_backend_++;
+  std::ranges::rotate(backends, backends.begin() + first_backend_++ % map.size);
   for (uint32_t first = 0; first < map.size; first += kMaxBackendsPerMessage) {
-    nft::Elements elements = nft::Elements::add_to(family, nft::kAnonymousMapName, map.id);
-    for (uint32_t i = first; i < std::min(map.size, first + kMaxBackendsPerMessage); ++i)
-      elements.put(nft::number_bytes(i), backends[(start + i) % map.size]);
-    messages.push_back(std::move(elements).take());
+    const std::span part(&backends[first], std::min(map.size - first, kMaxBackendsPerMessage));
+    messages.push_back(nft::fill_anonymous_map(family, map.id, first, part));
   }
   return map;
 }
 
 void Balancer::remove_frontend(const Frontend& frontend, Family family,
                                std::vector<Message>& messages) {
-  const auto remove_from = [&](const char* map) {
-    messages.push_back(
-        std::move(nft::Elements::remove_from(family, map).put(frontend.key(family))).take());
-  };
-  remove_from(frontend.map());
-  if (frontend.is_at_localhost) remove_from(kLocalhostPortMap);
+  messages.push_back(nft::remove_element(family, frontend.map(), frontend.key(family)));
+  if (frontend.is_at_localhost)
+    messages.push_back(nft::remove_element(family, kLocalhostPortMap, frontend.key(family)));
   messages.push_back(nft::flush_chain(family, frontend.chain));
   messages.push_back(nft::delete_chain(family, frontend.chain));
 }

@@ -18,20 +18,10 @@ Status redirect_dns_port() {
   messages.push_back(
       nft::new_chain(Family::kIpv4, chain, {"filter", nft::Hook::kOutput, nft::kRawPriority}));
   for (const uint8_t protocol : {IPPROTO_UDP, IPPROTO_TCP}) {
-    messages.push_back(std::move(nft::Rule(Family::kIpv4, chain)
-                                     .daddr(server)
-                                     .l4proto(protocol)
-                                     .dport(kDnsPort)
-                                     .dport_set(dns::kServerPort)
-                                     .notrack())
-                           .take());
-    messages.push_back(std::move(nft::Rule(Family::kIpv4, chain)
-                                     .saddr(server)
-                                     .l4proto(protocol)
-                                     .sport(dns::kServerPort)
-                                     .sport_set(kDnsPort)
-                                     .notrack())
-                           .take());
+    nft::Rule query = nft::Rule(Family::kIpv4, chain).daddr(server).l4proto(protocol);
+    messages.push_back(query.dport(kDnsPort).dport_set(dns::kServerPort).notrack().take());
+    nft::Rule response = nft::Rule(Family::kIpv4, chain).saddr(server).l4proto(protocol);
+    messages.push_back(response.sport(dns::kServerPort).sport_set(kDnsPort).notrack().take());
   }
   NetlinkSocket socket(NETLINK_NETFILTER);
   return nft::commit(socket, std::move(messages), "cannot redirect DNS queries of the task");

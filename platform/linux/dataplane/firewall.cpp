@@ -41,7 +41,7 @@ struct Chain {
   std::vector<Message>& messages;
 
   nft::Rule rule() const { return nft::Rule(family, name); }
-  void add(nft::Rule& rule) const { messages.push_back(std::move(rule).take()); }
+  void add(nft::Rule& rule) const { messages.push_back(rule.take()); }
   // The kernel sends a client only one ICMP error a second, but any number of resets. A reset would
   // end an open connection, which may only have lost its route for a moment.
   void add_reject(nft::Rule& rule) const {
@@ -288,7 +288,7 @@ void add_snat(const Table& table) {
 
 void add_address(const Table& table, const char* set, const std::string& bytes) {
   if (bytes.size() != address_size(table.family)) return;
-  table.messages.push_back(std::move(nft::Elements::add_to(table.family, set).put(bytes)).take());
+  table.messages.push_back(nft::add_element(table.family, set, bytes));
 }
 
 void add_sets(const Table& table) {
@@ -361,11 +361,8 @@ Result<bool> install_firewall(NetlinkSocket& socket, const FirewallSpec& rules,
 }
 
 void remove_firewall(NetlinkSocket& socket) {
-  for (const Family family : kFamilies) {
-    std::vector<Message> messages;
-    messages.push_back(nft::delete_table(family));
-    static_cast<void>(nft::commit(socket, std::move(messages), "").ok());
-  }
+  for (const Family family : kFamilies)
+    static_cast<void>(nft::commit(socket, {nft::delete_table(family)}, "").ok());
 }
 
 }  // namespace es::dataplane

@@ -80,7 +80,7 @@ bool KernelWatch::drain() {
   std::array<char, 16 << 10> messages;
   bool has_changed = false;
   for (;;) {
-    const ssize_t size = ::recv(socket_, messages.data(), messages.size(), MSG_DONTWAIT);
+    const ssize_t size = ::recv(readable_->file().get(), messages.data(), messages.size(), 0);
     if (size < 0 && errno == EINTR) continue;
     if (size < 0 && errno != ENOBUFS) return has_changed;
     // After an overrun, assume a change.
@@ -115,7 +115,6 @@ Status KernelWatch::restart() {
   if (!socket || bind(socket.get(), reinterpret_cast<const sockaddr*>(&any), sizeof any) != 0 ||
       !std::ranges::all_of(source_.groups, joins))
     return os::os_error("cannot watch the network settings of the kernel");
-  socket_ = socket.get();
   readable_.emplace(loop_, std::move(socket), [this] { on_ready(); });
   return {};
 }

@@ -39,7 +39,6 @@ class KernelWatch {
 
   loop::Loop& loop_;
   const Source source_;
-  int socket_ = -1;  // of readable_
   std::optional<loop::Readable> readable_;
   bool is_due_ = false;      // `changed` was called, but nothing has followed
   Duration delay_;           // before the last call of `changed`

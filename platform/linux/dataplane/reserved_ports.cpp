@@ -30,12 +30,8 @@ std::vector<os::FileHandle> bound_sockets(const PortKey& port) {
   for (const int family : {AF_INET, AF_INET6}) {
     os::FileHandle socket(::socket(family, type | SOCK_CLOEXEC, 0));
     if (!socket && errno == EAFNOSUPPORT) continue;
-    sockaddr_in ipv4{};
-    ipv4.sin_family = AF_INET;
-    ipv4.sin_port = htons(static_cast<uint16_t>(port.second));
-    sockaddr_in6 ipv6{};
-    ipv6.sin6_family = AF_INET6;
-    ipv6.sin6_port = ipv4.sin_port;
+    const sockaddr_in ipv4{AF_INET, htons(static_cast<uint16_t>(port.second)), {INADDR_ANY}, {}};
+    const sockaddr_in6 ipv6{AF_INET6, ipv4.sin_port, 0, in6addr_any, 0};
     const int yes = 1;
     if (family == AF_INET6) setsockopt(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, &yes, sizeof yes);
     if (!(family == AF_INET ? bind_to(socket.get(), ipv4) : bind_to(socket.get(), ipv6))) return {};

@@ -40,7 +40,9 @@ Status StateJournal::write(const JournalRecord& change) {
   ES_ASSERT(is_enabled());
   const std::string bytes = with_length(change);
   if (bytes.size() <= room_bytes_ && append(bytes).ok()) return {};
-  Status written = compact();
+  const std::string snapshot = with_length(snapshot_());
+  room_bytes_ = std::max(snapshot.size(), kMinJournalRoomBytes);
+  Status written = os::write_file_atomically(path_, snapshot, 0600);
   if (!written.ok()) remove();  // an outdated state would replace the kernel's current rules
   return written;
 }
@@ -50,12 +52,6 @@ Status StateJournal::append(const std::string& bytes) {
   if (!os::write_all(file.get(), bytes)) return os::os_error("cannot write " + path_);
   room_bytes_ -= bytes.size();
   return {};
-}
-
-Status StateJournal::compact() {
-  const std::string bytes = with_length(snapshot_());
-  room_bytes_ = std::max(bytes.size(), kMinJournalRoomBytes);
-  return os::write_file_atomically(path_, bytes, 0600);
 }
 
 void StateJournal::remove() {

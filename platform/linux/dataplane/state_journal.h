@@ -45,7 +45,6 @@ class StateJournal {
 
  private:
   Status append(const std::string& bytes);
-  Status compact();
   void remove();
 
   const std::string path_;

@@ -73,7 +73,6 @@ void forget_ipv6(wire::Endpoint& task) {
 
 Status TaskNetwork::set_up_outside(const std::string& name,
                                    const std::vector<NetworkAddress>& addresses) const {
-  NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int device, index_of(name));
   ES_CHECK(prepare_device(name, has_ipv6_));
   std::vector<Message> messages;
@@ -90,11 +89,10 @@ Status TaskNetwork::set_up_outside(const std::string& name,
                              : add_route(device, address));
     }
   }
-  return socket.request(std::move(messages), "cannot set up the route to the task");
+  return change_routes(std::move(messages), "cannot set up the route to the task");
 }
 
 Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) const {
-  NetlinkSocket socket(NETLINK_ROUTE);
   ES_TRY(const int loopback, index_of(kLoopback));
   ES_TRY(const int device, index_of(kInner));
   // Even a link-local address would make getaddrinfo(3) return IPv6 addresses (AI_ADDRCONFIG).
@@ -137,7 +135,7 @@ Status TaskNetwork::set_up_inside(const std::vector<NetworkAddress>& addresses) 
     if (gateway.family == Family::kIpv4)
       messages.push_back(add_route(device, gateway, default_source));
   }
-  ES_CHECK(socket.request(std::move(messages), "cannot set up the network of the task"));
+  ES_CHECK(change_routes(std::move(messages), "cannot set up the network of the task"));
   return redirect_dns_port();
 }
 
@@ -203,7 +201,8 @@ Status TaskNetwork::reconcile() {
   // Also how soon a port is published after another program has released it (decision 0013).
   constexpr Duration kRetryInterval = seconds(5);
   if (!reconciled.ok() || !balancer_.refused_ports().empty()) retry_.after(kRetryInterval);
-  log_refused_ports();
+  for (const std::string& port : balancer_.take_newly_refused_ports())
+    log_.warn("cannot publish a port that another program uses", {{"port", port}});
   return reconciled;
 }
 
@@ -275,11 +274,6 @@ Status TaskNetwork::install_routes() {
     retry_.after(milliseconds(500));
   }
   return reconciled;
-}
-
-void TaskNetwork::log_refused_ports() {
-  for (const std::string& port : balancer_.take_newly_refused_ports())
-    log_.warn("cannot publish a port that another program uses", {{"port", port}});
 }
 
 // After a restart, the rules of the earlier daemon stay until it is known what the cluster needs.
@@ -405,7 +399,7 @@ uint64_t TaskNetwork::tunnel_packets() {
 }
 
 void TaskNetwork::mark_node(NodeId node, bool is_lost, bool may_answer) {
-  const std::set<ServiceId> services = names_.mark_node(node, is_lost, may_answer);
+  const std::set<ServiceId> services = names_.names().mark_node(node, is_lost, may_answer);
   balancer_.mark_changed(services);
   reaper_.mark_node(node, is_lost);
   if (!has_state_) return;  // the rules of an earlier daemon stay as they are
@@ -429,26 +423,18 @@ Status TaskNetwork::update(const std::vector<wire::NetworkState>& state,
                            const std::vector<wire::NetworkStateId>& removed,
                            wire::NetworkStateScope scope) {
   if (scope == wire::NetworkStateScope::kComplete) overlay_.drop_unknown_routes();
-  if (has_ipv6_) {
-    record_state(state, removed, scope);
-  } else {
-    std::vector<wire::NetworkState> known = state;
-    for (wire::NetworkState& item : known) std::visit([](auto& one) { forget_ipv6(one); }, item);
-    record_state(known, removed, scope);
-  }
+  std::vector<wire::NetworkState> only_ipv4;
+  if (!has_ipv6_) only_ipv4 = state;
+  for (wire::NetworkState& item : only_ipv4) std::visit([](auto& one) { forget_ipv6(one); }, item);
+  const std::vector<wire::NetworkState>& known = has_ipv6_ ? state : only_ipv4;
+  balancer_.mark_changed(known, removed);
+  const std::vector<wire::Endpoint> earlier = names_.names().update(known, removed, scope);
+  overlay_.update(known, removed, earlier);
+  reaper_.update(earlier);
   if (scope == wire::NetworkStateScope::kDnsOnly) return {};
   has_state_ = true;
   write_journal(state, removed);
   return reconcile();
-}
-
-void TaskNetwork::record_state(const std::vector<wire::NetworkState>& state,
-                               const std::vector<wire::NetworkStateId>& removed,
-                               wire::NetworkStateScope scope) {
-  balancer_.mark_changed(state, removed);
-  const std::vector<wire::Endpoint> earlier = names_.update(state, removed, scope);
-  overlay_.update(state, removed, earlier);
-  reaper_.update(earlier);
 }
 
 }  // namespace es::dataplane

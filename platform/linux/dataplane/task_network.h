@@ -91,9 +91,6 @@ class TaskNetwork {
   JournalRecord snapshot() const;
   void write_journal(const std::vector<wire::NetworkState>& state,
                      const std::vector<wire::NetworkStateId>& removed);
-  void record_state(const std::vector<wire::NetworkState>& state,
-                    const std::vector<wire::NetworkStateId>& removed,
-                    wire::NetworkStateScope scope);
   void remove_existing(TaskId task);
   Status serve_names(TaskId task, const NetworkNamespace& netns, os::FileHandle inherited);
   dns::Upstream upstream_of(TaskId task, std::string own_servers) const;
@@ -104,7 +101,6 @@ class TaskNetwork {
   Status install_all();
   Status install_rules();
   Status install_routes();
-  void log_refused_ports();
   void clean_up();
   bool has_tasks() const;
   Status set_up_inside(const std::vector<NetworkAddress>& addresses) const;
@@ -129,8 +125,8 @@ class TaskNetwork {
   TaskRoutes task_routes_;
   Forwarding forwarding_;
   FirewallSpec last_rules_;  // while the node had networks
-  std::optional<FirewallSpec>
-      installed_;  // by this daemon; an earlier one may have installed others
+  // By this daemon; an earlier one may have installed others.
+  std::optional<FirewallSpec> installed_;
   // UDP flows to backends may exist. Otherwise the conntrack dump is skipped, which takes the
   // kernel longer than all other changes.
   bool has_udp_flows_ = false;

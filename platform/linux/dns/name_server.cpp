@@ -274,10 +274,7 @@ namespace {
 
 Result<os::FileHandle> bound_socket(int type) {
   os::FileHandle socket(::socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(kServerPort);
-  inet_pton(AF_INET, kServerAddress, &address.sin_addr);
+  const sockaddr_in address{AF_INET, htons(kServerPort), {inet_addr(kServerAddress)}, {}};
   // Connections to an earlier daemon may still be closing.
   const int on = 1;
   if (socket && setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&

@@ -49,15 +49,7 @@ class NameServer {
   NameServer(loop::Loop& loop, UpstreamOf upstream);
   ~NameServer();
 
-  // See NameTable::update().
-  std::vector<wire::Endpoint> update(const std::vector<wire::NetworkState>& state,
-                                     const std::vector<wire::NetworkStateId>& removed,
-                                     wire::NetworkStateScope scope) {
-    return names_.update(state, removed, scope);
-  }
-  std::set<ServiceId> mark_node(NodeId node, bool is_lost, bool may_answer) {
-    return names_.mark_node(node, is_lost, may_answer);
-  }
+  NameTable& names() { return names_; }
   const NameTable& names() const { return names_; }
   const Counters& counters() const { return counters_; }
   // The number of queries that wait for upstream servers.

@@ -63,9 +63,8 @@ int first_error(std::string_view messages) {
     const auto header = native<nlmsghdr>(messages);
     if (header.nlmsg_len < sizeof header || header.nlmsg_len > messages.size()) return EPROTO;
     if (header.nlmsg_type == NLMSG_ERROR) {
-      int code = 0;
-      if (header.nlmsg_len < NLMSG_HDRLEN + sizeof code) return EPROTO;
-      std::memcpy(&code, messages.data() + NLMSG_HDRLEN, sizeof code);
+      if (header.nlmsg_len < NLMSG_HDRLEN + sizeof(int)) return EPROTO;
+      const int code = native<int>(messages.substr(NLMSG_HDRLEN));
       constexpr int kMaxError = 4'095;  // MAX_ERRNO of the kernel
       if (code != 0) return code < 0 && code >= -kMaxError ? -code : EPROTO;
     }
@@ -76,13 +75,8 @@ int first_error(std::string_view messages) {
 
 bool is_about_table(std::string_view messages) {
   // The first attribute of each message about an object of nftables is the name of its table.
-  constexpr size_t kBody = NLMSG_HDRLEN + NLMSG_ALIGN(sizeof(nfgenmsg)) + NLA_HDRLEN;
-  const std::string_view table(kTable, std::strlen(kTable) + 1);
-  while (messages.size() >= kBody) {
-    const auto header = native<nlmsghdr>(messages);
-    if (header.nlmsg_len < kBody || header.nlmsg_len > messages.size()) return false;
-    if (messages.substr(kBody, table.size()) == table) return true;
-    messages.remove_prefix(std::min<size_t>(messages.size(), NLMSG_ALIGN(header.nlmsg_len)));
+  while (const auto one = take_next(messages)) {
+    if (text_attribute(one->attributes, NFTA_TABLE_NAME) == kTable) return true;
   }
   return false;
 }

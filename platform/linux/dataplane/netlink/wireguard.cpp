@@ -15,15 +15,6 @@ namespace {
 // The list of allowed IPs is one netlink attribute, which must stay below 64 KiB.
 constexpr size_t kMaxAllowedIpsPerMessage = 1'000;
 
-Result<uint16_t> find_family(NetlinkSocket& socket) {
-  Message message(GENL_ID_CTRL, 0, genlmsghdr{CTRL_CMD_GETFAMILY, 1, 0});
-  message.add_text(CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
-  ES_TRY(const std::string reply, socket.list(std::move(message)));
-  const uint16_t number = generic_family_id(reply);
-  if (number == 0) return not_found("the kernel has no WireGuard");
-  return number;
-}
-
 void add_address(Message& message, const IpAddress& address) {
   message.add_nested(0, [&] {
     message.add_number(WGALLOWEDIP_A_FAMILY, static_cast<uint16_t>(address.family));
@@ -36,7 +27,11 @@ void add_address(Message& message, const IpAddress& address) {
 
 Result<WireGuard> WireGuard::open(std::string device) {
   NetlinkSocket socket(NETLINK_GENERIC);
-  ES_TRY(const uint16_t family, find_family(socket));
+  Message request(GENL_ID_CTRL, 0, genlmsghdr{CTRL_CMD_GETFAMILY, 1, 0});
+  request.add_text(CTRL_ATTR_FAMILY_NAME, WG_GENL_NAME);
+  ES_TRY(const std::string reply, socket.list(std::move(request)));
+  const uint16_t family = generic_family_id(reply);
+  if (family == 0) return not_found("the kernel has no WireGuard");
   return WireGuard(std::move(device), std::move(socket), family);
 }
 
@@ -67,10 +62,7 @@ Status WireGuard::change_peer(std::string_view key, uint32_t flags, Fill fill) {
 }
 
 Status WireGuard::put(const WireGuardPeer& peer) {
-  sockaddr_in node{};
-  node.sin_family = AF_INET;
-  node.sin_port = htons(peer.port);
-  node.sin_addr.s_addr = htonl(peer.ip);
+  const sockaddr_in node{AF_INET, htons(peer.port), {htonl(peer.ip)}, {}};
   const std::vector<IpAddress> addresses(peer.addresses.begin(), peer.addresses.end());
   size_t next = 0;
   do {

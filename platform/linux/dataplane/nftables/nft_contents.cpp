@@ -73,7 +73,7 @@ std::vector<Message> removals(const Contents& installed, const Contents& wanted)
     const auto same = wanted.elements.find(element);
     if (same != wanted.elements.end() && same->second == value) continue;
     const auto& [family, set] = element.first;
-    messages.push_back(std::move(Elements::remove_from(family, set).put(element.second)).take());
+    messages.push_back(remove_element(family, set, element.second));
   }
   std::vector<Contents::Name> gone;
   for (const auto& [name, chain] : installed.chains) {

@@ -2,8 +2,6 @@
 
 #include <netinet/in.h>
 
-#include <utility>
-
 #include "platform/linux/dataplane/nftables/nft_message.h"
 
 namespace es::dataplane::nft {
@@ -75,6 +73,20 @@ Message new_set(Family family, const std::string& set, const SetType& type, uint
   return message;
 }
 
+Message element_message(uint16_t type, uint16_t flags, Family family, const std::string& set,
+                        std::string_view key, std::string_view chain) {
+  Message message = new_message(family, type, NFTA_SET_ELEM_LIST_TABLE, flags);
+  message.add_text(NFTA_SET_ELEM_LIST_SET, set);
+  message.add_nested(NFTA_SET_ELEM_LIST_ELEMENTS, [&] {
+    message.add_nested(NFTA_LIST_ELEM, [&] {
+      add_data(message, NFTA_SET_ELEM_KEY, key);
+      if (!chain.empty())
+        add_verdict(message, NFTA_SET_ELEM_DATA, static_cast<uint32_t>(NFT_GOTO), chain);
+    });
+  });
+  return message;
+}
+
 }  // namespace
 
 std::string port_bytes(uint16_t port) { return padded(htons(port)); }
@@ -96,46 +108,29 @@ Message new_anonymous_map(Family family, const SetType& type, uint32_t id, size_
   return message;
 }
 
-Elements::Elements(uint16_t message_type, Family family, const std::string& set, uint32_t id)
-    : message_(new_message(family, message_type, NFTA_SET_ELEM_LIST_TABLE,
-                           message_type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0)) {
-  message_.add_text(NFTA_SET_ELEM_LIST_SET, set);
-  if (id != 0) add_u32(message_, NFTA_SET_ELEM_LIST_SET_ID, id);
-  list_ = message_.begin_nested(NFTA_SET_ELEM_LIST_ELEMENTS);
-}
-
-Elements Elements::add_to(Family family, const std::string& set, uint32_t id) {
-  return Elements(NFT_MSG_NEWSETELEM, family, set, id);
-}
-
-Elements Elements::remove_from(Family family, const std::string& set) {
-  return Elements(NFT_MSG_DELSETELEM, family, set, 0);
-}
-
-template <class Fill>
-Elements& Elements::put_with(std::string_view key, Fill fill) {
-  message_.add_nested(NFTA_LIST_ELEM, [&] {
-    add_data(message_, NFTA_SET_ELEM_KEY, key);
-    fill();
+Message fill_anonymous_map(Family family, uint32_t id, uint32_t first,
+                           std::span<const std::string> values) {
+  Message message = new_message(family, NFT_MSG_NEWSETELEM, NFTA_SET_ELEM_LIST_TABLE, NLM_F_CREATE);
+  message.add_text(NFTA_SET_ELEM_LIST_SET, kAnonymousMapName);
+  add_u32(message, NFTA_SET_ELEM_LIST_SET_ID, id);
+  message.add_nested(NFTA_SET_ELEM_LIST_ELEMENTS, [&] {
+    for (uint32_t i = 0; i < values.size(); ++i) {
+      message.add_nested(NFTA_LIST_ELEM, [&] {
+        add_data(message, NFTA_SET_ELEM_KEY, number_bytes(first + i));
+        add_data(message, NFTA_SET_ELEM_DATA, values[i]);
+      });
+    }
   });
-  return *this;
+  return message;
 }
 
-Elements& Elements::put(std::string_view key, std::string_view value) {
-  return put_with(key, [&] {
-    if (!value.empty()) add_data(message_, NFTA_SET_ELEM_DATA, value);
-  });
+Message add_element(Family family, const std::string& set, std::string_view key,
+                    std::string_view chain) {
+  return element_message(NFT_MSG_NEWSETELEM, NLM_F_CREATE, family, set, key, chain);
 }
 
-Elements& Elements::put_chain(std::string_view key, const std::string& chain) {
-  return put_with(key, [&] {
-    add_verdict(message_, NFTA_SET_ELEM_DATA, static_cast<uint32_t>(NFT_GOTO), chain);
-  });
-}
-
-Message Elements::take() && {
-  message_.end_nested(list_);
-  return std::move(message_);
+Message remove_element(Family family, const std::string& set, std::string_view key) {
+  return element_message(NFT_MSG_DELSETELEM, 0, family, set, key, {});
 }
 
 }  // namespace es::dataplane::nft

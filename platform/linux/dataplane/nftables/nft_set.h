@@ -37,24 +37,13 @@ Message new_set(Family family, const std::string& set, const SetType& type);
 Message new_anonymous_map(Family family, const SetType& type, uint32_t id, size_t size);
 constexpr const char* kAnonymousMapName = "__map%d";  // the name of all such maps
 
-// Builds a message that adds or removes elements. About 1,000 fit into one.
-class Elements {
- public:
-  // `id`: of an anonymous map; 0 for a named set.
-  static Elements add_to(Family family, const std::string& set, uint32_t id = 0);
-  static Elements remove_from(Family family, const std::string& set);
+// Gives the keys from `first` on these values. About 1,000 fit into one message.
+Message fill_anonymous_map(Family family, uint32_t id, uint32_t first,
+                           std::span<const std::string> values);
 
-  Elements& put(std::string_view key, std::string_view value = {});
-  Elements& put_chain(std::string_view key, const std::string& chain);
-  Message take() &&;
-
- private:
-  Elements(uint16_t message_type, Family family, const std::string& set, uint32_t id);
-  template <class Fill>
-  Elements& put_with(std::string_view key, Fill fill);
-
-  Message message_;
-  size_t list_;  // where the list of elements begins
-};
+// `chain`: where the element of a verdict map leads.
+Message add_element(Family family, const std::string& set, std::string_view key,
+                    std::string_view chain = {});
+Message remove_element(Family family, const std::string& set, std::string_view key);
 
 }  // namespace es::dataplane::nft

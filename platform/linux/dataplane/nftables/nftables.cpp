@@ -21,21 +21,7 @@ constexpr uint32_t kEstablishedOrRelated =
     1u << (IP_CT_ESTABLISHED + 1) | 1u << (IP_CT_RELATED + 1);
 constexpr uint32_t kNewState = 1u << (IP_CT_NEW + 1);
 
-uint32_t hook_number(Hook::Point point) {
-  switch (point) {
-    case Hook::kInput:
-      return NF_INET_LOCAL_IN;
-    case Hook::kOutput:
-      return NF_INET_LOCAL_OUT;
-    case Hook::kForward:
-      return NF_INET_FORWARD;
-    case Hook::kPreRouting:
-      return NF_INET_PRE_ROUTING;
-    case Hook::kPostRouting:
-      break;
-  }
-  return NF_INET_POST_ROUTING;
-}
+static_assert(int{Hook::kForward} == NF_INET_FORWARD && int{Hook::kOutput} == NF_INET_LOCAL_OUT);
 
 // Offsets of the source address in the headers of IPv4 (RFC 791 §3.1) and IPv6 (RFC 8200 §3). The
 // destination follows.
@@ -54,6 +40,13 @@ std::string_view bytes_of(const Number& number) {
   return {reinterpret_cast<const char*>(&number), sizeof number};
 }
 
+Message counter_message(uint16_t type, uint16_t flags, Family family, const std::string& counter) {
+  Message message = new_message(family, type, NFTA_OBJ_TABLE, flags);
+  message.add_text(NFTA_OBJ_NAME, counter);
+  add_u32(message, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
+  return message;
+}
+
 Message batch_delimiter(uint16_t type) {
   return Message(type, 0, nfgenmsg{AF_UNSPEC, NFNETLINK_V0, htons(NFNL_SUBSYS_NFTABLES)});
 }
@@ -67,7 +60,7 @@ Rule::Rule(Family family, const std::string& chain)
   expressions_ = message_.begin_nested(NFTA_RULE_EXPRESSIONS);
 }
 
-Message Rule::take() && {
+Message Rule::take() {
   message_.end_nested(expressions_);
   // A type that nft(8) does not know, so that it neither shows the digest nor copies it.
   const uint64_t digest = digest_.value();
@@ -405,17 +398,6 @@ Message delete_table(Family family) {
   return new_message(family, NFT_MSG_DELTABLE, NFTA_TABLE_NAME);
 }
 
-namespace {
-
-Message counter_message(uint16_t type, uint16_t flags, Family family, const std::string& counter) {
-  Message message = new_message(family, type, NFTA_OBJ_TABLE, flags);
-  message.add_text(NFTA_OBJ_NAME, counter);
-  add_u32(message, NFTA_OBJ_TYPE, NFT_OBJECT_COUNTER);
-  return message;
-}
-
-}  // namespace
-
 Message new_counter(Family family, const std::string& counter, uint64_t packets) {
   Message message = counter_message(NFT_MSG_NEWOBJ, NLM_F_CREATE, family, counter);
   message.add_nested(NFTA_OBJ_DATA,
@@ -432,7 +414,7 @@ Message new_chain(Family family, const std::string& chain, const Hook& hook) {
   Message message = new_chain(family, chain);
   message.add_text(NFTA_CHAIN_TYPE, hook.type);
   message.add_nested(NFTA_CHAIN_HOOK, [&] {
-    add_u32(message, NFTA_HOOK_HOOKNUM, hook_number(hook.point));
+    add_u32(message, NFTA_HOOK_HOOKNUM, hook.point);
     add_u32(message, NFTA_HOOK_PRIORITY, static_cast<uint32_t>(hook.priority));
   });
   return message;

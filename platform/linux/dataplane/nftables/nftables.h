@@ -22,7 +22,7 @@ namespace es::dataplane::nft {
 // Where a base chain is attached.
 struct Hook {
   const char* type;  // "filter" or "nat"
-  enum Point : uint8_t { kPreRouting, kInput, kOutput, kForward, kPostRouting } point;
+  enum Point : uint8_t { kPreRouting, kInput, kForward, kOutput, kPostRouting } point;  // NF_INET_*
   int32_t priority;  // lower ones first
 };
 
@@ -108,8 +108,8 @@ class Rule {
   Rule& dnat(const IpAddress& address);  // dnat to ADDRESS
 
   // Finishes the message. A digest of the rule is stored as its user data, for comparisons
-  // (platform/linux/dataplane/nftables/nft_contents.h).
-  Message take() &&;
+  // (platform/linux/dataplane/nftables/nft_contents.h). Call it once, at the end.
+  Message take();
 
  private:
   // Offsets in the headers of TCP and UDP
