@@ -11,9 +11,6 @@ namespace es::crypto {
 
 namespace {
 
-const unsigned char* in(std::string_view bytes) {
-  return reinterpret_cast<const unsigned char*>(bytes.data());
-}
 unsigned char* out(char* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
 
 }  // namespace
@@ -34,7 +31,7 @@ struct Aead::State {
                      cipher == Cipher::kAes128Gcm ? PSA_KEY_TYPE_AES : PSA_KEY_TYPE_CHACHA20);
     psa_set_key_algorithm(&attributes, algorithm);
     psa_set_key_usage_flags(&attributes, PSA_KEY_USAGE_ENCRYPT | PSA_KEY_USAGE_DECRYPT);
-    ES_ASSERT(psa_import_key(&attributes, in(bytes), bytes.size(), &key) == PSA_SUCCESS);
+    ES_ASSERT(psa_import_key(&attributes, data_of(bytes), bytes.size(), &key) == PSA_SUCCESS);
   }
   State(const State&) = delete;
   State& operator=(const State&) = delete;
@@ -80,7 +77,7 @@ std::string Aead::seal_with(const Nonce& nonce, std::string_view plain,
   const PsaGuard psa;
   size_t size = 0;
   ES_ASSERT(psa_aead_encrypt(state_->key, state_->algorithm, nonce.data(), nonce.size(),
-                             in(associated), associated.size(), in(plain), plain.size(),
+                             data_of(associated), associated.size(), data_of(plain), plain.size(),
                              out(sealed.data() + kNonceSize), sealed.size() - kNonceSize,
                              &size) == PSA_SUCCESS);
   return sealed;
@@ -92,9 +89,10 @@ Result<std::string> Aead::open(std::string_view sealed, std::string_view associa
   std::string plain(sealed.size() - kSealOverhead, '\0');
   const PsaGuard psa;
   size_t size = 0;
-  const psa_status_t status = psa_aead_decrypt(
-      state_->key, state_->algorithm, in(sealed), kNonceSize, in(associated), associated.size(),
-      in(text_and_tag), text_and_tag.size(), out(plain.data()), plain.size(), &size);
+  const psa_status_t status =
+      psa_aead_decrypt(state_->key, state_->algorithm, data_of(sealed), kNonceSize,
+                       data_of(associated), associated.size(), data_of(text_and_tag),
+                       text_and_tag.size(), out(plain.data()), plain.size(), &size);
   if (status == PSA_ERROR_INVALID_SIGNATURE)
     return corrupt("a sealed message was changed or sealed with another key");
   ES_ASSERT(status == PSA_SUCCESS);  // a lack of memory must not pass for a damaged store

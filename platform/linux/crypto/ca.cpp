@@ -120,8 +120,7 @@ Result<Certificate> Ca::sign(std::string_view csr_der, const PeerIdentity& ident
     return invalid("a certificate cannot end before it begins");
   const PsaGuard psa;
   Csr csr;
-  const int code = mbedtls_x509_csr_parse_der(
-      &csr.native, reinterpret_cast<const unsigned char*>(csr_der.data()), csr_der.size());
+  const int code = mbedtls_x509_csr_parse_der(&csr.native, data_of(csr_der), csr_der.size());
   if (code != 0) return mbedtls_failure(Errc::kInvalid, "this is not a certificate request", code);
   if (!is_p256(csr.native.pk))
     return invalid("a certificate request has a key that is not on the curve P-256");

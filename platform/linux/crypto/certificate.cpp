@@ -27,10 +27,9 @@ WallTime wall_time(const mbedtls_x509_time& t) {
 std::optional<std::string_view> attribute(const mbedtls_x509_name& subject, std::string_view oid) {
   std::optional<std::string_view> value;
   for (const mbedtls_x509_name* name = &subject; name != nullptr; name = name->next) {
-    if (std::string_view(reinterpret_cast<const char*>(name->oid.p), name->oid.len) != oid)
-      continue;
+    if (view(name->oid) != oid) continue;
     if (value) return std::nullopt;
-    value.emplace(reinterpret_cast<const char*>(name->val.p), name->val.len);
+    value = view(name->val);
   }
   return value;
 }
@@ -63,13 +62,9 @@ Result<Certificate> Certificate::parse_der(std::string_view der) {
   const int code = parsed.add_der(der);
   if (code != 0) return mbedtls_failure(Errc::kInvalid, "this is not a certificate", code);
   Certificate certificate;
-  certificate.der_.assign(reinterpret_cast<const char*>(parsed.native.raw.p),
-                          parsed.native.raw.len);
-  const auto part = [&](const mbedtls_x509_buf& bytes) {
-    return Part{static_cast<size_t>(bytes.p - parsed.native.raw.p), bytes.len};
-  };
-  certificate.subject_ = part(parsed.native.subject_raw);
-  certificate.public_key_ = part(parsed.native.pk_raw);
+  certificate.der_ = view(parsed.native.raw);
+  certificate.subject_ = view(parsed.native.subject_raw);
+  certificate.public_key_ = view(parsed.native.pk_raw);
   certificate.validity_ = {wall_time(parsed.native.valid_from), wall_time(parsed.native.valid_to)};
   certificate.is_ca_ = mbedtls_x509_crt_get_ca_istrue(&parsed.native) == 1;
   return certificate;
@@ -100,9 +95,8 @@ Result<std::vector<Certificate>> Certificate::parse_pem(std::string_view text) {
 std::string Certificate::to_pem() const {
   std::array<unsigned char, 2 * kMaxBytes> buffer;
   size_t size = 0;
-  ES_ASSERT(mbedtls_pem_write_buffer(kHeader, kFooter,
-                                     reinterpret_cast<const unsigned char*>(der_.data()),
-                                     der_.size(), buffer.data(), buffer.size(), &size) == 0);
+  ES_ASSERT(mbedtls_pem_write_buffer(kHeader, kFooter, data_of(der_), der_.size(), buffer.data(),
+                                     buffer.size(), &size) == 0);
   return {reinterpret_cast<const char*>(buffer.data()), size - 1};  // without the terminating zero
 }
 

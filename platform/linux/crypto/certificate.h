@@ -42,12 +42,8 @@ class Certificate {
   Validity validity() const { return validity_; }
   bool is_ca() const { return is_ca_; }
   // As DER; valid as long as this object.
-  std::string_view subject() const {
-    return std::string_view(der_).substr(subject_.begin, subject_.size);
-  }
-  std::string_view public_key() const {
-    return std::string_view(der_).substr(public_key_.begin, public_key_.size);
-  }
+  std::string_view subject() const { return subject_; }
+  std::string_view public_key() const { return public_key_; }
 
   // Errors: kUnauthorized, unless the subject is exactly CN=<node id>,
   // OU=<swarm-worker|swarm-manager>, O=<cluster id>.
@@ -59,14 +55,9 @@ class Certificate {
   bool operator==(const Certificate& other) const { return der_ == other.der_; }
 
  private:
-  struct Part {
-    size_t begin = 0;
-    size_t size = 0;
-  };
-
   std::string der_;
-  Part subject_;
-  Part public_key_;
+  std::string subject_;
+  std::string public_key_;
   Validity validity_;
   bool is_ca_ = false;
 };

@@ -42,9 +42,8 @@ void derive_bytes(psa_algorithm_t algorithm, std::initializer_list<DerivationInp
   psa_key_derivation_operation_t operation = psa_key_derivation_operation_init();
   ES_ASSERT(psa_key_derivation_setup(&operation, algorithm) == PSA_SUCCESS);
   for (const DerivationInput& input : inputs) {
-    const auto* bytes = reinterpret_cast<const uint8_t*>(input.bytes.data());
-    ES_ASSERT(psa_key_derivation_input_bytes(&operation, input.step, bytes, input.bytes.size()) ==
-              PSA_SUCCESS);
+    ES_ASSERT(psa_key_derivation_input_bytes(&operation, input.step, data_of(input.bytes),
+                                             input.bytes.size()) == PSA_SUCCESS);
   }
   ES_ASSERT(psa_key_derivation_output_bytes(&operation, reinterpret_cast<uint8_t*>(out.data()),
                                             out.size()) == PSA_SUCCESS);

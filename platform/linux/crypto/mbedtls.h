@@ -16,6 +16,14 @@
 
 namespace es::crypto {
 
+inline const unsigned char* data_of(std::string_view bytes) {
+  return reinterpret_cast<const unsigned char*>(bytes.data());
+}
+
+inline std::string_view view(const mbedtls_x509_buf& bytes) {
+  return {reinterpret_cast<const char*>(bytes.p), bytes.len};
+}
+
 // "WHAT: message of mbedTLS". Pre: code < 0.
 Error mbedtls_failure(Errc kind, std::string_view what, int code);
 
@@ -65,8 +73,7 @@ struct X509 : Owned<mbedtls_x509_crt, mbedtls_x509_crt_init, mbedtls_x509_crt_fr
   // Appends to the chain. Returns 0 or an error code of mbedTLS.
   int add_der(std::string_view der) {
     const PsaGuard psa;
-    return mbedtls_x509_crt_parse_der(&native, reinterpret_cast<const unsigned char*>(der.data()),
-                                      der.size());
+    return mbedtls_x509_crt_parse_der(&native, data_of(der), der.size());
   }
 };
 

@@ -103,16 +103,13 @@ std::string PrivateKey::sign(std::string_view message) const {
 
 bool verify_signature(std::string_view public_key, std::string_view message,
                       std::string_view signature) {
-  const auto bytes = [](std::string_view text) {
-    return reinterpret_cast<const unsigned char*>(text.data());
-  };
   const Digest digest = sha256(message);
   const PsaGuard psa;
   Owned<mbedtls_pk_context, mbedtls_pk_init, mbedtls_pk_free> key;
-  return mbedtls_pk_parse_public_key(&key.native, bytes(public_key), public_key.size()) == 0 &&
+  return mbedtls_pk_parse_public_key(&key.native, data_of(public_key), public_key.size()) == 0 &&
          is_p256(key.native) &&
          mbedtls_pk_verify(&key.native, MBEDTLS_MD_SHA256, digest.data(), digest.size(),
-                           bytes(signature), signature.size()) == 0;
+                           data_of(signature), signature.size()) == 0;
 }
 
 }  // namespace es::crypto

@@ -21,21 +21,19 @@ Secret::Secret(Secret&& other) noexcept
 
 Secret& Secret::operator=(Secret&& other) noexcept {
   if (this == &other) return *this;
-  wipe();
+  wipe_memory(bytes_.get(), size_);
   bytes_ = std::move(other.bytes_);
   size_ = std::exchange(other.size_, 0);
   return *this;
 }
 
-Secret::~Secret() { wipe(); }
+Secret::~Secret() { wipe_memory(bytes_.get(), size_); }
 
 void Secret::truncate(size_t size) {
   ES_ASSERT(size <= size_);
   wipe_memory(bytes_.get() + size, size_ - size);
   size_ = size;
 }
-
-void Secret::wipe() { wipe_memory(bytes_.get(), size_); }
 
 Result<Secret> read_secret(const std::string& path, size_t max_bytes) {
   ES_TRY(std::string bytes, os::read_file(path, max_bytes));

@@ -29,8 +29,6 @@ class Secret {
   void truncate(size_t size);
 
  private:
-  void wipe();
-
   std::unique_ptr<char[]> bytes_;
   size_t size_ = 0;
 };

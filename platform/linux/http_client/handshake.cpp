@@ -34,10 +34,6 @@ Status Handshake::use_client_certificate(const CertificateFiles& files,
       Errc::kInvalid, "cannot use the client certificate " + path + " with " + key_path, code);
 }
 
-static std::string_view view_of(const mbedtls_x509_buf& bytes) {
-  return {reinterpret_cast<const char*>(bytes.p), bytes.len};
-}
-
 std::vector<std::string> Handshake::trusted_with(const mbedtls_x509_buf& bytes) const {
   constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
   std::vector<std::string> found;
@@ -45,7 +41,7 @@ std::vector<std::string> Handshake::trusted_with(const mbedtls_x509_buf& bytes) 
   for (size_t at = rest.find(kBegin); at != rest.npos; at = rest.find(kBegin)) {
     rest.remove_prefix(at + kBegin.size());
     const auto der = from_base64(rest.substr(0, rest.find('-')));
-    if (der && der->find(view_of(bytes)) != der->npos) found.push_back(*der);
+    if (der && der->find(crypto::view(bytes)) != der->npos) found.push_back(*der);
   }
   return found;
 }
@@ -58,8 +54,7 @@ int Handshake::find_issuers(void* self, const mbedtls_x509_crt* child,
   *issuers = static_cast<mbedtls_x509_crt*>(std::calloc(1, sizeof(mbedtls_x509_crt)));
   if (*issuers == nullptr) return MBEDTLS_ERR_X509_ALLOC_FAILED;
   for (const std::string& der : handshake.trusted_with(child->issuer_raw)) {
-    if (mbedtls_x509_crt_parse_der(*issuers, reinterpret_cast<const unsigned char*>(der.data()),
-                                   der.size()) != 0)
+    if (mbedtls_x509_crt_parse_der(*issuers, crypto::data_of(der), der.size()) != 0)
       handshake.obstacle_ =
           std::string("has a CA certificate that cannot be read: ") + kUnusableCertificates;
   }
@@ -74,12 +69,12 @@ int Handshake::on_verified(void* self, mbedtls_x509_crt* certificate, int depth,
       std::exchange(*flags, 0) &
       (handshake.peer_.skip_verify ? 0 : ~uint32_t{MBEDTLS_X509_BADCERT_FUTURE});
   if (depth > 0) return 0;
-  if (handshake.error_flags_ != 0 &&
-      std::ranges::count(handshake.trusted_with(certificate->raw), view_of(certificate->raw)) > 0)
+  if (handshake.error_flags_ != 0 && std::ranges::count(handshake.trusted_with(certificate->raw),
+                                                        crypto::view(certificate->raw)) > 0)
     handshake.error_flags_ &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};
   for (const mbedtls_x509_crt* one = certificate->next; one != nullptr; one = one->next) {
     for (const mbedtls_x509_crt* later = one->next; later != nullptr; later = later->next) {
-      if (view_of(later->issuer_raw) == view_of(one->subject_raw))
+      if (crypto::view(later->issuer_raw) == crypto::view(one->subject_raw))
         handshake.obstacle_ =
             "comes with a chain that is out of order; each certificate must precede its issuer";
     }
