@@ -40,7 +40,7 @@ class LanSocket {
   void close() { udp_.reset(); }
   // Does not report errors: they concern one interface (gone, no carrier), and another one may
   // work.
-  void send(const sockaddr_in& to, unsigned interface_index, std::string_view datagram);
+  void send(sockaddr_in to, unsigned interface_index, std::string_view datagram);
   void join(const in_addr& group, const Interface& on);
 
  private:

@@ -13,14 +13,6 @@ constexpr Duration kMaxQueryBackoff = seconds(4);
 // Replies are not authenticated, so this bounds the addresses that a forger can make us dial.
 constexpr size_t kMaxFoundManagers = 32;
 
-sockaddr_in at_discovery_port(in_addr address) {
-  sockaddr_in to{};
-  to.sin_family = AF_INET;
-  to.sin_port = htons(kDiscoveryPort);
-  to.sin_addr = address;
-  return to;
-}
-
 }  // namespace
 
 DiscoveryFinder::DiscoveryFinder(loop::Loop& loop, crypto::Digest ca_digest,
@@ -51,12 +43,10 @@ void DiscoveryFinder::send_query() {
     const auto on_end = on_end_;
     return on_end();
   }
-  in_addr group{};
-  inet_pton(AF_INET, kDiscoveryGroup, &group);
   const std::string datagram = encode_query(query_);
   for (const Interface& one : lan_interfaces()) {
-    socket_.send(at_discovery_port(group), one.index, datagram);
-    socket_.send(at_discovery_port({INADDR_BROADCAST}), one.index, datagram);
+    for (const in_addr_t to : {inet_addr(kDiscoveryGroup), INADDR_BROADCAST})
+      socket_.send({AF_INET, htons(kDiscoveryPort), {to}, {}}, one.index, datagram);
   }
   next_.at(earlier(loop_.now() + backoff_.next(), deadline_));
 }

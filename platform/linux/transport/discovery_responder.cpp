@@ -27,8 +27,7 @@ Status DiscoveryResponder::start() {
 }
 
 void DiscoveryResponder::join_groups() {
-  in_addr group{};
-  inet_pton(AF_INET, kDiscoveryGroup, &group);
+  const in_addr group{inet_addr(kDiscoveryGroup)};
   std::set<std::pair<std::string, uint32_t>> now;
   for (const Interface& one : lan_interfaces()) {
     const std::pair key(one.name, one.address.s_addr);
@@ -43,9 +42,7 @@ void DiscoveryResponder::on_datagram(const SocketAddress& from, std::string_view
   const auto query = decode_query(datagram);
   if (!query || !crypto::view(ca_digest_).starts_with(query->digest_prefix)) return;
   if (!may_reply(from.ip)) return;
-  sockaddr_in to{};
-  to.sin_family = AF_INET;
-  to.sin_port = htons(from.port);
+  sockaddr_in to{AF_INET, htons(from.port), {}, {}};
   if (inet_pton(AF_INET, from.ip.c_str(), &to.sin_addr) != 1) return;
   socket_.send(to, 0,
                encode_reply({query->nonce, std::string(crypto::view(ca_digest_)), managers_()}));

@@ -31,9 +31,8 @@ std::string reply_context(std::string_view sealed_request) {
 // One TCP connection. The client writes a message, then reads one; the server reads first.
 class GossipExchange::Stream {
  public:
-  Stream(GossipExchange& exchange, uint64_t number, Done<std::string> on_done)
-      : id(number),
-        done(std::move(on_done)),
+  Stream(GossipExchange& exchange, Done<std::string> on_done)
+      : done(std::move(on_done)),
         exchange_(exchange),
         deadline_(exchange.loop_, [this] { fail(Error{Errc::kTimeout, "no reply in time"}); }),
         tcp_(exchange.loop_.native(), this, uv_tcp_init) {
@@ -43,14 +42,12 @@ class GossipExchange::Stream {
   void call(const sockaddr_storage& to, std::string sealed) {
     request_ = std::move(sealed);
     use_small_segments(tcp_, to.ss_family);
-    const int code = loop::connect<&Stream::on_connected>(tcp_, to);
-    if (code != 0) fail(unavailable(uv_strerror(code)));
+    fail_on_error(loop::connect<&Stream::on_connected>(tcp_, to));
   }
 
   void accept(uv_stream_t* listening) {
-    const int code = uv_accept(listening, tcp_.stream());
-    if (code != 0) return fail(unavailable(uv_strerror(code)));
-    read();
+    fail_on_error(uv_accept(listening, tcp_.stream()));
+    if (!stopped()) read();
   }
 
   void stop() {
@@ -59,11 +56,14 @@ class GossipExchange::Stream {
   }
   bool stopped() const { return !tcp_.open(); }
 
-  const uint64_t id;
   Done<std::string> done;  // empty: this side is the server
 
  private:
   void fail(Error error) { exchange_.end(*this, std::move(error)); }
+
+  void fail_on_error(int code) {
+    if (code != 0) fail(unavailable(uv_strerror(code)));
+  }
 
   void on_connected(int status) {
     if (status != 0) return fail(unavailable(uv_strerror(status)));
@@ -71,10 +71,7 @@ class GossipExchange::Stream {
     if (!stopped()) read();
   }
 
-  void read() {
-    const int code = loop::start_reading<&Stream::on_read>(tcp_);
-    if (code != 0) fail(unavailable(uv_strerror(code)));
-  }
+  void read() { fail_on_error(loop::start_reading<&Stream::on_read>(tcp_)); }
 
   void on_read(ssize_t size, const char* bytes) {
     if (size < 0) return fail(unavailable("the other end closed the connection"));
@@ -98,8 +95,7 @@ class GossipExchange::Stream {
   void write(const std::string& sealed) {
     if (sealed.size() > kMaxMessageBytes)
       return fail(over_limit("a gossip message is larger than 256 KiB"));
-    const int code = loop::write<&Stream::on_written>(tcp_, with_length(sealed));
-    if (code != 0) fail(unavailable(uv_strerror(code)));
+    fail_on_error(loop::write<&Stream::on_written>(tcp_, with_length(sealed)));
   }
 
   void on_written(int status) {
@@ -153,15 +149,12 @@ void GossipExchange::call(const SocketAddress& to, std::string_view request,
 }
 
 GossipExchange::Stream& GossipExchange::add_stream(Done<std::string> done) {
-  const uint64_t id = ++last_id_;
-  auto& slot = streams_[id];
-  slot = std::make_unique<Stream>(*this, id, std::move(done));
-  return *slot;
+  return *streams_.emplace_back(std::make_unique<Stream>(*this, std::move(done)));
 }
 
 size_t GossipExchange::count_streams(bool outbound) const {
   size_t number = 0;
-  for (const auto& [id, one] : streams_)
+  for (const auto& one : streams_)
     number += !one->stopped() && (one->done != nullptr) == outbound ? 1 : 0;
   return number;
 }
@@ -177,7 +170,7 @@ void GossipExchange::end(Stream& stream, Result<std::string> result) {
 }
 
 void GossipExchange::reap() {
-  std::erase_if(streams_, [](const auto& entry) { return entry.second->stopped(); });
+  std::erase_if(streams_, [](const auto& one) { return one->stopped(); });
   for (auto& [done, result] : std::exchange(results_, {})) done(std::move(result));
 }
 

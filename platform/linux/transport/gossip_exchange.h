@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -69,8 +68,7 @@ class GossipExchange {
   crypto::KeyRing keys_;
   Handler handler_;
   Counters counters_;
-  uint64_t last_id_ = 0;
-  std::map<uint64_t, std::unique_ptr<Stream>> streams_;
+  std::vector<std::unique_ptr<Stream>> streams_;
   std::vector<std::pair<Done<std::string>, Result<std::string>>> results_;  // reap() delivers them
   loop::Timer reaper_;
   loop::Handle<uv_tcp_t> listening_;

@@ -22,10 +22,6 @@ bool is_lan(const ifaddrs& entry) {
   return mask->sin_addr.s_addr != INADDR_BROADCAST;  // not /32
 }
 
-in_addr address_of(const sockaddr* address) {
-  return address == nullptr ? in_addr{} : reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
-}
-
 }  // namespace
 
 std::vector<Interface> lan_interfaces() {
@@ -36,11 +32,10 @@ std::vector<Interface> lan_interfaces() {
        entry = entry->ifa_next) {
     if (!is_lan(*entry)) continue;
     const std::string name = entry->ifa_name;
-    if (std::any_of(found.begin(), found.end(),
-                    [&](const Interface& one) { return one.name == name; }))
-      continue;
-    found.push_back({name, if_nametoindex(entry->ifa_name), address_of(entry->ifa_addr),
-                     (entry->ifa_flags & kLowerUp) != 0});
+    if (std::ranges::count(found, name, &Interface::name) > 0) continue;
+    const in_addr address = reinterpret_cast<const sockaddr_in*>(entry->ifa_addr)->sin_addr;
+    found.push_back(
+        {name, if_nametoindex(entry->ifa_name), address, (entry->ifa_flags & kLowerUp) != 0});
   }
   freeifaddrs(list);
   return found;

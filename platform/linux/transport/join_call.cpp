@@ -5,14 +5,8 @@ namespace es::transport {
 namespace {
 
 Errc error_of(CloseKind kind) {
-  switch (kind) {
-    case CloseKind::kRefused:
-      return Errc::kUnauthorized;
-    case CloseKind::kProtocol:
-      return Errc::kCorrupt;
-    default:
-      return Errc::kUnavailable;
-  }
+  if (kind == CloseKind::kRefused) return Errc::kUnauthorized;
+  return kind == CloseKind::kProtocol ? Errc::kCorrupt : Errc::kUnavailable;
 }
 
 }  // namespace

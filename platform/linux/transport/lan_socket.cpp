@@ -10,9 +10,7 @@
 namespace es::transport {
 
 Status LanSocket::open(uint16_t port) {
-  sockaddr_in any{};
-  any.sin_family = AF_INET;
-  any.sin_port = htons(port);
+  const sockaddr_in any{AF_INET, htons(port), {INADDR_ANY}, {}};
   loop::Handle<uv_udp_t> udp(loop_.native(), this, uv_udp_init);
   int code = uv_udp_bind(udp.get(), reinterpret_cast<const sockaddr*>(&any), UV_UDP_REUSEADDR);
   if (code == 0) code = uv_udp_set_broadcast(udp.get(), 1);
@@ -40,13 +38,12 @@ int LanSocket::fd() const {
 
 // IP_PKTINFO (ip(7)) selects the interface for one datagram. Multicast and broadcast then need no
 // route.
-void LanSocket::send(const sockaddr_in& to, unsigned interface_index, std::string_view datagram) {
+void LanSocket::send(sockaddr_in to, unsigned interface_index, std::string_view datagram) {
   alignas(cmsghdr) char control[CMSG_SPACE(sizeof(in_pktinfo))] = {};
   iovec bytes{const_cast<char*>(datagram.data()), datagram.size()};
-  sockaddr_in address = to;
   msghdr message{};
-  message.msg_name = &address;
-  message.msg_namelen = sizeof address;
+  message.msg_name = &to;
+  message.msg_namelen = sizeof to;
   message.msg_iov = &bytes;
   message.msg_iovlen = 1;
   if (interface_index != 0) {

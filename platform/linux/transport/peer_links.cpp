@@ -72,7 +72,7 @@ void PeerLinks::send_everywhere(NodeId node, const SocketAddress& hint,
 }
 
 void PeerLinks::close() {
-  stop_listening();
+  transport_.stop_listening();
   for (const auto& [id, connection] : connections_) transport_.close(id);
   for (const auto& [id, address] : unauthenticated_) transport_.close(id);
   for (const auto& [id, address] : unknown_dials_) transport_.close(id);
@@ -143,8 +143,7 @@ ConnectionId PeerLinks::preferred(const Link& link) const {
 // have arrived. Then both ends use the same one, and sweep() closes the spare one.
 void PeerLinks::move_to_preferred(Link& link) {
   const ConnectionId best = preferred(link);
-  const bool dialing =
-      std::find(link.open.begin(), link.open.end(), link.sending) == link.open.end();
+  const bool dialing = std::ranges::count(link.open, link.sending) == 0;
   if (best == link.sending || dialing) return;
   if (loop_.now() - link.last_sent < limits_.switch_delay ||
       transport_.queued_bytes(link.sending) > 0)
@@ -200,7 +199,7 @@ void PeerLinks::replace_older(Link& link, const Opened& opened) {
 // and drops the messages that wait for it.
 void PeerLinks::abandon_dial(Link& link, ConnectionId opened, bool was_unknown) {
   const ConnectionId dial = link.sending;
-  if (dial == 0 || std::find(link.open.begin(), link.open.end(), dial) != link.open.end()) return;
+  if (dial == 0 || std::ranges::count(link.open, dial) > 0) return;
   if (!was_unknown && loop_.now() - connections_.at(dial).begun < kPendingDialGracePeriod) return;
   link.sending = opened;
   transport_.close(dial);
@@ -280,15 +279,14 @@ void PeerLinks::sweep() {
       transport_.close(id);
     }
   }
-  std::erase_if(links_, [&](const auto& entry) { return is_expired(entry.second); });
+  std::erase_if(links_, [&](const auto& entry) {
+    const Link& link = entry.second;
+    return link.open.empty() && link.sending == 0 &&
+           loop_.now() - link.last_sent >= limits_.idle_timeout;
+  });
   std::erase_if(small_segments_until_,
                 [&](const auto& entry) { return entry.second <= loop_.now(); });
   if (!links_.empty()) sweeper_.after(std::min(limits_.spare_timeout, limits_.idle_timeout));
-}
-
-bool PeerLinks::is_expired(const Link& link) const {
-  return link.open.empty() && link.sending == 0 &&
-         loop_.now() - link.last_sent >= limits_.idle_timeout;
 }
 
 bool PeerLinks::connected(NodeId node, Channel channel) const {

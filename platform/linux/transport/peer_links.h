@@ -62,7 +62,6 @@ class PeerLinks {
   Status set_identity(const crypto::NodeIdentity& identity);
   // Port 0 selects a free port. Pre: set_identity(). Errors: kInvalid, kIo.
   Result<SocketAddress> listen(const SocketAddress& address) { return transport_.listen(address); }
-  void stop_listening() { transport_.stop_listening(); }
 
   // Queues the message and never blocks. `hint`: the address to dial if there is no connection;
   // empty: the last known address. Errors: kUnavailable (not reachable now: no address, or the last
@@ -132,7 +131,6 @@ class PeerLinks {
   void back_off(Link& link, const Closed& closed);
   void apply_extra_timeout(NodeId node, ConnectionId id);
   void sweep();
-  bool is_expired(const Link& link) const;
 
   loop::Loop& loop_;
   Limits limits_;

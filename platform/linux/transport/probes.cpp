@@ -6,15 +6,14 @@
 #include <netpacket/packet.h>
 #include <poll.h>
 #include <sys/ioctl.h>
-#include <uv.h>
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 
 #include "core/base/big_endian.h"
 #include "core/model/arp.h"
 #include "core/model/ipv4.h"
+#include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/transport/interfaces.h"
@@ -28,15 +27,11 @@ namespace {
 constexpr int kArpProbes = 3;
 constexpr Duration kArpProbeInterval = milliseconds(300);
 
-using Mac = std::array<uint8_t, ETH_ALEN>;
-
-Instant monotonic_now() { return {static_cast<int64_t>(uv_hrtime())}; }
-
 // After the deadline, it still reports what has happened.
 bool is_ready_by(int socket, short events, Instant deadline) {
   pollfd wanted{socket, events, 0};
   return poll(&wanted, 1,
-              static_cast<int>(std::max<int64_t>((deadline - monotonic_now()).ms(), 0))) > 0;
+              static_cast<int>(std::max<int64_t>((deadline - os::steady_now()).ms(), 0))) > 0;
 }
 
 Result<os::FileHandle> start_connect(const SocketAddress& address) {
@@ -59,24 +54,20 @@ Status finish_connect(const Result<os::FileHandle>& tcp, const SocketAddress& ad
   return code == 0 ? Status() : os::os_error(address.to_string(), code);
 }
 
-Mac mac_of_interface(int socket, const std::string& name) {
+uint64_t mac_of_interface(int socket, const std::string& name) {
   ifreq request{};
   name.copy(request.ifr_name, sizeof request.ifr_name - 1);
-  Mac mac{};
-  if (ioctl(socket, SIOCGIFHWADDR, &request) == 0)
-    std::memcpy(mac.data(), request.ifr_hwaddr.sa_data, mac.size());
-  return mac;
+  if (ioctl(socket, SIOCGIFHWADDR, &request) != 0) return 0;
+  return read_big_endian({request.ifr_hwaddr.sa_data, ETH_ALEN});
 }
 
 // The sender's address is 0, so that the probe changes the ARP cache of no other machine.
-void send_arp_probe(int socket, const Interface& interface, const Mac& own) {
-  ether_arp probe{};
-  probe.ea_hdr = {htons(ARPHRD_ETHER), htons(ETH_P_IP), ETH_ALEN, 4, htons(ARPOP_REQUEST)};
-  std::memcpy(probe.arp_sha, own.data(), own.size());
-  std::memcpy(probe.arp_tpa, &interface.address, sizeof probe.arp_tpa);
+void send_arp_probe(int socket, const Interface& interface, uint64_t own) {
+  const std::string probe =
+      encode_arp({.sender_mac = own, .target_ip = ntohl(interface.address.s_addr)});
   const sockaddr_ll broadcast{AF_PACKET, htons(ETH_P_ARP), static_cast<int>(interface.index),   0,
                               0,         ETH_ALEN,         {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
-  sendto(socket, &probe, sizeof probe, 0, reinterpret_cast<const sockaddr*>(&broadcast),
+  sendto(socket, probe.data(), probe.size(), 0, reinterpret_cast<const sockaddr*>(&broadcast),
          sizeof broadcast);
 }
 
@@ -107,7 +98,7 @@ std::string source_ip_for(const SocketAddress& peer) {
 std::vector<Status> try_to_connect(const std::vector<SocketAddress>& addresses, Duration timeout) {
   std::vector<Result<os::FileHandle>> sockets;
   for (const SocketAddress& address : addresses) sockets.push_back(start_connect(address));
-  const Instant deadline = monotonic_now() + timeout;
+  const Instant deadline = os::steady_now() + timeout;
   std::vector<Status> outcomes;
   for (size_t i = 0; i < sockets.size(); ++i)
     outcomes.push_back(finish_connect(sockets[i], addresses[i], deadline));
@@ -119,24 +110,22 @@ Result<std::vector<AddressConflict>> find_address_conflicts() {
   if (!arp) return os::os_error("cannot send ARP probes");
   const std::vector<Interface> interfaces = lan_interfaces();
   // A board with a cable and Wi-Fi replies to its own probes.
-  std::vector<Mac> own;
+  std::vector<uint64_t> own;
   for (const Interface& one : interfaces) own.push_back(mac_of_interface(arp.get(), one.name));
   std::vector<AddressConflict> conflicts;
   for (int round = 0; round < kArpProbes && conflicts.empty(); ++round) {
     for (size_t i = 0; i < interfaces.size(); ++i) send_arp_probe(arp.get(), interfaces[i], own[i]);
-    const Instant deadline = monotonic_now() + kArpProbeInterval;
-    while (monotonic_now() < deadline && is_ready_by(arp.get(), POLLIN, deadline)) {
-      ether_arp packet{};
-      if (recv(arp.get(), &packet, sizeof packet, MSG_DONTWAIT) != sizeof packet) continue;
-      const Mac sender = std::to_array(packet.arp_sha);
-      if (std::ranges::count(own, sender) != 0) continue;
+    const Instant deadline = os::steady_now() + kArpProbeInterval;
+    while (os::steady_now() < deadline && is_ready_by(arp.get(), POLLIN, deadline)) {
+      std::array<char, kArpPacketBytes> bytes;
+      if (recv(arp.get(), bytes.data(), bytes.size(), MSG_DONTWAIT) != std::ssize(bytes)) continue;
+      const auto packet = parse_arp({bytes.data(), bytes.size()});
+      if (!packet || std::ranges::count(own, packet->sender_mac) != 0) continue;
+      const std::string ip = ipv4_text(packet->sender_ip);
       for (const Interface& one : interfaces) {
-        const std::string ip = ipv4_text(ntohl(one.address.s_addr));
-        if (std::memcmp(packet.arp_spa, &one.address, sizeof packet.arp_spa) == 0 &&
+        if (ntohl(one.address.s_addr) == packet->sender_ip &&
             std::ranges::count(conflicts, ip, &AddressConflict::ip) == 0)
-          conflicts.push_back(
-              {ip, mac_text(read_big_endian(
-                       {reinterpret_cast<const char*>(sender.data()), sender.size()}))});
+          conflicts.push_back({ip, mac_text(packet->sender_mac)});
       }
     }
   }

@@ -52,7 +52,6 @@ TlsConnection::TlsConnection(loop::Loop& loop, TlsSession session, TlsSession::S
       side_(side),
       limits_(limits),
       listener_(listener),
-      last_used_(loop.now()),
       reader_(kMaxUnauthenticatedFrameBytes),
       deadline_(loop, [this] { on_deadline(); }),
       tcp_(loop.native(), this, uv_tcp_init) {
@@ -133,14 +132,10 @@ void TlsConnection::read_frames() {
   while (state_ != State::kClosed) {
     const auto count = session_.read(plain.data(), plain.size());
     if (!count.ok()) {
-      switch (count.error().code) {
-        case Errc::kUnavailable:
-          return fail(CloseKind::kByPeer, count.error().message);
-        case Errc::kUnauthorized:
-          return fail(CloseKind::kRefused, count.error().message);
-        default:
-          return fail(CloseKind::kProtocol, count.error().message);
-      }
+      const Error& error = count.error();
+      if (error.code == Errc::kUnavailable) return fail(CloseKind::kByPeer, error.message);
+      if (error.code == Errc::kUnauthorized) return fail(CloseKind::kRefused, error.message);
+      return fail(CloseKind::kProtocol, error.message);
     }
     if (*count == 0) return;
     reader_.append({plain.data(), *count});
@@ -159,10 +154,8 @@ void TlsConnection::on_frame(const FrameReader::Frame& frame) {
       return fail(CloseKind::kProtocol, "the peer sent no Hello frame");
     return on_hello(frame.payload);
   }
-  last_used_ = loop_.now();
   // Skips kinds that this version does not know, so that newer peers may send them.
-  if (frame.kind == static_cast<uint8_t>(FrameKind::kMessage))
-    listener_.on_message(*this, frame.payload);
+  if (frame.kind == static_cast<uint8_t>(FrameKind::kMessage)) listener_.on_message(frame.payload);
 }
 
 void TlsConnection::on_hello(std::string_view payload) {
@@ -177,7 +170,7 @@ void TlsConnection::on_hello(std::string_view payload) {
     set_user_timeout(tcp_, user_timeout(channel_) + extra_timeout_);
     if (!session_.peer()) deadline_.after(std::min(limits_.request_timeout, limits_.reply_timeout));
   }
-  listener_.on_open(*this);
+  listener_.on_open();
 }
 
 void TlsConnection::set_extra_timeout(Duration extra) {
@@ -194,7 +187,6 @@ Status TlsConnection::send(std::string payload) {
   const size_t size = kFrameHeaderSize + payload.size();
   if (queued_bytes_ + size > limits_.send_queue_bytes)
     return over_limit("the queue to " + address_.to_string() + " is full");
-  last_used_ = loop_.now();
   queued_bytes_ += size;
   queue_.push_back(std::move(payload));
   if (state_ == State::kOpen) flush();
@@ -274,16 +266,11 @@ void TlsConnection::fail_io(int code) {
 }
 
 void TlsConnection::on_deadline() {
-  switch (state_) {
-    case State::kConnecting:
-      return fail(CloseKind::kUnreachable, "no answer");
-    case State::kOpen:
-      return fail(CloseKind::kByUs, "an unauthenticated peer timed out");
-    default:
-      const bool is_silent = loop_.now() - last_received_ >= kHandshakeStallTimeout;
-      return close({CloseKind::kProtocol, "the peer did not complete the handshake in time",
-                    is_silent ? Stall::kInHandshake : Stall::kPossible});
-  }
+  if (state_ == State::kConnecting) return fail(CloseKind::kUnreachable, "no answer");
+  if (state_ == State::kOpen) return fail(CloseKind::kByUs, "an unauthenticated peer timed out");
+  const bool is_silent = loop_.now() - last_received_ >= kHandshakeStallTimeout;
+  close({CloseKind::kProtocol, "the peer did not complete the handshake in time",
+         is_silent ? Stall::kInHandshake : Stall::kPossible});
 }
 
 void TlsConnection::close(const Closed& why) {
@@ -300,7 +287,7 @@ void TlsConnection::close(const Closed& why) {
   queue_.clear();
   queued_bytes_ = 0;
   tcp_.reset();
-  listener_.on_closed(*this, why);
+  listener_.on_closed(why);
 }
 
 }  // namespace es::transport

@@ -66,10 +66,10 @@ class TlsConnection {
   class Listener {
    public:
     virtual ~Listener() = default;
-    virtual void on_open(TlsConnection& connection) = 0;
-    virtual void on_message(TlsConnection& connection, std::string_view payload) = 0;
+    virtual void on_open() = 0;
+    virtual void on_message(std::string_view payload) = 0;
     // Called once, also from inside close().
-    virtual void on_closed(TlsConnection& connection, const Closed& closed) = 0;
+    virtual void on_closed(const Closed& closed) = 0;
   };
 
   // `listener` must outlive the connection.
@@ -94,13 +94,11 @@ class TlsConnection {
   // Call this after the reply: closes the connection after `linger_timeout`, if the peer has not.
   void start_linger_timeout() { deadline_.after(limits_.linger_timeout); }
 
-  bool is_open() const { return state_ == State::kOpen; }
   bool is_closed() const { return state_ == State::kClosed; }
   size_t queued_bytes() const { return queued_bytes_; }
   const SocketAddress& address() const { return address_; }
   Channel channel() const { return channel_; }
-  Instant last_used() const { return last_used_; }
-  // Pre: is_open().
+  // Pre: the connection is open.
   const std::optional<PeerIdentity>& peer() const { return session_.peer(); }
 
  private:
@@ -131,7 +129,6 @@ class TlsConnection {
   State state_ = State::kNew;
   SocketAddress address_;
   Channel channel_ = Channel::kControl;
-  Instant last_used_;
   Instant last_received_;  // or when TCP's handshake ended
   FrameReader reader_;
   std::deque<std::string> queue_;

@@ -41,7 +41,6 @@ bool would_block(int code) {
 }  // namespace
 
 struct TlsSession::State {
-  mbedtls_ssl_context ssl;
   std::shared_ptr<const TlsContext> context;
   Side side;
   ExpectedPeer expected;
@@ -49,17 +48,11 @@ struct TlsSession::State {
   std::string output;
   std::string refusal;  // why we refuse the peer; empty if we accept it
   std::optional<PeerIdentity> peer;
+  // Last, because it refers to the context.
+  crypto::Owned<mbedtls_ssl_context, mbedtls_ssl_init, mbedtls_ssl_free> ssl;
 
   State(std::shared_ptr<const TlsContext> of, Side which, ExpectedPeer what)
-      : context(std::move(of)), side(which), expected(what) {
-    mbedtls_ssl_init(&ssl);
-  }
-  State(const State&) = delete;
-  State& operator=(const State&) = delete;
-  ~State() {
-    const crypto::PsaGuard psa;
-    mbedtls_ssl_free(&ssl);
-  }
+      : context(std::move(of)), side(which), expected(what) {}
 
   static int send(void* self, const unsigned char* bytes, size_t size) noexcept;
   static int receive(void* self, unsigned char* to, size_t size) noexcept;
@@ -101,12 +94,8 @@ int TlsSession::State::verify(void* self, mbedtls_x509_crt* certificate, int dep
 Status TlsSession::State::check(const mbedtls_x509_crt& certificate, int depth, uint32_t& flags) {
   // Ignore dates: a board without a battery for its clock starts in 1970 (docs/principles.md).
   flags &= ~uint32_t{MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE};
-  if (expected.ca_digest) {
-    const std::string_view der(reinterpret_cast<const char*>(certificate.raw.p),
-                               certificate.raw.len);
-    if (crypto::sha256(der) == *expected.ca_digest)
-      flags &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};
-  }
+  if (expected.ca_digest && crypto::sha256(crypto::view(certificate.raw)) == *expected.ca_digest)
+    flags &= ~uint32_t{MBEDTLS_X509_BADCERT_NOT_TRUSTED};
   if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
     return Error{Errc::kUnauthorized,
                  expected.ca_digest
@@ -139,13 +128,13 @@ Status TlsSession::State::check_node(const mbedtls_x509_crt& certificate) {
 // The final check, after the handshake. It finds what verify() does not see: wrong key usage, or no
 // certificate at all. Only a client may have none.
 Status TlsSession::State::check_result() {
-  const uint32_t flags = mbedtls_ssl_get_verify_result(&ssl);
+  const uint32_t flags = mbedtls_ssl_get_verify_result(&ssl.native);
   const bool unauthenticated = side == Side::kServer && flags == MBEDTLS_X509_BADCERT_MISSING;
   if (refusal.empty() && !unauthenticated && (flags != 0 || !peer))
     refusal = "the peer's certificate is not a node certificate";
   if (refusal.empty()) return {};
   peer.reset();
-  mbedtls_ssl_send_alert_message(&ssl, MBEDTLS_SSL_ALERT_LEVEL_FATAL,
+  mbedtls_ssl_send_alert_message(&ssl.native, MBEDTLS_SSL_ALERT_LEVEL_FATAL,
                                  MBEDTLS_SSL_ALERT_MSG_ACCESS_DENIED);
   return Error{Errc::kUnauthorized, refusal};
 }
@@ -155,7 +144,7 @@ Error TlsSession::State::failure(int code) const {
   if (code == MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY)
     return unavailable("the peer closed the connection");
   if (code == MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE) {
-    const int alert = ssl.MBEDTLS_PRIVATE(in_msg)[1];
+    const int alert = ssl.native.MBEDTLS_PRIVATE(in_msg)[1];
     return {Errc::kUnauthorized, "the peer refuses us: " + std::string(alert_name(alert)) + " (" +
                                      std::to_string(alert) + ")"};
   }
@@ -175,12 +164,12 @@ Result<TlsSession> TlsSession::make(std::shared_ptr<const TlsContext> context, S
   const mbedtls_ssl_config* config = side == Side::kServer ? context->server() : context->client();
   auto state = std::make_unique<State>(std::move(context), side, expected);
   const crypto::PsaGuard psa;
-  int code = mbedtls_ssl_setup(&state->ssl, config);
+  int code = mbedtls_ssl_setup(&state->ssl.native, config);
   if (code == 0)
-    code = mbedtls_ssl_set_hostname(&state->ssl, nullptr);  // nodes have ids, not names
+    code = mbedtls_ssl_set_hostname(&state->ssl.native, nullptr);  // nodes have ids, not names
   if (code != 0) return crypto::mbedtls_failure(Errc::kIo, "a TLS session cannot be set up", code);
-  mbedtls_ssl_set_bio(&state->ssl, state.get(), State::send, State::receive, nullptr);
-  mbedtls_ssl_set_verify(&state->ssl, State::verify, state.get());
+  mbedtls_ssl_set_bio(&state->ssl.native, state.get(), State::send, State::receive, nullptr);
+  mbedtls_ssl_set_verify(&state->ssl.native, State::verify, state.get());
   return TlsSession(std::move(state));
 }
 
@@ -191,14 +180,16 @@ void TlsSession::feed(std::string_view ciphertext) {
 
 Result<bool> TlsSession::handshake() {
   const crypto::PsaGuard psa;
-  const int code = mbedtls_ssl_handshake(&state_->ssl);
+  const int code = mbedtls_ssl_handshake(&state_->ssl.native);
   if (would_block(code)) return false;
   if (code != 0) return state_->failure(code);
   ES_CHECK(state_->check_result());
   return true;
 }
 
-bool TlsSession::complete() const { return mbedtls_ssl_is_handshake_over(&state_->ssl) != 0; }
+bool TlsSession::complete() const {
+  return mbedtls_ssl_is_handshake_over(&state_->ssl.native) != 0;
+}
 
 const std::optional<PeerIdentity>& TlsSession::peer() const {
   ES_ASSERT(complete());
@@ -208,7 +199,8 @@ const std::optional<PeerIdentity>& TlsSession::peer() const {
 Result<size_t> TlsSession::read(char* to, size_t size) {
   ES_ASSERT(complete());
   const crypto::PsaGuard psa;
-  const int code = mbedtls_ssl_read(&state_->ssl, reinterpret_cast<unsigned char*>(to), size);
+  const int code =
+      mbedtls_ssl_read(&state_->ssl.native, reinterpret_cast<unsigned char*>(to), size);
   if (code > 0) return static_cast<size_t>(code);
   if (would_block(code)) return size_t{0};
   if (code == 0) return unavailable("the peer closed the connection");
@@ -219,8 +211,7 @@ Status TlsSession::write(std::string_view plain) {
   ES_ASSERT(complete());
   const crypto::PsaGuard psa;
   while (!plain.empty()) {  // one record per iteration
-    const int code = mbedtls_ssl_write(
-        &state_->ssl, reinterpret_cast<const unsigned char*>(plain.data()), plain.size());
+    const int code = mbedtls_ssl_write(&state_->ssl.native, crypto::data_of(plain), plain.size());
     if (code <= 0) return crypto::mbedtls_failure(Errc::kIo, "cannot encrypt", code);
     plain.remove_prefix(static_cast<size_t>(code));
   }
@@ -229,7 +220,7 @@ Status TlsSession::write(std::string_view plain) {
 
 void TlsSession::send_close_notify() {
   const crypto::PsaGuard psa;
-  if (complete()) mbedtls_ssl_close_notify(&state_->ssl);
+  if (complete()) mbedtls_ssl_close_notify(&state_->ssl.native);
 }
 
 std::string& TlsSession::output() { return state_->output; }

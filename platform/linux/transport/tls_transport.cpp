@@ -51,13 +51,9 @@ class TlsTransport::Entry final : public TlsConnection::Listener {
   std::optional<NodeId> node;
 
  private:
-  void on_open(TlsConnection&) override { transport_.on_open(*this); }
-  void on_message(TlsConnection&, std::string_view payload) override {
-    transport_.on_message(*this, payload);
-  }
-  void on_closed(TlsConnection&, const Closed& closed) override {
-    transport_.on_closed(*this, closed);
-  }
+  void on_open() override { transport_.on_open(*this); }
+  void on_message(std::string_view payload) override { transport_.on_message(*this, payload); }
+  void on_closed(const Closed& closed) override { transport_.on_closed(*this, closed); }
 
   TlsTransport& transport_;
 
@@ -231,18 +227,13 @@ void TlsTransport::on_closed(Entry& entry, const Closed& closed) {
   const bool accepted = entry.side == TlsSession::Side::kServer;
   if (!entry.opened) --(accepted ? inbound_handshakes_ : outbound_handshakes_);
   if (entry.unauthenticated) --unauthenticated_;
-  report_closed(entry, closed);
   defer_on_closed(entry.id, closed);
-}
-
-void TlsTransport::report_closed(const Entry& entry, const Closed& closed) {
   if (closed.kind == CloseKind::kRefused) ++counters_.refused;
   if (closed.kind == CloseKind::kProtocol) ++counters_.protocol_errors;
   if (closed.kind != CloseKind::kRefused && closed.kind != CloseKind::kProtocol) return;
   const LogFields fields = {{"address", entry.connection.address()}, {"reason", closed.reason}};
   // Two messages, so that a flood of inbound connections cannot suppress the other one.
-  if (entry.side == TlsSession::Side::kServer)
-    return log_.warn("inbound connection closed", fields);
+  if (accepted) return log_.warn("inbound connection closed", fields);
   log_.warn("outbound connection closed", fields);
 }
 

@@ -127,7 +127,6 @@ class TlsTransport {
   void on_open(Entry& entry);
   void on_message(Entry& entry, std::string_view payload);
   void on_closed(Entry& entry, const Closed& closed);
-  void report_closed(const Entry& entry, const Closed& closed);
   void defer_on_closed(ConnectionId id, Closed closed);
   void reap();
 
