@@ -11,12 +11,8 @@ void Timer::at(Instant deadline) {
   deadline_ = deadline;
   if (deadline == kNever) {
     uv_timer_stop(handle_.get());
-  } else {
-    start();
+    return;
   }
-}
-
-void Timer::start() {
   uv_update_time(loop_.native());  // libuv counts from the start of the loop iteration
   const int64_t wait_ns = std::max<int64_t>(deadline_.ns - loop_.now().ns, 0);
   const auto wait_ms = static_cast<uint64_t>((wait_ns + 999'999) / 1'000'000);
@@ -26,7 +22,7 @@ void Timer::start() {
 }
 
 void Timer::on_fire() {
-  if (loop_.now() < deadline_) return start();
+  if (loop_.now() < deadline_) return at(deadline_);
   deadline_ = kNever;
   const auto fire = fire_;  // the call may destroy this timer
   fire();

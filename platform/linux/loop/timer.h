@@ -23,7 +23,6 @@ class Timer {
   bool armed() const { return deadline_ != kNever; }
 
  private:
-  void start();
   void on_fire();
 
   Loop& loop_;

@@ -112,7 +112,7 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
 }
 
 bool matches(const layers::RootedDir& mirror, const std::string& key, const Record& expected) {
-  if (layers::RootedDir::clean(expected.path).value_or("/") != expected.path) return false;
+  if (!is_clean_path(expected.path)) return false;
   std::vector<Block> blocks(std::min(expected.data.size() / sizeof(Block), kComparedBlocks));
   expected.data.copy(reinterpret_cast<char*>(blocks.data()), blocks.size() * sizeof(Block));
   return has_file(mirror, key, expected, blocks);

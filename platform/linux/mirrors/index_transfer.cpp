@@ -3,8 +3,6 @@
 #include <bit>
 #include <cstring>
 
-#include "platform/linux/layers/rooted_dir.h"
-
 namespace es::mirrors {
 
 static_assert(std::endian::native == std::endian::little && sizeof(Block) == 20);
@@ -38,7 +36,7 @@ Result<Entries> receive_entries(const std::function<Result<Record>()>& receive) 
     ES_TRY(const Record record, receive());
     if (record.kind == Record::kDone) return entries;
     if (record.kind == Record::kIndexEntry && record.data.size() == sizeof(crypto::KeyedHash) &&
-        layers::RootedDir::clean(record.path).value_or("/") == record.path) {
+        is_clean_path(record.path)) {
       last = &entries[record.path];
       last->content = content = std::make_shared<Content>();
       last->type = record.type;

@@ -75,10 +75,7 @@ class PassSender {
   bool replaces_data() const { return is_complete() && index_.generation.empty(); }
   VolumeMirrorId mirror() const { return source_.mirror; }
 
-  Status sync() {
-    ES_CHECK(ask({.kind = Record::kSync}));
-    return {};
-  }
+  Result<Record> sync() { return ask({.kind = Record::kSync}); }
 
   // Call this after the last round.
   Status finish(Instant copied_at) {
@@ -195,9 +192,7 @@ class PassSender {
     if (record.kind == 0) return unavailable("the connection was lost");
     if (record.kind != Record::kError) return record;
     std::string reason = record.data.substr(0, kMaxReasonBytes);
-    for (char& one : reason) {
-      if (one < ' ' || one > '~') one = '?';
-    }
+    std::ranges::replace_if(reason, [](char one) { return one < ' ' || one > '~'; }, '?');
     return conflict("on the receiving node, " + reason);
   }
 

@@ -10,14 +10,10 @@
 
 namespace es::mirrors {
 
-namespace {
-
 bool is_clean_path(const std::string& path) {
   const Result<std::string> cleaned = layers::RootedDir::clean(path);
   return cleaned.ok() && *cleaned == path;
 }
-
-}  // namespace
 
 std::string frame(const Record& record) {
   const std::string bytes = wire::encode(record);

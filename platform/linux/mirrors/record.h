@@ -105,6 +105,8 @@ std::string frame(const Record& record);
 
 // Compresses the data of a kWrite, if that makes it shorter.
 void compress(Record& record);
+// True if an untrusted path has the form of Record::path.
+bool is_clean_path(const std::string& path);
 // Checks an untrusted change without looking at any tree, and undoes compress(). Errors: kInvalid.
 Status unpack_change(Record& record);
 
