@@ -25,6 +25,7 @@
 #include "core/ports/images.h"
 #include "core/ports/volumes.h"
 #include "core/state/tables.h"
+#include "core/wire/join.h"
 #include "core/wire/log_stream.h"
 #include "core/wire/problem_history.h"
 #include "core/wire/readings.h"
@@ -38,19 +39,14 @@ namespace es::api {
 
 using schema::SwarmState;
 
-struct ManagerAddress {
-  NodeId node;
-  SocketAddress address;
-};
-
 struct LocalStatus {
   SwarmState state = SwarmState::kInactive;
   NodeId node;            // empty while inactive
   SocketAddress address;  // at which other nodes reach this one
   bool is_manager = false;
-  std::string error;                     // one sentence about the problem, if there is one
-  std::optional<NodeId> leader;          // as far as this node knows
-  std::vector<ManagerAddress> managers;  // as far as this node knows
+  std::string error;                           // one sentence about the problem, if there is one
+  std::optional<NodeId> leader;                // as far as this node knows
+  std::vector<wire::ManagerAddress> managers;  // as far as this node knows
   FloatingStatus floating = {};
   Reason reason = Reason::kNone;  // of `error`
   ClusterId cluster = {};         // empty while inactive
@@ -96,7 +92,6 @@ struct DaemonInfo {
   std::string data_directory;
   std::vector<std::pair<const char*, uint64_t>> store;  // its alignment and wear, by name
   uint64_t written_bytes = 0;  // to the disk of the data directory, since the daemon started
-  std::string storage_driver = "overlay2";
   std::string cgroup_version = "2";
   std::string runtime;  // "crun 1.21"; empty: none found
   // One sentence each: what this host does not support, and how to fix it
@@ -182,6 +177,9 @@ class ClusterBackend {
  public:
   virtual ~ClusterBackend() = default;
   virtual const state::Tables* tables() const = 0;  // null unless this node is a manager
+  // Each returns null if this node has no tables, or if they lack the row.
+  state::Ref<Cluster> cluster_row() const { return tables() ? tables()->cluster() : nullptr; }
+  state::Ref<Node> node_row(NodeId id) const { return tables() ? tables()->node(id) : nullptr; }
   virtual NodeState liveness(NodeId node) const = 0;
   // Returns one sentence about a problem with the node; empty if there is none.
   virtual std::string liveness_message(NodeId node) const = 0;

@@ -8,15 +8,12 @@ namespace es::api {
 int status_of(Errc code) {
   switch (code) {
     case Errc::kInvalid:
+    case Errc::kPrecondition:
       return 400;
     case Errc::kNotFound:
       return 404;
     case Errc::kConflict:
       return 409;
-    case Errc::kOutOfSequence:
-      return 500;  // as Docker does; clients check the message
-    case Errc::kPrecondition:
-      return 400;
     case Errc::kUnauthorized:
       return 403;
     case Errc::kUnavailable:
@@ -25,8 +22,8 @@ int status_of(Errc code) {
       return 429;
     case Errc::kUnsupported:
       return 501;
+    case Errc::kOutOfSequence:  // as Docker does; clients check the message
     case Errc::kCorrupt:
-      return 500;
     case Errc::kIo:
       return 500;
     case Errc::kTimeout:

@@ -24,10 +24,8 @@ constexpr Duration kStaleReadTimeout = milliseconds(1'600);
 // A new manager has nothing to show before it has caught up. One that is fenced or out of service
 // must say so, and not blame the leader.
 bool has_local_copy(const Call& call) {
-  const state::Tables* const tables = call.cluster.tables();
   const LocalStatus status = call.membership.status();
-  return tables != nullptr && tables->cluster() != nullptr &&
-         (status.error.empty() || status.reason == Reason::kNoLeader);
+  return call.cluster.cluster_row() && (status.error.empty() || status.reason == Reason::kNoLeader);
 }
 
 void use_local_copy(const Call& call, const Done<void>& done) {
@@ -114,12 +112,16 @@ http::Headers DockerApi::common_headers(const HostBackend& host) {
 }
 
 const Route* DockerApi::route(Call& call, std::string_view path) const {
-  auto found = find_route(routes_, call.request.method, path);
-  if (!found) return nullptr;
-  call.extension = extension_;
-  call.log = log_;
-  call.arguments = std::move(found->arguments);
-  return found->route;
+  const std::string method = call.request.method == "HEAD" ? "GET" : call.request.method;
+  for (const Route& one : routes_) {
+    auto arguments = one.method == method ? match(one.pattern, path) : std::nullopt;
+    if (!arguments) continue;
+    call.extension = extension_;
+    call.log = log_;
+    call.arguments = std::move(*arguments);
+    return &one;
+  }
+  return nullptr;
 }
 
 std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
@@ -136,12 +138,11 @@ std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
 void DockerApi::handle(http::Request request, http::Responder responder) {
   const auto call =
       std::make_shared<Call>(backends_, events_, std::move(request), std::move(responder));
-  const auto path = without_version(call->request.target.path);
-  if (!path.ok()) return call->fail(path.error());
+  ES_REPLY_TRY(const auto path, call, without_version(call->request.target.path));
   // Without the query and the body, which may have secrets.
-  log_.debug("request", {{"method", call->request.method}, {"path", *path}});
-  const Route* found = route(*call, *path);
-  if (found == nullptr) return call->fail(no_route_error(call->request.method, *path));
+  log_.debug("request", {{"method", call->request.method}, {"path", path}});
+  const Route* found = route(*call, path);
+  if (found == nullptr) return call->fail(no_route_error(call->request.method, path));
   authorize_and_run(*found, call);
 }
 

@@ -22,7 +22,8 @@ class DockerApi : public http::Handler {
   static http::Headers common_headers(const HostBackend& host);
 
  private:
-  // Returns null if there is none. Sets the arguments and the extension of `call`.
+  // Returns the first route that matches, or null. Routes for GET also handle HEAD.
+  // Sets the arguments and the extension of `call`.
   const Route* route(Call& call, std::string_view path) const;
 
   const Backends backends_;

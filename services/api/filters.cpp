@@ -88,10 +88,9 @@ bool Filters::matches_prefix(std::string_view key, std::string_view text) const 
 
 bool Filters::matches_labels(std::string_view key, const Labels& labels) const {
   return std::ranges::all_of(values(key), [&](const std::string& wanted) {
-    const size_t equals = wanted.find('=');
-    const auto it = labels.find(wanted.substr(0, equals));
-    return it != labels.end() &&
-           (equals == std::string::npos || it->second == wanted.substr(equals + 1));
+    const KeyValue label = split_key_value(wanted);
+    const auto it = labels.find(label.key);
+    return it != labels.end() && (!label.has_value || it->second == label.value);
   });
 }
 

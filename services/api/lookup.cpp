@@ -8,15 +8,13 @@ namespace es::api {
 
 namespace {
 
-Error ambiguous(const std::string& kind, const std::string& text, size_t count) {
-  return invalid(kind + " " + text + " is ambiguous (" + std::to_string(count) + " matches found)");
-}
-
 template <class T>
 Result<state::Ref<T>> only(const std::string& kind, const std::string& text,
                            std::vector<state::Ref<T>> found) {
   if (found.empty()) return not_found(kind + " " + shortened(text) + " not found");
-  if (found.size() > 1) return ambiguous(kind, text, found.size());
+  if (found.size() > 1)
+    return invalid(kind + " " + text + " is ambiguous (" + std::to_string(found.size()) +
+                   " matches found)");
   return std::move(found.front());
 }
 
@@ -82,6 +80,11 @@ state::Ref<StoredFile> file_named(const state::Draft& draft, FileKind kind,
 Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::string& text) {
   if (auto task = with_id<Task>(tables.rows<Task>(), text)) return task;
   return only("task", text, with_prefix<Task>(tables.rows<Task>(), text));
+}
+
+Result<ports::Image> find_image(const ports::Images& images, const std::string& text) {
+  if (auto image = images.find(text)) return std::move(*image);
+  return not_found("No such image: " + shortened(text));
 }
 
 std::string task_name(const Task& task) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "core/base/result.h"
+#include "core/ports/images.h"
 #include "core/state/draft.h"
 #include "core/state/tables.h"
 
@@ -19,6 +20,7 @@ Result<state::Ref<StoredFile>> find_file(const state::Tables& tables, FileKind k
 // Returns null if there is none.
 state::Ref<StoredFile> file_named(const state::Draft& draft, FileKind kind,
                                   const std::string& name);
+Result<ports::Image> find_image(const ports::Images& images, const std::string& text);
 // Only by ID or a prefix of it.
 Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::string& text);
 

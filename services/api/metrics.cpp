@@ -72,12 +72,10 @@ void add_mirror_metrics(const std::vector<wire::MirrorReadings>& mirrors, Metric
 
 void add_node_state_metrics(const ClusterBackend& cluster, MetricList& all) {
   std::array<size_t, enum_names(NodeState{}).size()> by_state{};
-  size_t reachable = 0;
-  size_t unreachable = 0;
+  const auto [managers, reachable] = count_managers(cluster);
   for (const auto& [id, node] : cluster.tables()->rows<Node>()) {
     const NodeState state = cluster.liveness(id);
     ++by_state[static_cast<size_t>(state)];
-    if (node->manager) ++(cluster.is_reachable(id) ? reachable : unreachable);
     if (state == NodeState::kUnknown) continue;
     all.gauge("edgeswarm_node_ready", "1 if a node of the cluster is ready",
               state == NodeState::kReady,
@@ -87,7 +85,7 @@ void add_node_state_metrics(const ClusterBackend& cluster, MetricList& all) {
     all.gauge("edgeswarm_nodes", "Nodes of the cluster by state", by_state[state],
               {{"state", std::string(to_string(static_cast<NodeState>(state)))}});
   for (const auto& [state, count] :
-       {std::pair("reachable", reachable), std::pair("unreachable", unreachable)})
+       {std::pair("reachable", reachable), std::pair("unreachable", managers - reachable)})
     all.gauge("edgeswarm_managers", "Managers of the cluster by state", count, {{"state", state}});
 }
 

@@ -45,15 +45,4 @@ std::optional<std::vector<std::string>> match(std::string_view pattern, std::str
   return arguments;
 }
 
-std::optional<RouteMatch> find_route(std::span<const Route> routes, std::string_view method,
-                                     std::string_view path) {
-  if (method == "HEAD") method = "GET";
-  for (const Route& route : routes) {
-    if (route.method != method) continue;
-    if (auto arguments = match(route.pattern, path))
-      return RouteMatch{&route, std::move(*arguments)};
-  }
-  return std::nullopt;
-}
-
 }  // namespace es::api

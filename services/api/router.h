@@ -3,7 +3,6 @@
 // matches one or more, because image names contain slashes.
 
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,13 +46,5 @@ Result<std::string_view> without_version(std::string_view path);
 
 // Returns the segments that match {} and {...}, or nothing if the path does not match.
 std::optional<std::vector<std::string>> match(std::string_view pattern, std::string_view path);
-
-struct RouteMatch {
-  const Route* route = nullptr;
-  std::vector<std::string> arguments;
-};
-// Returns the first route that matches. Routes for GET also handle HEAD.
-std::optional<RouteMatch> find_route(std::span<const Route> routes, std::string_view method,
-                                     std::string_view path);
 
 }  // namespace es::api

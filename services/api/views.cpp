@@ -5,6 +5,7 @@
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
 #include "services/api/documents/shapes.h"
+#include "services/api/lookup.h"
 
 namespace es::api {
 
@@ -24,16 +25,24 @@ Json devices_view(const state::Tables& tables, const Node& node) {
     const DeviceList named = devices_of(*task->spec);
     for (size_t i = 0; i < devices.size(); ++i) {
       const auto is_it = [&](const DeviceMapping& one) { return devices[i].has_name(one.host); };
-      if (std::none_of(named.begin(), named.end(), is_it)) continue;
-      out[i]["Tasks"].push_back(
-          task->service_name + "." +
-          (task->slot != 0 ? std::to_string(task->slot) : task->node_id.to_string()));
+      if (std::ranges::any_of(named, is_it)) out[i]["Tasks"].push_back(task_name(*task));
     }
   }
   return out;
 }
 
 }  // namespace
+
+std::pair<size_t, size_t> count_managers(const ClusterBackend& cluster) {
+  if (cluster.tables() == nullptr) return {};
+  size_t managers = 0;
+  size_t reachable = 0;
+  for (const auto& [id, node] : cluster.tables()->rows<Node>()) {
+    if (node->manager) ++managers;
+    if (node->manager && cluster.is_reachable(id)) ++reachable;
+  }
+  return {managers, reachable};
+}
 
 Json tls_info(const ClusterBackend& cluster) {
   const TrustInfo trust = cluster.trust();
@@ -67,13 +76,7 @@ FaultToleranceWarning fault_tolerance_warning(const Backends& backends) {
   const state::Tables* tables = backends.cluster.tables();
   const LocalStatus status = backends.membership.status();
   if (tables == nullptr || !status.error.empty()) return {};
-  size_t managers = 0;
-  size_t reachable = 0;
-  for (const auto& [id, node] : tables->rows<Node>()) {
-    if (!node->manager) continue;
-    ++managers;
-    if (backends.cluster.is_reachable(id)) ++reachable;
-  }
+  const auto [managers, reachable] = count_managers(backends.cluster);
   const bool has_third_board = tables->rows<Node>().size() >= 3;
   const std::string start = "the managers tolerate no failure: ";
   const auto advising = [&](const char* text, const std::string& command) {

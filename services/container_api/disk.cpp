@@ -8,6 +8,7 @@
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/os/file.h"
 #include "services/api/documents/documents.h"
+#include "services/api/lookup.h"
 #include "services/api/routes/containers.h"
 #include "services/api/routes/volumes.h"
 #include "services/container_api/container_api.h"
@@ -22,11 +23,6 @@
 namespace es::container_api {
 
 namespace {
-
-Result<ports::Image> find_image(const api::Call& call, const std::string& name) {
-  if (auto image = call.storage.images().find(name)) return std::move(*image);
-  return not_found("No such image: " + shortened(name));
-}
 
 // Replaces each digest of an index or manifest by the IDs of this node's images below it.
 std::vector<std::string> resolve_digests(const api::Call& call,
@@ -56,7 +52,7 @@ void save_images(const CallPtr& call) {
   if (with_digests) names = resolve_digests(*call, names);
   std::vector<ports::Image> chosen;
   for (const std::string& name : names) {
-    ES_REPLY_TRY(ports::Image image, call, find_image(*call, name));
+    ES_REPLY_TRY(ports::Image image, call, api::find_image(call->storage.images(), name));
     const std::string tag = images::familiar_reference(name).value_or("");
     const bool is_tag = std::ranges::count(std::exchange(image.tags, {}), tag) > 0;
     auto same = std::ranges::find(chosen, image.id, &ports::Image::id);
@@ -100,7 +96,7 @@ Result<Json> history_of(const layers::LayerStore& store, const ports::Image& ima
 }
 
 void show_history(const CallPtr& call) {
-  ES_REPLY_TRY(const ports::Image image, call, find_image(*call, call->argument(0)));
+  ES_REPLY_TRY(const auto image, call, api::find_image(call->storage.images(), call->argument(0)));
   reply_later(call, [image, &store = context_of(call).store](const loop::Job&) {
     return history_of(store, image);
   });

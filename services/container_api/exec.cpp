@@ -83,9 +83,7 @@ Result<ExecForm> read_exec_form(std::string_view body) {
   if (body.size() > kMaxExecFormBytes)
     return over_limit("the command and its environment are larger than 256 KiB");
   ES_TRY(const json::Json document, json::parse(body.empty() ? "{}" : body));
-  ExecForm form;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(document, form, json::Path(unknown)));
+  ES_TRY(ExecForm form, json::read_known<ExecForm>(document));
   if (form.is_privileged)
     return unsupported(
         "privileged commands are not supported; give the service the capabilities with --cap-add");

@@ -69,11 +69,7 @@ void reply_layers(const CallPtr& call, bool has_base) {
     const auto may_continue = [&job] { return job.cancellation().check().ok(); };
     const std::string hashes =
         wants_chunks ? store.chunk_index(diff_ids, may_continue)->hashes() : "";
-    Json inventory;
-    inventory["HasBase"] = has_base;
-    inventory["Layers"] = diff_ids;
-    inventory["Chunks"] = base64(hashes);
-    return Result<Json>(std::move(inventory));
+    return Json{{"HasBase", has_base}, {"Layers", diff_ids}, {"Chunks", base64(hashes)}};
   });
 }
 

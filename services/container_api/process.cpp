@@ -139,8 +139,7 @@ std::vector<std::string> process_row(int pid) {
 void list_processes(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
   if (!call->query("ps_args").empty() && call->query("ps_args") != "-ef")
-    return call->fail(
-        {Errc::kUnsupported, "options of ps are not supported; run ps with `docker exec`"});
+    return call->fail(unsupported("options of ps are not supported; run ps with `docker exec`"));
   reply_later(call, [pids = context_of(call).runtime()->cgroups().processes(task.id.to_string())](
                         const loop::Job&) {
     Json out;

@@ -312,11 +312,9 @@ Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& t
 }
 
 Result<Labels> read_import_labels(const api::Call& call) {
-  Labels labels;
-  if (call.query("labels").empty()) return labels;
+  if (call.query("labels").empty()) return Labels();
   ES_TRY(const Json document, json::parse(call.query("labels")));
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(document, labels, json::Path(unknown)));
+  ES_TRY(Labels labels, json::read_known<Labels>(document));
   ES_CHECK(check_labels(LabelPlace::kVolume, labels));
   return labels;
 }

@@ -188,4 +188,13 @@ Status read(const Json& in, T& value, const Path& at) {
   }
 }
 
+// Reads a T as Docker's daemon does, which ignores unknown members. Errors: those of read().
+template <class T>
+Result<T> read_known(const Json& in) {
+  T value{};
+  UnknownNames unknown;
+  ES_CHECK(json::read(in, value, Path(unknown)));
+  return value;
+}
+
 }  // namespace es::json

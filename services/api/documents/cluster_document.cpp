@@ -141,12 +141,7 @@ namespace es::api {
 
 Json cluster_spec_document(const ClusterSpec& spec) { return json::write(spec); }
 
-Result<ClusterSpec> read_cluster_spec(const Json& in) {
-  ClusterSpec spec;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(in, spec, json::Path(unknown)));
-  return spec;
-}
+Result<ClusterSpec> read_cluster_spec(const Json& in) { return json::read_known<ClusterSpec>(in); }
 
 Json cluster_document(const Cluster& cluster, const Json& tls_info) {
   Json out{{"ID", cluster.id.to_string()}};

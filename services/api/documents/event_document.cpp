@@ -8,14 +8,15 @@ namespace es::api {
 namespace {
 
 template <class T>
-std::string action_of(const state::Altered<T>& change) {
-  if (change.created()) return "create";
-  return change.removed() ? "remove" : "update";
+DockerEvent event_about(const state::Altered<T>& change, std::string_view type,
+                        const Labels& attributes) {
+  const char* const action = change.created() ? "create" : change.removed() ? "remove" : "update";
+  return {std::string(type), action, change.object().id.to_string(), attributes, change.at};
 }
 
 // Adds both values if they differ. Omits an empty old value.
-void add_change(Labels& attributes, const std::string& name, const std::string& before,
-                const std::string& after) {
+void add_change(Labels& attributes, const std::string& name, std::string_view before,
+                std::string_view after) {
   if (before == after || after.empty()) return;
   if (!before.empty()) attributes[name + ".old"] = before;
   attributes[name + ".new"] = after;
@@ -26,9 +27,8 @@ std::string replicas_of(const Service& service) {
   return mode ? std::to_string(mode->replicas.value_or(1)) : std::string();
 }
 
-std::string update_state_of(const Service& service) {
-  return service.update_status ? std::string(to_string(service.update_status->state))
-                               : std::string();
+std::string_view update_state_of(const Service& service) {
+  return service.update_status ? to_string(service.update_status->state) : "";
 }
 
 std::string name_of(const Node& node) {
@@ -37,11 +37,7 @@ std::string name_of(const Node& node) {
 
 std::optional<DockerEvent> describe(const state::Altered<Service>& change) {
   const Service& service = change.object();
-  DockerEvent event{"service",
-                    action_of(change),
-                    service.id.to_string(),
-                    {{"name", service.spec.name}},
-                    change.at};
+  DockerEvent event = event_about(change, "service", {{"name", service.spec.name}});
   if (!change.before || !change.after) return event;
   const Service& before = *change.before;
   add_change(event.attributes, "image", before.spec.task->container.image,
@@ -53,33 +49,22 @@ std::optional<DockerEvent> describe(const state::Altered<Service>& change) {
 
 std::optional<DockerEvent> describe(const state::Altered<Node>& change) {
   const Node& node = change.object();
-  DockerEvent event{
-      "node", action_of(change), node.id.to_string(), {{"name", name_of(node)}}, change.at};
+  DockerEvent event = event_about(change, "node", {{"name", name_of(node)}});
   if (!change.before || !change.after) return event;
   const NodeSpec& before = change.before->spec;
-  add_change(event.attributes, "availability", std::string(to_string(before.availability)),
-             std::string(to_string(node.spec.availability)));
-  add_change(event.attributes, "role", std::string(to_string(before.role)),
-             std::string(to_string(node.spec.role)));
+  add_change(event.attributes, "availability", to_string(before.availability),
+             to_string(node.spec.availability));
+  add_change(event.attributes, "role", to_string(before.role), to_string(node.spec.role));
   return event;
 }
 
 std::optional<DockerEvent> describe(const state::Altered<Network>& change) {
-  const Network& network = change.object();
-  return DockerEvent{"network",
-                     action_of(change),
-                     network.id.to_string(),
-                     {{"name", network.spec.name}, {"type", "overlay"}},
-                     change.at};
+  return event_about(change, "network", {{"name", change.object().spec.name}, {"type", "overlay"}});
 }
 
 std::optional<DockerEvent> describe(const state::Altered<StoredFile>& change) {
   const StoredFile& file = change.object();
-  return DockerEvent{std::string(to_string(file.spec.kind)),
-                     action_of(change),
-                     file.id.to_string(),
-                     {{"name", file.spec.name}},
-                     change.at};
+  return event_about(change, to_string(file.spec.kind), {{"name", file.spec.name}});
 }
 
 template <class T>
@@ -101,8 +86,7 @@ std::optional<DockerEvent> change_event(const state::Event& change) {
 DockerEvent node_status_event(const Node& node, const NodeStatus& before, const NodeStatus& after,
                               WallTime at) {
   DockerEvent event{"node", "update", node.id.to_string(), {{"name", name_of(node)}}, at};
-  add_change(event.attributes, "state", std::string(to_string(before.state)),
-             std::string(to_string(after.state)));
+  add_change(event.attributes, "state", to_string(before.state), to_string(after.state));
   if (!node.manager) return event;
   add_change(event.attributes, "leader", before.is_leader ? "true" : "false",
              after.is_leader ? "true" : "false");
@@ -111,11 +95,8 @@ DockerEvent node_status_event(const Node& node, const NodeStatus& before, const 
 }
 
 DockerEvent container_event(const ContainerNotification& notification, WallTime at) {
-  DockerEvent event{"container",
-                    std::string(to_string(notification.action)),
-                    notification.id.to_string(),
-                    {},
-                    at};
+  const std::string action(to_string(notification.action));
+  DockerEvent event{"container", action, notification.id.to_string(), {}, at};
   if (notification.task != nullptr) {
     event.attributes = container_labels(*notification.task);
     event.attributes["image"] = notification.task->spec->container.image;

@@ -50,20 +50,17 @@ Json node_document(const Node& node, const NodeView& view) {
   }
   if (!view.message.empty()) out["Status"]["Message"] = view.message;
   if (node.manager) {
-    Json manager = Json::object();
+    Json& manager = out["ManagerStatus"];
     if (view.is_leader) manager["Leader"] = true;
     manager["Reachability"] = view.is_reachable ? "reachable" : "unreachable";
     manager["Addr"] = node.address.to_string();
-    out["ManagerStatus"] = std::move(manager);
   }
   return out;
 }
 
 // Like Docker, requires both members, because an update replaces the whole specification.
 Result<NodeSpec> read_node_spec(const Json& in) {
-  NodeSpec spec;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(in, spec, json::Path(unknown)));
+  ES_TRY(NodeSpec spec, json::read_known<NodeSpec>(in));
   for (const std::string name : {"Role", "Availability"}) {
     const Json* given = json::find_member(in, name);
     if (given == nullptr || *given == "") return invalid("invalid " + name + ": \"\"");

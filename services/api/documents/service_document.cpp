@@ -77,8 +77,6 @@ std::vector<std::string> address_texts(const NetworkAddress& one, uint32_t prefi
 
 Json service_document(const Service& service) {
   Json out = json::write(service);
-  if (service.spec.endpoint)  // an earlier version may have stored it without a mode
-    out["Spec"]["EndpointSpec"] = endpoint_spec(service.spec);
   if (service.is_spec_repeated) {
     Json spec = out["Spec"];  // adding a member invalidates references to the others
     out["PreviousSpec"] = std::move(spec);

@@ -58,7 +58,7 @@ std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> clas
   if (status.state == TaskState::kPending && !status.err.empty())
     return {&ServiceOverview::pending, reason};
   if (!task.node_id.empty() && cluster.liveness(task.node_id) == NodeState::kDown) {
-    const auto node = cluster.tables() ? cluster.tables()->node(task.node_id) : nullptr;
+    const auto node = cluster.node_row(task.node_id);
     return {&ServiceOverview::stranded,
             node ? node->description.hostname : task.node_id.to_string()};
   }

@@ -246,10 +246,9 @@ class ReleasePlanner {
   }
 
   Status add_service(const StackObject& one, StackRelease& release) {
-    Json body = one.spec;
     const Ref<Service> existing = draft_.service_by_name(one.name);
     json::UnknownNames unknown;
-    ES_TRY(ServiceSpec spec, read_requested_spec(call_, draft_, body, existing.get(), unknown));
+    ES_TRY(ServiceSpec spec, read_requested_spec(call_, draft_, one.spec, existing.get(), unknown));
     ContainerSpec& container = spec.task.own().container;
     if (draft_.count<Node>() > 1 && label_value(container.labels, "traefik.enable") == "true" &&
         !container.labels.contains(kAffinityLabel))
@@ -273,7 +272,7 @@ class ReleasePlanner {
     for (const std::string& warning :
          warnings_of(call_, unknown, existing ? &existing->spec : nullptr, spec))
       plan_.response.warnings.push_back(one.location + warning);
-    const auto sets = [&](const char* pointer) { return !json::text_at(body, pointer).empty(); };
+    const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
     release.plans.push_back({sets("/UpdateConfig/Order"), sets("/RollbackConfig/Order"),
                              sets("/UpdateConfig/FailureAction")});
     plan_.release.locations[spec.name] = one.location;

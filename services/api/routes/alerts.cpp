@@ -10,8 +10,8 @@ namespace es::api {
 namespace {
 
 AlertSettings alert_settings(const Backends& backends) {
-  const state::Tables* const tables = backends.cluster.tables();
-  return tables != nullptr && tables->cluster() ? tables->cluster()->alerts : AlertSettings();
+  const auto cluster = backends.cluster.cluster_row();
+  return cluster ? cluster->alerts : AlertSettings();
 }
 
 // Leaves out the user, the path and the query, any of which may be the secret.

@@ -259,24 +259,23 @@ Json host_document(const TaskSpec& spec) {
 
 void inspect_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, find_container(*call));
-  const Backends& backends = *call;
-  const ports::ContainerConfig config = config_of(backends, task);
+  const ports::ContainerConfig config = config_of(*call, task);
   const auto arguments = config.args.begin() + (config.args.empty() ? 0 : 1);
   Json out;
   out["Id"] = task.id.to_string();
   out["Created"] = json::rfc3339(task.meta.created_at);
   out["Path"] = config.args.empty() ? "" : config.args.front();
   out["Args"] = std::vector(arguments, config.args.end());
-  out["State"] = state_document(task, backends.tasks.health_of(task.id));
-  out["Image"] = image_id_of(backends.storage, task);
+  out["State"] = state_document(task, call->tasks.health_of(task.id));
+  out["Image"] = image_id_of(call->storage, task);
   out["Name"] = "/" + container_name(task);
   out["RestartCount"] = 0;
   out["Driver"] = "overlay2";
   out["Platform"] = "linux";
   out["HostConfig"] = host_document(*task.spec);
-  out["Mounts"] = mount_points(backends.storage, config);
-  out["Config"] = config_document(backends, task, config);
-  out["NetworkSettings"] = network_settings(backends, task);
+  out["Mounts"] = mount_points(call->storage, config);
+  out["Config"] = config_document(*call, task, config);
+  out["NetworkSettings"] = network_settings(*call, task);
   call->reply(out);
 }
 

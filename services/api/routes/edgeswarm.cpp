@@ -48,10 +48,7 @@ void move_volume(const CallPtr& call) {
               orchestrator::MoveVolume{call->argument(0), std::string(call->query("to")),
                                        std::string(call->query("from"))},
               [call](const auto& result) {
-                Json out;
-                out["ID"] = result.id;
-                out["Warnings"] = json::write(result.warnings);
-                call->reply(out);
+                call->reply({{"ID", result.id}, {"Warnings", result.warnings}});
               });
 }
 
@@ -132,10 +129,9 @@ void show_path_check(const CallPtr& call) {
   schema::DataPaths out;
   out.is_pending = !check;
   if (!check) return call->reply(json::write(out));
-  const state::Tables* const tables = call->cluster.tables();
   for (const NodePath& path : check->paths.nodes) {
     if (!has_failed(path.state)) continue;
-    const auto node = tables == nullptr ? nullptr : tables->node(path.node);
+    const auto node = call->cluster.node_row(path.node);
     const std::string name = node ? node->description.hostname : path.node.to_string();
     out.errors.push_back(path_failure_text(
         path.state, "node " + name + " at " + check->addresses.at(path.node), check->data_port));

@@ -145,9 +145,7 @@ void resolve_each(const state::Draft& draft, std::vector<FileReference<Kind>>& r
 }  // namespace
 
 Result<FileSpec> read_file_spec(const Json& body, FileKind kind) {
-  FileForm form;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  ES_TRY(FileForm form, json::read_known<FileForm>(body));
   if (!form.driver.name.empty())
     return unsupported("secret drivers are plugins, which are not supported");
   const bool is_template = !form.templating.name.empty();

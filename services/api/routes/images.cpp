@@ -14,6 +14,7 @@
 #include "services/api/call.h"
 #include "services/api/documents/documents.h"
 #include "services/api/filters.h"
+#include "services/api/lookup.h"
 #include "services/api/pattern.h"
 #include "services/api/routes/routes.h"
 #include "services/http/handler.h"
@@ -61,16 +62,15 @@ std::string progress_lines(const Backends& backends, EventLog& events,
 
 class Upload : public http::BodySink {
  public:
-  Upload(const Backends& backends, EventLog& log, const http::Responder& responder,
-         const std::vector<std::string_view>& allowed_names)
-      : system_(backends.system), responder_(responder) {
+  explicit Upload(const Call& call) : system_(call.system), responder_(call.responder) {
     ImageLoad::Events events;
-    events.flow = [responder, throughput = throughput_](bool paused) {
+    events.flow = [responder = responder_, throughput = throughput_](bool paused) {
       throughput->is_paused = paused;
       throughput->was_paused = true;
       responder.pause_body(paused);
     };
-    events.done = [backends, &log, responder](Result<std::vector<std::string>> loaded) {
+    events.done = [backends = Backends(call), &log = call.events,
+                   responder = responder_](const auto& loaded) {
       if (!loaded.ok()) {
         const Errc code = loaded.error().code;
         // Data that is not an image is the client's error.
@@ -80,8 +80,9 @@ class Upload : public http::BodySink {
       responder.send(
           {200, {{"Content-Type", "application/json"}}, progress_lines(backends, log, *loaded)});
     };
-    events.allowed_names = {allowed_names.begin(), allowed_names.end()};
-    load_ = backends.storage.load_image(std::move(events));
+    const auto names = split_nonempty(call.query("names"), ',');
+    events.allowed_names = {names.begin(), names.end()};
+    load_ = call.storage.load_image(std::move(events));
     schedule_rate_check();
   }
 
@@ -119,8 +120,7 @@ class Upload : public http::BodySink {
 };
 
 Result<std::unique_ptr<http::BodySink>> upload_image(const CallPtr& call) {
-  return {std::make_unique<Upload>(*call, call->events, call->responder,
-                                   split_nonempty(call->query("names"), ','))};
+  return {std::make_unique<Upload>(*call)};
 }
 
 // "busybox" matches "busybox:latest" and "busybox@sha256:…". The colon before a tag is after the
@@ -143,10 +143,6 @@ bool filter_image(const Filters& filters, ports::Image& image) {
   return !image.tags.empty() || !image.digests.empty();
 }
 
-Error no_such_image(const std::string& reference) {
-  return not_found("No such image: " + shortened(reference));
-}
-
 // "until" is a time, or a duration before now.
 Result<WallTime> until_filter(const Filters& filters, WallTime now) {
   if (filters.values("until").empty()) return WallTime{INT64_MAX};
@@ -156,13 +152,12 @@ Result<WallTime> until_filter(const Filters& filters, WallTime now) {
 }
 
 // Returns when the images were created that "before" or "since" names.
-Result<std::vector<WallTime>> creation_times(const Call& call, const Filters& filters,
-                                             std::string_view key) {
-  std::vector<WallTime> times;
+Result<std::set<WallTime>> creation_times(const Call& call, const Filters& filters,
+                                          std::string_view key) {
+  std::set<WallTime> times;
   for (const std::string& name : filters.values(key)) {
-    const auto image = call.storage.images().find(name);
-    if (!image) return no_such_image(name);
-    times.push_back(image->created_at);
+    ES_TRY(const ports::Image image, find_image(call.storage.images(), name));
+    times.insert(image.created_at);
   }
   return times;
 }
@@ -182,27 +177,21 @@ void list_images(const CallPtr& call) {
   }
   if (!patterns.empty()) filters.set("reference", std::move(patterns));
   std::vector<ports::Image> images = call->storage.images().list();
-  std::ranges::stable_sort(
-      images, [](const auto& a, const auto& b) { return a.created_at > b.created_at; });
+  std::ranges::stable_sort(images, std::greater(), &ports::Image::created_at);
   Json list = Json::array();
   for (ports::Image& image : images) {
     const WallTime created = image.created_at;
     if (!image.is_variant && dangling.value_or(image.tags.empty()) == image.tags.empty() &&
-        created < until &&
-        std::ranges::all_of(
-            before, [&](WallTime time) { return created < time; }) &&
-        std::ranges::all_of(
-            since, [&](WallTime time) { return created > time; }) &&
-        filter_image(filters, image))
+        created < until && (before.empty() || created < *before.begin()) &&
+        (since.empty() || created > *since.rbegin()) && filter_image(filters, image))
       list.push_back(image_summary(image));
   }
   call->reply(list);
 }
 
 void inspect_image(const CallPtr& call) {
-  const auto image = call->storage.images().find(call->argument(0));
-  if (!image) return call->fail(no_such_image(call->argument(0)));
-  call->reply(image_document(*image));
+  ES_REPLY_TRY(const auto image, call, find_image(call->storage.images(), call->argument(0)));
+  call->reply(image_document(image));
 }
 
 void tag_image(const CallPtr& call) {
@@ -238,10 +227,8 @@ void report_removals(const Call& call, const ports::Image& before,
 
 void remove_image(const CallPtr& call) {
   ports::Images& images = call->storage.images();
-  const auto before = images.find(call->argument(0));
-  if (!before) return call->fail(no_such_image(call->argument(0)));
-  images.remove(call->argument(0), call->flag("force"),
-                Call::then<void>(call, [call, before = *before] {
+  ES_REPLY_TRY(const ports::Image before, call, find_image(images, call->argument(0)));
+  images.remove(call->argument(0), call->flag("force"), Call::then<void>(call, [call, before] {
                   Json list = Json::array();
                   report_removals(*call, before, call->storage.images().find(before.id), list);
                   call->reply(list);

@@ -250,31 +250,24 @@ void remove_network(const CallPtr& call) {
   submit_for_status(call, orchestrator::RemoveNetwork{network->id}, 204);
 }
 
-struct Pruning {
-  std::vector<state::Ref<Network>> rest;
-  Json removed = Json::array();
-};
-
 // A service may begin to use a network meanwhile; then it stays.
-void prune_next(const CallPtr& call, const std::shared_ptr<Pruning>& pruning) {
-  if (pruning->rest.empty()) return call->reply({{"NetworksDeleted", pruning->removed}});
-  const state::Ref<Network> network = pruning->rest.back();
-  pruning->rest.pop_back();
-  call->cluster.submit(orchestrator::RemoveNetwork{network->id},
-                       [call, pruning, network](const auto& result) {
-                         if (result.ok()) pruning->removed.push_back(network->spec.name);
-                         prune_next(call, pruning);
-                       });
+void prune_next(const CallPtr& call, std::vector<state::Ref<Network>> rest, Json removed) {
+  if (rest.empty()) return call->reply({{"NetworksDeleted", removed}});
+  const state::Ref<Network> network = rest.back();
+  rest.pop_back();
+  call->cluster.submit(orchestrator::RemoveNetwork{network->id}, [=](const auto& result) mutable {
+    if (result.ok()) removed.push_back(network->spec.name);
+    prune_next(call, std::move(rest), std::move(removed));
+  });
 }
 
 // The filter "until" is a time, or a duration before now.
-Result<std::optional<WallTime>> created_until(const Filters& filters, WallTime now) {
+Result<WallTime> created_until(const Filters& filters, WallTime now) {
   const std::vector<std::string>& values = filters.values("until");
-  if (values.empty()) return std::optional<WallTime>();
+  if (values.empty()) return WallTime{INT64_MAX};
   if (values.size() > 1) return invalid("more than one until filter specified");
-  if (const auto age = parse_duration(values[0]); age.ok())
-    return std::optional(WallTime{now.ns - age->ns});
-  if (const auto time = json::parse_timestamp(values[0]); time.ok()) return std::optional(*time);
+  if (const auto age = parse_duration(values[0]); age.ok()) return WallTime{now.ns - age->ns};
+  if (const auto time = json::parse_timestamp(values[0]); time.ok()) return *time;
   return invalid("invalid filter 'until=" + shortened(values[0]) +
                  "': must be a duration such as 24h, or a time such as 2026-12-24T18:00:00Z");
 }
@@ -283,16 +276,15 @@ void prune_networks(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"label", "label!", "until"}));
   ES_REPLY_TRY(const auto until, call, created_until(filters, call->system.now()));
-  const auto pruning = std::make_shared<Pruning>();
+  std::vector<state::Ref<Network>> pruned;
   const state::Tables& tables = *call->cluster.tables();
   for (const auto& [id, network] : tables.rows<Network>()) {
     const bool is_unused = !network->spec.ingress && tables.services_in(id).empty();
-    const bool is_kept =
-        (until && network->meta.created_at > *until) || filters.excludes(network->spec.labels);
+    const bool is_kept = network->meta.created_at > until || filters.excludes(network->spec.labels);
     if (is_unused && !is_kept && passes_filters(filters, summary_of(*network)))
-      pruning->rest.push_back(network);
+      pruned.push_back(network);
   }
-  prune_next(call, pruning);
+  prune_next(call, std::move(pruned), Json::array());
 }
 
 constexpr std::array kNetworkRoutes{

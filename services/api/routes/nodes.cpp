@@ -72,8 +72,7 @@ constexpr int kMaxDemotionChecks = 150;
 
 // After the last check, the leader's refusal says what is missing.
 void remove_when_demoted(const CallPtr& call, NodeId id, int checks_left) {
-  const state::Tables* const tables = call->cluster.tables();
-  const auto node = tables == nullptr ? nullptr : tables->node(id);
+  const auto node = call->cluster.node_row(id);
   if (node && node->manager && checks_left > 0) {
     const auto timer = std::make_shared<std::unique_ptr<Subscription>>();  // owns itself until then
     *timer = call->system.after(kDemotionCheckInterval, [=] {

@@ -113,7 +113,7 @@ schema::SelfOverview self_overview(const Backends& call, const LocalStatus& stat
   out.time = call.system.now();
   out.floating_address = status.floating.address;
   out.floating_address_error = status.floating.error;
-  for (const ManagerAddress& manager : status.managers) out.managers.push_back(manager.address.ip);
+  for (const auto& manager : status.managers) out.managers.push_back(manager.address.ip);
   return out;
 }
 

@@ -24,12 +24,10 @@ constexpr Duration kLookUpTimeout = seconds(30);
 Result<RegistryLogin> read_login(std::string_view text) {
   if (text.size() > kMaxLoginBytes) return over_limit("the registry login is larger than 16 KiB");
   const auto document = json::parse(text);
-  RegistryLogin login;
-  json::UnknownNames unknown;
+  auto login = document.ok() ? json::read_known<RegistryLogin>(*document) : document.error();
+  if (login.ok()) return login;
   // The parser's messages could quote the password.
-  if (!document.ok() || !json::read(*document, login, json::Path(unknown)).ok())
-    return invalid("the registry login must be a JSON object with username and password");
-  return login;
+  return invalid("the registry login must be a JSON object with username and password");
 }
 
 Result<ports::PullRequest> pull_request_of(const Call& call, const std::string& image) {
@@ -106,16 +104,15 @@ class PullResponse {
 
 void pull_image(const CallPtr& call) {
   if (!call->query("fromSrc").empty())
-    return call->fail(
-        {Errc::kUnsupported,
-         "importing a file system is not supported; load an archive that `docker save` made"});
+    return call->fail(unsupported(
+        "importing a file system is not supported; load an archive that `docker save` made"));
   if (call->storage.image_distribution() == nullptr) return call->fail(no_registries());
   std::string image(call->query("fromImage"));
   const std::string tag(call->query("tag"));
   const auto parts = ImageReference::parse(image);
   if (parts && parts->tag.empty() && parts->digest.empty() && tag.empty())
     return call->fail(
-        {Errc::kUnsupported, "pulling all tags of a repository is not supported; name one tag"});
+        unsupported("pulling all tags of a repository is not supported; name one tag"));
   if (const auto name = images::RemoteName::parse(image); name.ok() && !tag.empty())
     image = name->repository + (is_digest(tag) ? "@" : ":") + tag;
   ES_REPLY_TRY(ports::PullRequest request, call, pull_request_of(*call, image));

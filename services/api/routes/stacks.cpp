@@ -61,9 +61,8 @@ void carry_out(const CallPtr& call, const std::shared_ptr<ReleaseInputs>& inputs
   }
   if (plan.preparations.empty()) return submit_and_respond(call, std::move(plan.release), response);
   if (is_prepared)
-    return call->fail(
-        {Errc::kConflict,
-         "another command has changed a secret, a config or a network of the stack; deploy again"});
+    return call->fail(conflict(
+        "another command has changed a secret, a config or a network of the stack; deploy again"));
   std::ranges::move(plan.preparation_lines, std::back_inserter(inputs->response.lines));
   submit_in_turn(call, std::move(plan.preparations),
                  [call, inputs] { carry_out(call, inputs, true); });

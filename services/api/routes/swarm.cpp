@@ -67,9 +67,7 @@ Result<std::string> read_chosen_unlock_key(const Json& body, const ClusterSpec& 
 }
 
 Result<InitOptions> read_init(const Json& body) {
-  InitForm form;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  ES_TRY(const InitForm form, json::read_known<InitForm>(body));
   InitOptions options = form;
   if (const Json* spec = json::find_member(body, "Spec")) {
     ES_TRY(options.spec, read_cluster_spec(*spec));
@@ -123,9 +121,7 @@ void init_swarm(const CallPtr& call) {
 
 void join_swarm(const CallPtr& call) {
   ES_REPLY_TRY(const Json body, call, call->body());
-  JoinForm form;
-  json::UnknownNames unknown;
-  ES_REPLY_CHECK(call, json::read(body, form, json::Path(unknown)));
+  ES_REPLY_TRY(const JoinForm form, call, json::read_known<JoinForm>(body));
   if (has_to_leave_first(call->membership.status())) return call->fail(already_in_swarm());
   call->membership.join(form, Call::then<void>(call, [call] { call->reply_empty(); }));
 }
@@ -134,16 +130,7 @@ void join_swarm(const CallPtr& call) {
 Error manager_leave_error(const CallPtr& call) {
   std::string message =
       "You are attempting to leave the swarm on a node that is participating as a manager. ";
-  const state::Tables* tables = call->cluster.tables();
-  size_t managers = 0;
-  size_t reachable = 0;
-  if (tables != nullptr) {
-    for (const auto& [id, node] : tables->rows<Node>()) {
-      if (!node->manager) continue;
-      ++managers;
-      if (call->cluster.is_reachable(id)) ++reachable;
-    }
-  }
+  const auto [managers, reachable] = count_managers(call->cluster);
   if (managers == 1) {
     return unavailable(
         message +
@@ -218,8 +205,7 @@ void update_swarm(const CallPtr& call) {
 void show_unlock_key(const CallPtr& call) {
   call->cluster.barrier([call](const Status&) {
     if (call->responder.gone()) return;  // the daemon may be ending
-    const auto cluster =
-        call->cluster.tables() == nullptr ? nullptr : call->cluster.tables()->cluster();
+    const auto cluster = call->cluster.cluster_row();
     if (!cluster)
       return call->fail(unavailable("this node does not know the unlock key; ask another manager"));
     call->reply({{"UnlockKey", format_unlock_key(cluster->unlock_key)}});

@@ -22,9 +22,8 @@ void ping(const CallPtr& call) {
   const LocalStatus status = call->membership.status();
   const bool is_member = !status.node.empty();
   std::vector<std::string> managers;
-  for (const ManagerAddress& manager : status.managers)
-    managers.push_back(manager.node.to_string());
-  const auto cluster = call->cluster.tables() ? call->cluster.tables()->cluster() : nullptr;
+  for (const auto& manager : status.managers) managers.push_back(manager.node.to_string());
+  const auto cluster = call->cluster.cluster_row();
   call->responder.send(
       {200,
        {{"Content-Type", "text/plain; charset=utf-8"},
@@ -57,10 +56,8 @@ void show_version(const CallPtr& call) {
   Json components = Json::array(
       {Json{{"Name", "Engine"}, {"Version", info.version}, {"Details", std::move(details)}}});
   if (!info.runtime.empty()) {
-    const size_t blank = info.runtime.find(' ');
-    components.push_back(
-        Json{{"Name", info.runtime.substr(0, blank)},
-             {"Version", blank == std::string::npos ? "" : info.runtime.substr(blank + 1)}});
+    const auto [name, version] = cut_at(info.runtime, ' ');
+    components.push_back(Json{{"Name", name}, {"Version", version}});
   }
   call->reply({{"Platform", Json{{"Name", "edgeswarm"}}},
                {"Components", std::move(components)},
@@ -84,8 +81,7 @@ Json floating_document(const FloatingStatus& status, const state::Tables* tables
   if (tables == nullptr || status.holder_ip.empty()) return out;
   for (const auto& [id, node] : tables->rows<Node>()) {
     const std::vector<std::string>& own = node->description.own_addresses;
-    if (node->address.ip == status.holder_ip ||
-        std::find(own.begin(), own.end(), status.holder_ip) != own.end())
+    if (node->address.ip == status.holder_ip || std::ranges::count(own, status.holder_ip) > 0)
       out["Holder"] = node->description.hostname;
   }
   return out;
@@ -99,7 +95,7 @@ Json swarm_document(const Backends& backends) {
            {"ControlAvailable", status.is_manager && status.state == SwarmState::kActive},
            {"Error", status.error},
            {"RemoteManagers", nullptr}};
-  for (const ManagerAddress& manager : status.managers) {
+  for (const auto& manager : status.managers) {
     out["RemoteManagers"].push_back(
         Json{{"NodeID", manager.node.to_string()}, {"Addr", manager.address.to_string()}});
   }
@@ -107,17 +103,15 @@ Json swarm_document(const Backends& backends) {
   if (!status.floating.address.empty())
     out["FloatingAddr"] = floating_document(status.floating, tables);
   if (tables == nullptr || !tables->cluster()) return out;
-  size_t managers = 0;
-  for (const auto& [id, node] : tables->rows<Node>()) managers += node->manager ? 1 : 0;
   out["Nodes"] = tables->rows<Node>().size();
-  out["Managers"] = managers;
+  out["Managers"] = count_managers(backends.cluster).first;
   out["Cluster"] = cluster_document(*tables->cluster(), tls_info(backends.cluster));
   return out;
 }
 
 void put_engine(Json& out, const DaemonInfo& info, const ports::HostInfo& board) {
   const std::string runtime = info.runtime.substr(0, info.runtime.find(' '));
-  out["Driver"] = info.storage_driver;
+  out["Driver"] = "overlay2";
   out["DriverStatus"] = Json::array();
   out["Plugins"] = Json{{"Volume", Json::array({kVolumeDriver})},
                         {"Network", Json::array({"bridge", "host", "null", "overlay"})},

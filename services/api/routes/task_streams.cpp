@@ -23,8 +23,7 @@ namespace {
 using TaskRefs = std::vector<state::Ref<Task>>;
 
 std::string host_name_of(const Call& call, NodeId id) {
-  const state::Tables* const tables = call.cluster.tables();
-  const auto node = tables == nullptr ? nullptr : tables->node(id);
+  const auto node = call.cluster.node_row(id);
   return node ? node->description.hostname : call.host.description().hostname;
 }
 
@@ -95,14 +94,13 @@ void list_running_tasks(const CallPtr& call) {
 }
 
 Result<wire::TaskAccess> read_stream_target(const Call& call, TaskId task) {
-  for (const auto& [purpose, name] : enum_names(wire::StreamPurpose())) {
-    if (name != call.query("purpose")) continue;
-    if (purpose != wire::StreamPurpose::kPortForward) return wire::TaskAccess{task, purpose};
-    const uint64_t port = parse_count(call.query("port")).value_or(0);
-    if (port == 0 || port > UINT16_MAX) return invalid("port: must be a number from 1 to 65535");
-    return wire::TaskAccess{task, purpose, static_cast<uint16_t>(port)};
-  }
-  return invalid("purpose: must be inspect, exec, cp or port-forward");
+  wire::StreamPurpose purpose{};
+  if (!from_string(call.query("purpose"), purpose))
+    return invalid("purpose: must be inspect, exec, cp or port-forward");
+  if (purpose != wire::StreamPurpose::kPortForward) return wire::TaskAccess{task, purpose};
+  const uint64_t port = parse_count(call.query("port")).value_or(0);
+  if (port == 0 || port > UINT16_MAX) return invalid("port: must be a number from 1 to 65535");
+  return wire::TaskAccess{task, purpose, static_cast<uint16_t>(port)};
 }
 
 Result<state::Ref<Task>> find_stream_task(const Call& call) {

@@ -166,9 +166,7 @@ void inspect_volume(const CallPtr& call, ports::Volumes& volumes) {
 
 Result<Volume> read_volume(const Call& call) {
   ES_TRY(const Json body, call.body());
-  VolumeForm form;
-  json::UnknownNames unknown;
-  ES_CHECK(json::read(body, form, json::Path(unknown)));
+  ES_TRY(VolumeForm form, json::read_known<VolumeForm>(body));
   ES_CHECK(check_volume_driver(form.driver));
   ES_CHECK(check_labels(LabelPlace::kVolume, form.labels));
   if (form.labels.contains(kMirrorLabel) && call.cluster.tables() == nullptr)

@@ -5,7 +5,7 @@
 
 #include "core/identity/node_validation.h"
 #include "core/model/log_driver.h"
-#include "core/model/stack.h"
+#include "core/orchestrator/releases/history.h"
 
 namespace es::api {
 
@@ -44,8 +44,8 @@ std::vector<state::Ref<Task>> tasks_of(const state::Tables* tables,
                                        const LogFollow::Subject& subject) {
   if (const auto* stack = std::get_if<LogFollow::Stack>(&subject)) {
     std::vector<state::Ref<Task>> tasks;
-    for (const ServiceId service : stack->services(*tables)) {
-      for (const state::Ref<Task>& task : tables->tasks_of_service(service)) {
+    for (const state::Ref<Service>& service : stack->services(*tables)) {
+      for (const state::Ref<Task>& task : tables->tasks_of_service(service->id)) {
         if (keeps_output(*task)) tasks.push_back(task);
       }
     }
@@ -59,12 +59,8 @@ std::vector<state::Ref<Task>> tasks_of(const state::Tables* tables,
 
 }  // namespace
 
-std::vector<ServiceId> LogFollow::Stack::services(const state::Tables& tables) const {
-  std::vector<ServiceId> ids;
-  for (const auto& [id, service] : tables.rows<Service>()) {
-    if (label_value(service->spec.labels, kStackLabel) == name) ids.push_back(id);
-  }
-  return ids;
+std::vector<state::Ref<Service>> LogFollow::Stack::services(const state::Tables& tables) const {
+  return orchestrator::services_of(state::Draft(tables), name);
 }
 
 LogFollow::LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
@@ -109,7 +105,7 @@ bool LogFollow::is_wanted(const Task& task) const {
   if (const auto* stack = std::get_if<Stack>(&subject_)) {
     const state::Tables* tables = call_->cluster.tables();
     return tables != nullptr && keeps_output(task) &&
-           std::ranges::count(stack->services(*tables), task.service_id) > 0;
+           std::ranges::count(stack->services(*tables), task.service_id, &Service::id) > 0;
   }
   const auto* service = std::get_if<ServiceId>(&subject_);
   return service != nullptr ? task.service_id == *service : task.id == std::get<TaskId>(subject_);

@@ -22,7 +22,7 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
  public:
   struct Stack {
     std::string name;
-    std::vector<ServiceId> services(const state::Tables& tables) const;
+    std::vector<state::Ref<Service>> services(const state::Tables& tables) const;
   };
   // A state::Ref<Task> stands for a container of this node, which need not be a manager.
   using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>, Stack>;

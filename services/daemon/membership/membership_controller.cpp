@@ -108,9 +108,7 @@ api::LocalStatus MembershipController::status() const {
   status.is_manager = member->node().tables() != nullptr;
   status.leader = member->node().leader();
   status.floating = member->floating_status();
-  for (const wire::ManagerAddress& manager : member->node().managers()) {
-    status.managers.push_back({manager.node, manager.address});
-  }
+  status.managers = member->node().managers();
   return status;
 }
 

@@ -25,7 +25,7 @@ FakeCluster::FakeCluster() {
   local.leader = local.node;
   for (const char* name : {"es1", "es2", "es3"}) {
     const NodeId id = node_named(name);
-    local.managers.push_back({id, tables_.node(id)->address});
+    local.managers.push_back({id, 0, tables_.node(id)->address});
   }
   membership.after_init = local.node;
   membership.after_join = node_named("es4");
