@@ -59,7 +59,8 @@ Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Lo
   time_.emplace(loop, post_, settings_, member_, log.with_component("time"));
   resources_.emplace(Resources{loop, settings_, post_, log, data_, *host_, member_, *images_,
                                *image_distribution_, *containers_, *upgrader_, *time_});
-  manager_jobs_.emplace(*resources_);
+  upgrade_sender_.emplace(*resources_);
+  backup_runner_.emplace(*resources_);
   return {};
 }
 

@@ -33,14 +33,6 @@ class Daemon {
   void stop(std::function<void()> done);
 
  private:
-  // What a manager does for the cluster outside its core.
-  struct ManagerJobs {
-    explicit ManagerJobs(const Resources& resources) : upgrades(resources), backups(resources) {}
-
-    UpgradeSender upgrades;
-    BackupRunner backups;
-  };
-
   Daemon(loop::Loop& loop, config::Settings settings, const Logger& log);
 
   Status open_resources(loop::Loop& loop, const Process& process, const Logger& log);
@@ -61,7 +53,8 @@ class Daemon {
   std::optional<Upgrader> upgrader_;
   std::optional<TimeSync> time_;
   std::optional<Resources> resources_;
-  std::optional<ManagerJobs> manager_jobs_;
+  std::optional<UpgradeSender> upgrade_sender_;
+  std::optional<BackupRunner> backup_runner_;
   std::optional<MembershipController> membership_;
   std::optional<ApiServer> api_;
   // Its destructor stops the member, which fails the API's waiting requests; these use `api_`

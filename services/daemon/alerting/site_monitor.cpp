@@ -73,8 +73,7 @@ SiteMonitor::SiteMonitor(const Resources& resources, const api::Backends& backen
 }
 
 SiteMonitor::Session* SiteMonitor::session() {
-  const state::Tables* const tables = node_.member.tables();
-  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const auto cluster = node_.member.cluster_row();
   if (!cluster)
     session_.reset();
   else if (!session_ || session_->cluster != cluster->id)

@@ -17,11 +17,7 @@ namespace {
 class OneShotTimer final : public api::Subscription {
  public:
   OneShotTimer(loop::Loop& loop, Duration delay, std::function<void()> callback)
-      // The callback may destroy this object, so it runs from a copy.
-      : timer_(loop, [callback = std::move(callback)] {
-          const auto call = callback;
-          call();
-        }) {
+      : timer_(loop, std::move(callback)) {
     timer_.after(delay);
   }
 
@@ -152,11 +148,9 @@ const Health* LocalTasks::health_of(TaskId task) const {
 
 std::optional<TaskStatus> LocalTasks::observed_status(TaskId task) const {
   const Member* member = node_.member.get();
-  if (member == nullptr) return std::nullopt;
-  const auto& tasks = member->node().agent().tasks();
-  const auto local = tasks.find(task);
-  if (local == tasks.end() || local->second.is_restored) return std::nullopt;
-  return local->second.status;
+  const agent::LocalTask* local = member == nullptr ? nullptr : member->find_task(task);
+  if (local == nullptr || local->is_restored) return std::nullopt;
+  return local->status;
 }
 
 std::unique_ptr<api::ImageLoad> LocalStorage::load_image(api::ImageLoad::Events events) {

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -54,14 +55,9 @@ class BackupDirectory {
   Result<std::string> keep_incomplete();
 
  private:
-  struct Stored {
-    uint64_t number;
-    std::string name;
-  };
-
   Status check_disk(const std::string& data_dir) const;
-  // Returns the complete backups, the oldest first.
-  Result<std::vector<Stored>> list() const;
+  // Returns the names of the complete backups by their numbers, so the oldest first.
+  Result<std::multimap<uint64_t, std::string>> list() const;
   Status sync() const;
   Status rename_to(const std::string& name) const;
   Status remove(const std::string& name) const;
@@ -145,10 +141,10 @@ Result<os::FileHandle> BackupDirectory::reopen() {
   return copy;
 }
 
-Result<std::vector<BackupDirectory::Stored>> BackupDirectory::list() const {
+Result<std::multimap<uint64_t, std::string>> BackupDirectory::list() const {
   os::DirectoryReader reader(
       os::FileHandle(openat(directory_.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)));
-  std::vector<Stored> all;
+  std::multimap<uint64_t, std::string> all;
   while (const dirent* entry = reader ? reader.next() : nullptr) {
     const std::string_view name = entry->d_name;
     if (!name.starts_with(prefix_) || !name.ends_with(kBackupSuffix)) continue;
@@ -156,8 +152,7 @@ Result<std::vector<BackupDirectory::Stored>> BackupDirectory::list() const {
     const auto number = whole_number<uint32_t>(digits);
     // A user may have renamed a backup in order to keep it.
     if (!number || rest.size() != compact_time({}).size() + kBackupSuffix.size()) continue;
-    all.insert(std::ranges::upper_bound(all, *number, {}, &Stored::number),
-               Stored{*number, std::string(name)});
+    all.emplace(*number, name);
   }
   if (errno != 0) return os::os_error("cannot list " + destination_.spec.directory);
   return all;
@@ -182,15 +177,14 @@ Status BackupDirectory::remove(const std::string& name) const {
 
 // The number orders the backups, because their times may be those of a wrong clock.
 Result<std::string> BackupDirectory::keep_verified() {
-  ES_TRY(const std::vector<Stored> old, list());
-  std::string number = std::to_string(old.empty() ? 1 : old.back().number + 1);
+  ES_TRY(auto old, list());
+  std::string number = std::to_string(old.empty() ? 1 : old.rbegin()->first + 1);
   if (number.size() < kNumberDigits) number.insert(0, kNumberDigits - number.size(), '0');
   std::string name =
       prefix_ + number + "-" + compact_time(destination_.started_at) + std::string(kBackupSuffix);
   ES_CHECK(rename_to(name));
-  for (size_t index = 0; index < old.size() && old.size() - index >= destination_.spec.keep;
-       ++index)
-    ES_CHECK(remove(old[index].name));
+  while (!old.empty() && old.size() >= destination_.spec.keep)
+    ES_CHECK(remove(old.extract(old.begin()).mapped()));
   ES_CHECK(remove(prefix_ + kIncompleteName));
   ES_CHECK(sync());
   return name;

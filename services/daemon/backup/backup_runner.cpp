@@ -66,8 +66,7 @@ BackupRunner::BackupRunner(const Resources& resources)
 }
 
 const BackupSchedule* BackupRunner::schedule() const {
-  const state::Tables* const tables = node_.member.tables();
-  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const auto cluster = node_.member.cluster_row();
   if (!cluster || !cluster->backup || cluster->is_restoring) return nullptr;
   const node::LocalNode& self = node_.member.get()->node();
   return self.leader() == self.membership().node ? &*cluster->backup : nullptr;

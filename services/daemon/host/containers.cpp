@@ -53,8 +53,7 @@ Result<std::vector<ports::AdoptedContainer>> Containers::adopt() {
     host_.warn(warning);
   runtime_->set_listener(
       [this](TaskId task, ports::ContainerEvent event) { on_event(task, std::move(event)); });
-  std::vector<ports::AdoptedContainer> containers;
-  ES_TRY(containers, runtime_->adopt());
+  ES_TRY(std::vector<ports::AdoptedContainer> containers, runtime_->adopt());
   std::set<TaskId> kept;
   for (const ports::AdoptedContainer& one : containers) {
     if (std::holds_alternative<ports::ContainerStarted>(one.last)) kept.insert(one.task);

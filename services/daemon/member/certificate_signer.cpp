@@ -55,14 +55,11 @@ void CertificateSigner::install(const std::string& certificate, NodeRole role,
   const auto next = std::make_shared<crypto::NodeIdentity>(std::move(checked).value());
   saver_.start([this, next](const loop::Job&) { return save_(*next); },
                [this, next, done = std::move(done)](const Status& saved) {
-                 done(saved.ok() ? adopt(std::move(*next)) : saved);
+                 if (!saved.ok()) return done(saved);
+                 next_key_.reset();
+                 identity_ = std::move(*next);
+                 done(on_new_identity_(identity_));
                });
-}
-
-Status CertificateSigner::adopt(crypto::NodeIdentity identity) {
-  next_key_.reset();
-  identity_ = std::move(identity);
-  return on_new_identity_(identity_);
 }
 
 std::string CertificateSigner::draw_secret(size_t bytes) { return crypto::random_bytes(bytes); }

@@ -37,7 +37,6 @@ class CertificateSigner final : public ports::Signer {
  private:
   Result<crypto::NodeIdentity> check(const std::string& certificate, NodeRole role,
                                      const std::vector<std::string>& ca_certificates) const;
-  Status adopt(crypto::NodeIdentity identity);
 
   crypto::NodeIdentity identity_;
   Save save_;

@@ -47,8 +47,7 @@ bool CurrentMember::is_reachable(NodeId manager) const {
 }
 
 std::string CurrentMember::join_token(NodeRole role) const {
-  const state::Tables* known = tables();
-  const auto cluster = known == nullptr ? nullptr : known->cluster();
+  const auto cluster = cluster_row();
   if (!cluster) return {};
   identity::JoinToken token;
   token.role = role;
@@ -68,13 +67,9 @@ std::string CurrentMember::join_token(NodeRole role) const {
 }
 
 api::TrustInfo CurrentMember::trust() const {
-  api::TrustInfo trust;
-  if (member_ == nullptr) return trust;
+  if (member_ == nullptr) return {};
   const crypto::Certificate& ca = member_->identity().issuer();
-  trust.root_pem = ca.to_pem();
-  trust.issuer_subject = ca.subject();
-  trust.issuer_public_key = ca.public_key();
-  return trust;
+  return {ca.to_pem(), std::string(ca.subject()), std::string(ca.public_key())};
 }
 
 void CurrentMember::begin_path_check() {
@@ -88,10 +83,8 @@ std::optional<PathCheck> CurrentMember::path_check() const {
 }
 
 void CurrentMember::barrier(Done<void> done) {
-  if (member_)
-    member_->driver().barrier(std::move(done));
-  else
-    done(membership::not_in_swarm());
+  if (member_ == nullptr) return done(membership::not_in_swarm());
+  member_->driver().barrier(std::move(done));
 }
 
 Duration CurrentMember::time_without_leader() const {
@@ -99,10 +92,8 @@ Duration CurrentMember::time_without_leader() const {
 }
 
 void CurrentMember::submit(orchestrator::Command command, Done<orchestrator::CommandResult> done) {
-  if (member_)
-    member_->driver().submit(std::move(command), std::move(done));
-  else
-    done(membership::not_in_swarm());
+  if (member_ == nullptr) return done(membership::not_in_swarm());
+  member_->driver().submit(std::move(command), std::move(done));
 }
 
 std::unique_ptr<api::Subscription> CurrentMember::watch(

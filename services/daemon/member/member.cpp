@@ -8,16 +8,6 @@
 
 namespace es::daemon {
 
-Result<std::unique_ptr<Member>> Member::start(
-    MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
-    crypto::NodeIdentity identity, const ports::Loaded& loaded,
-    const std::vector<ports::AdoptedContainer>& containers) {
-  auto member = std::unique_ptr<Member>(
-      new Member(std::move(ports), std::move(options), std::move(saved_logs), std::move(identity)));
-  ES_CHECK(member->open(loaded, containers));
-  return member;
-}
-
 Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
                crypto::NodeIdentity identity)
     : ports_(std::move(ports)),
@@ -26,11 +16,8 @@ Member::Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options 
       transport_(ports_.loop, ports_.log.with_component("transport")),
       signer_(
           std::move(identity),
-          [this](const crypto::NodeIdentity& renewed) {
-            return ports_.vault.save_identity(renewed);
-          },
-          ports_.post,
-          [this](const crypto::NodeIdentity& renewed) { return use_identity(renewed); }),
+          [this](const auto& renewed) { return ports_.vault.save_identity(renewed); }, ports_.post,
+          [this](const auto& renewed) { return use_identity(renewed); }),
       saved_logs_(ports_.loop, ports_.post, std::move(saved_logs), ports_.log),
       streams_(
           {.loop = ports_.loop,
@@ -65,8 +52,8 @@ std::shared_ptr<LogReceiver> Member::fetch_logs(NodeId node, const wire::LogRequ
                            with_saved_log(request, find_saved, std::move(on_batch)));
 }
 
-Status Member::open(const ports::Loaded& loaded,
-                    const std::vector<ports::AdoptedContainer>& containers) {
+Status Member::start(const ports::Loaded& loaded,
+                     const std::vector<ports::AdoptedContainer>& containers) {
   options_.node.seed = crypto::OsRandom().next();
   describe(signer_.identity());
   const driver::Ports driver_ports{
@@ -89,20 +76,6 @@ Status Member::use_identity(const crypto::NodeIdentity& renewed) {
   return {};
 }
 
-void Member::report_network(std::vector<std::string> refused_ports,
-                            std::vector<std::string> connected_ranges,
-                            std::vector<std::string> own_addresses, std::string data_ip) {
-  NodeDescription& reported = options_.node.description;
-  if (reported.refused_ports == refused_ports && reported.connected_ranges == connected_ranges &&
-      reported.own_addresses == own_addresses && reported.data_ip == data_ip)
-    return;
-  reported.refused_ports = std::move(refused_ports);
-  reported.connected_ranges = std::move(connected_ranges);
-  reported.own_addresses = std::move(own_addresses);
-  reported.data_ip = std::move(data_ip);
-  driver_->describe(reported);
-}
-
 std::vector<NodeId> Member::other_live_nodes() const {
   std::vector<NodeId> nodes;
   if (node().tables() == nullptr) return nodes;
@@ -113,11 +86,10 @@ std::vector<NodeId> Member::other_live_nodes() const {
   return nodes;
 }
 
-void Member::report_board(const BoardDescription& board) {
-  NodeDescription& reported = options_.node.description;
-  if (reported.board == board) return;
-  reported.board = board;
-  driver_->describe(reported);
+void Member::report(const std::function<void(NodeDescription&)>& update) {
+  const NodeDescription before = options_.node.description;
+  update(options_.node.description);
+  if (options_.node.description != before) driver_->describe(options_.node.description);
 }
 
 void Member::report_upgrade(const UpgradeReport& upgrade) {

@@ -62,18 +62,13 @@ struct MemberOptions {
 class Member final : private driver::Host {
  public:
   // `on_end` is called once. It must not destroy the member before a later turn of the loop.
-  // Errors: kCorrupt, kIo (a port is taken).
-  static Result<std::unique_ptr<Member>> start(
-      MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
-      crypto::NodeIdentity identity, const ports::Loaded& loaded,
-      const std::vector<ports::AdoptedContainer>& containers);
+  Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
+         crypto::NodeIdentity identity);
+  // Call it first. After an error, destroy the member. Errors: kCorrupt, kIo (a port is taken).
+  Status start(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
 
-  // These update the fields of NodeDescription with the same names, and report changes to the
-  // leader.
-  void report_network(std::vector<std::string> refused_ports,
-                      std::vector<std::string> connected_ranges,
-                      std::vector<std::string> own_addresses, std::string data_ip);
-  void report_board(const BoardDescription& board);
+  // These update this node's description, and report changes to the leader.
+  void report(const std::function<void(NodeDescription&)>& update);
   void report_upgrade(const UpgradeReport& upgrade);
 
   // Tells the node that the board shuts down, or stays on after all, if that is a change.
@@ -83,7 +78,7 @@ class Member final : private driver::Host {
   void set_clocks(const wire::SetClock& request);
 
   driver::Driver& driver() { return *driver_; }
-  const driver::Driver& driver() const { return *driver_; }
+  const agent::LocalTask* find_task(TaskId task) const;  // null if the agent does not have it
   const node::LocalNode& node() const { return driver_->node(); }
   const crypto::NodeIdentity& identity() const { return signer_.identity(); }
   dataplane::FloatingLink& floating_link() { return floating_link_; }
@@ -112,14 +107,9 @@ class Member final : private driver::Host {
   const transport::GossipSocket& gossip_socket() const { return transport_.gossip_socket(); }
 
  private:
-  Member(MemberPorts ports, MemberOptions options, SavedLogStore::Options saved_logs,
-         crypto::NodeIdentity identity);
-
-  Status open(const ports::Loaded& loaded, const std::vector<ports::AdoptedContainer>& containers);
   Status use_identity(const crypto::NodeIdentity& renewed);
   Result<StreamRelay::Endpoint> send_log(const wire::LogRequest& request);
   void describe(const crypto::NodeIdentity& identity);
-  const agent::LocalTask* find_task(TaskId task) const;  // null if the agent does not have it
 
   void log(LogRecord record) override { ports_.log.write(std::move(record)); }
   void changed(const state::Event& change) override {

@@ -73,9 +73,9 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};
-  ES_TRY(auto member,
-         Member::start(std::move(member_ports), std::move(options), std::move(saved_logs),
-                       std::move(identity), loaded, containers));
+  auto member = std::make_unique<Member>(std::move(member_ports), std::move(options),
+                                         std::move(saved_logs), std::move(identity));
+  ES_CHECK(member->start(loaded, containers));
   // A node that has lost its store knows no task yet, and will be assigned its old ones again.
   const auto& tasks = member->node().agent().tasks();
   if (!tasks.empty() || !os::exists(node_.settings.damaged_store_dir()))
@@ -120,8 +120,7 @@ std::string MemberSupervisor::use_tunnel_key(crypto::Secret key) {
 
 // The journal must exist before the disk gets its lock, and as long as it has one.
 void MemberSupervisor::reconcile_lock() {
-  const state::Tables* const tables = node_.member.tables();
-  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const auto cluster = node_.member.cluster_row();
   const bool may_be_locked =
       (cluster && !cluster->unlock_key.empty()) || !node_.data.vault().has_lock("");
   node_.containers.runtime()->network().keep_journal(may_be_locked);
@@ -167,16 +166,21 @@ void MemberSupervisor::poll_host() {
       current_address(membership, listen_address(node_.settings, membership.listen));
   if (current != membership.address) member->driver().handle(node::AddressChanged{current});
   check_link();  // it also depends on routes, peers and the node's address
-  member->report_network(node_.containers.runtime()->network().refused_ports(), connected_ranges(),
-                         own_addresses(), data_ip_of(membership.data_path).value_or(""));
+  member->report([&](NodeDescription& own) {
+    own.refused_ports = node_.containers.runtime()->network().refused_ports();
+    own.connected_ranges = connected_ranges();
+    own.own_addresses = own_addresses();
+    own.data_ip = data_ip_of(membership.data_path).value_or("");
+  });
   const uint64_t packets = node_.containers.runtime()->network().tunnel_packets();
   if (std::exchange(tunnel_packets_, packets) != packets && packets != 0)
     member->driver().handle(node::TunnelUsed{});
   member->pressure().poll_disks();
   node_.containers.runtime()->volumes().poll_disk();
   node_.host.read_board();
-  member->report_board(member->pressure().with_disk_state(node_.host.description().board,
-                                                          member->node().agent().volumes()));
+  const BoardDescription board = member->pressure().with_disk_state(
+      node_.host.description().board, member->node().agent().volumes());
+  member->report([&](NodeDescription& own) { own.board = board; });
   reconcile_lock();
   os::release_free_memory();  // here, because a timer of its own would wake the board again
   poll_timer_.after(kHostPollInterval);

@@ -37,10 +37,7 @@ PeerMirrors::PeerMirrors(Ports ports)
            // The answer may wait behind other passes on a slow link, and no person waits for it.
            .answer_timeout = seconds(16)}),
       local_({ports_.loop, ports_.volumes, ports_.freezer, ports_.self,
-              [this](NodeId to, VolumeMirrorId mirror, Done<os::FileHandle> done) {
-                connect(to, mirror, std::move(done));
-              },
-              ports_.log}) {}
+              std::bind_front(&PeerMirrors::connect, this), ports_.log}) {}
 
 Status PeerMirrors::send(NodeId to, const driver::Envelope& envelope) const {
   if (const auto* input = std::get_if<wire::StreamInput>(&envelope.content)) {

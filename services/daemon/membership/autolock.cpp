@@ -7,8 +7,7 @@ namespace es::daemon {
 std::optional<std::string> Autolock::desired_lock() const {
   const Member* const member = node_.member.get();
   if (member == nullptr || member->node().has_left()) return std::nullopt;
-  const auto cluster =
-      node_.member.tables() == nullptr ? nullptr : node_.member.tables()->cluster();
+  const auto cluster = node_.member.cluster_row();
   const bool is_worker =
       node_.member.tables() == nullptr && member->identity().self().role == NodeRole::kWorker;
   if (!cluster && !is_worker) return std::nullopt;

@@ -21,14 +21,6 @@ crypto::Digest digest_of_waiting(const crypto::Digest& ca_digest, bool is_first_
 
 }  // namespace
 
-Result<std::unique_ptr<transport::DiscoveryResponder>> answer_site_searches(
-    loop::Loop& loop, const crypto::Digest& ca_digest, bool is_first_board, OwnAddress address) {
-  auto responder = std::make_unique<transport::DiscoveryResponder>(
-      loop, digest_of_waiting(ca_digest, is_first_board), std::move(address));
-  ES_CHECK(responder->start());
-  return responder;
-}
-
 SiteSearch::SiteSearch(loop::Loop& loop, SocketAddress self,
                        std::function<void(membership::RollCall)> done)
     : loop_(loop),
@@ -117,11 +109,15 @@ std::vector<SocketAddress> Enrollment::address_while_waiting() const {
   return {*address};
 }
 
+// Makes this board known to searches for as long as `responder_` exists.
 Status Enrollment::answer_searches() {
   if (responder_) return {};
-  ES_TRY(responder_, answer_site_searches(loop_, *crypto::digest_from(token_->ca_digest),
-                                          !settings_.site.secret.empty(),
-                                          [this] { return address_while_waiting(); }));
+  const crypto::Digest digest =
+      digest_of_waiting(*crypto::digest_from(token_->ca_digest), !settings_.site.secret.empty());
+  auto responder = std::make_unique<transport::DiscoveryResponder>(
+      loop_, digest, [this] { return address_while_waiting(); });
+  ES_CHECK(responder->start());
+  responder_ = std::move(responder);
   return {};
 }
 

@@ -19,13 +19,6 @@
 
 namespace es::daemon {
 
-// Returns the address of this board, or none if it is not to answer.
-using OwnAddress = std::function<std::vector<SocketAddress>()>;
-
-// Makes a board known to searches for as long as the result exists. Errors: kIo.
-Result<std::unique_ptr<transport::DiscoveryResponder>> answer_site_searches(
-    loop::Loop& loop, const crypto::Digest& ca_digest, bool is_first_board, OwnAddress address);
-
 // SiteSearch: the first board of a site asks the LAN who is there (core/membership/founding.h).
 // Boards that wait for their cluster answer with the messages of discovery, under digests that are
 // derived from that of the CA. Nothing here is authenticated, and nothing gives access.

@@ -11,11 +11,7 @@ namespace es::daemon {
 JoinRollback::JoinRollback(loop::Loop& loop, const crypto::NodeIdentity& identity,
                            const wire::Membership& membership, uint64_t incarnation,
                            std::function<void(bool is_removed)> done)
-    : end_timer_(loop,
-                 [this, done = std::move(done)] {
-                   const auto call = done;
-                   call(is_removed_);
-                 }),
+    : end_timer_(loop, [this, done = std::move(done)] { done(is_removed_); }),
       links_(loop, {},
              {.on_message =
                   [this](const PeerIdentity&, transport::Channel, std::string_view reply) {
@@ -24,7 +20,6 @@ JoinRollback::JoinRollback(loop::Loop& loop, const crypto::NodeIdentity& identit
                     end_timer_.after(milliseconds(0));
                   },
               .on_down = nullptr,
-              .on_member_found = nullptr,
               .on_unauthenticated = nullptr},
              Logger()) {
   end_timer_.after(kJoinRollbackTimeout);

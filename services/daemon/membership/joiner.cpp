@@ -7,18 +7,18 @@
 
 namespace es::daemon {
 
-Joiner::Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAddress> managers,
-               wire::JoinRequest request, Done<JoinResult> done)
+Joiner::Joiner(loop::Loop& loop, const identity::JoinToken& token,
+               std::vector<SocketAddress> managers, wire::JoinRequest request,
+               Done<JoinResult> done)
     : loop_(loop),
-      token_(std::move(token)),
-      ca_digest_(*crypto::digest_from(token_.ca_digest)),
+      ca_digest_(*crypto::digest_from(token.ca_digest)),
       key_(crypto::PrivateKey::generate()),
       request_(std::move(request)),
       done_(std::move(done)),
       candidates_(std::move(managers)),
       next_timer_(loop, [this] { try_next_manager(); }) {
-  candidates_.insert(candidates_.end(), token_.managers.begin(), token_.managers.end());
-  request_.secret = token_.secret;
+  candidates_.insert(candidates_.end(), token.managers.begin(), token.managers.end());
+  request_.secret = token.secret;
   request_.signing_request = key_.make_csr();
   next_timer_.after(milliseconds(0));
 }
@@ -59,52 +59,39 @@ void Joiner::start_discovery() {
       });
   if (const Status started = finder_->start(loop_.now() + transport::kDiscoveryTimeout);
       !started.ok()) {
-    failures_.push_back("LAN: " + started.error().message);
     finder_.reset();
-    next_timer_.after(milliseconds(0));
+    on_failure("LAN: " + started.error().message);
   }
 }
 
-void Joiner::on_failure(const SocketAddress& manager, const std::string& reason) {
-  failures_.push_back(manager.to_string() + ": " + reason);
+void Joiner::on_failure(const std::string& failure) {
+  failures_.push_back(failure);
   next_timer_.after(milliseconds(0));
 }
 
 void Joiner::on_reply(const SocketAddress& manager, Result<std::string> bytes) {
-  if (!bytes.ok()) {
-    failures_.push_back(bytes.error().message);  // the message names the manager
-    next_timer_.after(milliseconds(0));
-    return;
-  }
+  if (!bytes.ok()) return on_failure(bytes.error().message);  // the message names the manager
 
   auto envelope = driver::decode_as(identity::MessageKind::kJoinReply, *bytes);
   const auto* message = envelope.ok() ? std::get_if<node::Message>(&envelope->content) : nullptr;
   const auto* reply = message == nullptr ? nullptr : std::get_if<wire::JoinReply>(&message->body);
-  if (reply == nullptr) {
-    on_failure(manager, "unexpected reply");
-  } else if (!reply->error.empty() && reply->ask_another) {
-    on_failure(manager, reply->error);
-  } else if (!reply->error.empty()) {
-    finish(Error{Errc::kUnauthorized, reply->error});
-  } else {
-    accept_reply(*reply);
-  }
+  if (reply == nullptr) return on_failure(manager.to_string() + ": unexpected reply");
+  if (reply->error.empty()) return finish(check_reply(*reply));
+  if (reply->ask_another) return on_failure(manager.to_string() + ": " + reply->error);
+  finish(Error{Errc::kUnauthorized, reply->error});
 }
 
-void Joiner::accept_reply(const wire::JoinReply& reply) {
+Result<JoinResult> Joiner::check_reply(const wire::JoinReply& reply) const {
   std::vector<std::string> ca_certificates = reply.other_ca_certificates;
   ca_certificates.insert(ca_certificates.begin(), reply.ca_certificate);
   if (std::ranges::count(ca_certificates, ca_digest_, crypto::sha256) == 0)
-    return finish(
-        Error{Errc::kUnauthorized, "the manager's certificate authority does not match the token"});
-  auto identity = crypto::NodeIdentity::parse(reply.certificate, key_.copy(), ca_certificates);
+    return Error{Errc::kUnauthorized,
+                 "the manager's certificate authority does not match the token"};
+  ES_TRY(auto own, crypto::NodeIdentity::parse(reply.certificate, key_.copy(), ca_certificates));
   const wire::Membership& membership = reply.membership;
-  if (!identity.ok())
-    finish(std::move(identity).error());
-  else if (identity->self() != PeerIdentity{membership.cluster, membership.node, membership.role})
-    finish(corrupt("the manager's reply and its certificate are for different nodes"));
-  else
-    finish(JoinResult{membership, std::move(*identity), reply.unlock_key});
+  if (own.self() != PeerIdentity{membership.cluster, membership.node, membership.role})
+    return corrupt("the manager's reply and its certificate are for different nodes");
+  return JoinResult{membership, std::move(own), reply.unlock_key};
 }
 
 void Joiner::fail_unreachable() {

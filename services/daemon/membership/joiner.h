@@ -35,21 +35,20 @@ class Joiner {
   // `done` is called once, in a later turn of the loop. It may destroy this object. Its errors:
   // kTimeout (no manager was reached), kUnauthorized (refused, or the wrong CA), and those for an
   // invalid certificate.
-  Joiner(loop::Loop& loop, identity::JoinToken token, std::vector<SocketAddress> managers,
+  Joiner(loop::Loop& loop, const identity::JoinToken& token, std::vector<SocketAddress> managers,
          wire::JoinRequest request, Done<JoinResult> done);
 
  private:
   void try_next_manager();
   void start_discovery();
   void on_reply(const SocketAddress& manager, Result<std::string> bytes);
-  // Records why this manager failed, and tries the next one.
-  void on_failure(const SocketAddress& manager, const std::string& reason);
-  void accept_reply(const wire::JoinReply& reply);
+  // Records what has failed and why, and tries the next manager.
+  void on_failure(const std::string& failure);
+  Result<JoinResult> check_reply(const wire::JoinReply& reply) const;
   void fail_unreachable();
   void finish(Result<JoinResult> outcome);
 
   loop::Loop& loop_;
-  identity::JoinToken token_;
   crypto::Digest ca_digest_;
   crypto::PrivateKey key_;
   wire::JoinRequest request_;

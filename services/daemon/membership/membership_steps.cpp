@@ -34,12 +34,6 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
   return before;
 }
 
-// A new membership would have this program's feature level.
-Status check_not_on_trial() {
-  if (trial_feature_level().value_or(kFeatureLevel) == kFeatureLevel) return {};
-  return unavailable("a new program is on trial on this node; try again in a minute");
-}
-
 }  // namespace
 
 MembershipSteps::MembershipSteps(const Resources& resources, Report report)
@@ -54,6 +48,11 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
   using enum membership::Step;
   constexpr auto kRefused = membership::Outcome::kRefused;
   const auto end_later = [this, step] { end(step); };
+  // A new membership would have this program's feature level.
+  if ((step == kCreateCluster || step == kRequestAdmission) &&
+      trial_feature_level().value_or(kFeatureLevel) != kFeatureLevel)
+    return end(step, unavailable("a new program is on trial on this node; try again in a minute"),
+               kRefused);
   switch (step) {
     case kUnlock:
       return end(step, node_.data.vault().unlock(std::get<std::string>(options)), kRefused);
@@ -165,11 +164,9 @@ void MembershipSteps::adopt_containers() {
 Status MembershipSteps::start_member() {
   auto identity =
       entering_ ? Result(entering_->identity.copy()) : node_.data.vault().load_identity();
-  if (!identity.ok()) {
-    return Error{
-        identity.error().code,
-        "this node is in a cluster, but its identity cannot be used: " + identity.error().message};
-  }
+  if (!identity.ok())
+    return prefixed("this node is in a cluster, but its identity cannot be used: ",
+                    identity.error());
   const Status started = supervisor_.start(std::move(*identity), std::exchange(loaded_, {}),
                                            std::exchange(adopted_, {}));
   if (!started.ok() && started.error().code == Errc::kCorrupt)
@@ -180,15 +177,12 @@ Status MembershipSteps::start_member() {
 }
 
 Status MembershipSteps::create(const api::InitOptions& options) {
-  ES_CHECK(check_not_on_trial());
   ES_TRY(entering_, create_cluster(options, node_.settings, node_.host.description()));
   return {};
 }
 
 void MembershipSteps::restore(const api::InitOptions& options) {
   constexpr auto kStep = membership::Step::kCreateCluster;
-  if (const Status free = check_not_on_trial(); !free.ok())
-    return end(kStep, free, membership::Outcome::kRefused);
   auto restored = restore_cluster(options, node_.settings, node_.host.description());
   if (!restored.ok()) return end(kStep, restored.error(), membership::Outcome::kRefused);
   entering_ = std::move(restored->membership);
@@ -202,13 +196,11 @@ void MembershipSteps::restore(const api::InitOptions& options) {
 
 void MembershipSteps::request_admission(const api::JoinOptions& options) {
   constexpr auto kStep = membership::Step::kRequestAdmission;
-  if (const Status free = check_not_on_trial(); !free.ok())
-    return end(kStep, free, membership::Outcome::kRefused);
   auto plan = plan_join(options, node_.settings, node_.host.description());
   if (!plan.ok()) return end(kStep, plan.error(), membership::Outcome::kRefused);
   admission_.incarnation = plan->request.incarnation;
   joiner_ = std::make_unique<Joiner>(
-      node_.loop, std::move(plan->token), std::move(plan->managers), std::move(plan->request),
+      node_.loop, plan->token, std::move(plan->managers), std::move(plan->request),
       [this, options, listen = plan->requested_listen](Result<JoinResult> joined) {
         joiner_.reset();
         if (!joined.ok()) return end(kStep, joined.error(), membership::Outcome::kRefused);

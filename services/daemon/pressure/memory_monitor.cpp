@@ -63,11 +63,6 @@ void MemoryMonitor::take_samples() {
   wake();  // the reservations may have changed
 }
 
-void MemoryMonitor::watch() {
-  if (os::FileHandle file = cgroups_.open_memory_events())
-    events_.emplace(loop_, std::move(file), [this] { wake(); }, UV_PRIORITIZED);
-}
-
 // The first check is at once. While events keep coming, the others follow at their interval.
 void MemoryMonitor::wake() {
   events_.reset();
@@ -123,7 +118,8 @@ void MemoryMonitor::record_kills(TaskId task, int64_t count) {
 
 void MemoryMonitor::check() {
   const Instant now = loop_.now();
-  watch();  // first, so that no event is missed
+  if (os::FileHandle file = cgroups_.open_memory_events())  // first, so that no event is missed
+    events_.emplace(loop_, std::move(file), [this] { wake(); }, UV_PRIORITIZED);
   agent::BoardMemory board = read_board();
   const cgroup::Memory all = cgroups_.memory("");
   int64_t reserved_bytes = 0;

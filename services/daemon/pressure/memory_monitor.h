@@ -37,7 +37,6 @@ class MemoryMonitor {
     int64_t oom_kills = 0;
   };
 
-  void watch();
   void wake();
   void check();
   void take_samples();

@@ -39,10 +39,6 @@ SpaceMonitor::SpaceMonitor(loop::Loop& loop, const loop::Post& post, std::string
                     }),
       jobs_(post, 2) {}
 
-SpaceMonitor::~SpaceMonitor() {
-  for (const uint64_t job : {layers_job_, volumes_job_}) jobs_.cancel(job);
-}
-
 uint64_t SpaceMonitor::device() const { return os::device_of(directory_); }
 
 std::optional<wire::DiskReadings> SpaceMonitor::readings() const {

@@ -19,7 +19,6 @@ class SpaceMonitor {
   // `loop` and `work` outlive it.
   SpaceMonitor(loop::Loop& loop, const loop::Post& post, std::string directory,
                std::string data_dir, LocalWork& work);
-  ~SpaceMonitor();
 
   // Call this every 10 s. If the disk could fill up sooner, the monitor also calls it by itself.
   void poll();

@@ -20,8 +20,7 @@ UpgradeSender::UpgradeSender(const Resources& resources)
 }
 
 state::Ref<Cluster> UpgradeSender::assignment() const {
-  const state::Tables* const tables = node_.member.tables();
-  const auto cluster = tables == nullptr ? nullptr : tables->cluster();
+  const auto cluster = node_.member.cluster_row();
   if (!cluster || cluster->upgrade.source != node_.member.get()->node().membership().node)
     return nullptr;
   return cluster;

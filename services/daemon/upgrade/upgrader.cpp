@@ -274,9 +274,8 @@ bool Upgrader::is_busy() const {
 }
 
 std::string_view Upgrader::unlock_key() const {
-  const state::Tables* const tables = ports_.member.tables();
-  if (tables == nullptr || !tables->cluster()) return {};
-  return tables->cluster()->unlock_key;
+  const auto cluster = ports_.member.cluster_row();  // the tables keep it alive
+  return cluster ? cluster->unlock_key : std::string_view();
 }
 
 Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
@@ -288,20 +287,18 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
   if (!ports_.vault.has_lock(unlock_key())) return unavailable("its unlock key is changing");
   ES_TRY(os::SocketPair pair, os::socket_pair());
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
-  const auto received = std::make_shared<ReceivedUpgrade>();
   const ReceivingNode node{ports_.host.info().platform, ports_.member.tables() != nullptr,
                            !unlock_key().empty()};
-  jobs_.start(
-      [&settings = ports_.settings, node, order, socket, received](const loop::Job& job) -> Status {
+  jobs_.start<ReceivedUpgrade>(
+      [&settings = ports_.settings, node, order, socket](const loop::Job& job) {
         const bundle::Transfer transfer(*socket, job.cancellation());
         auto outcome = receive_upgrade(settings, node, order, transfer, job.cancellation());
         transfer.send_outcome(outcome.ok() ? Status() : outcome.error());
-        ES_TRY(*received, std::move(outcome));
-        return {};
+        return outcome;
       },
-      [this, order, received](const Status& status) {
-        if (!status.ok())
-          return ports_.log.warn("bundle not received", {{"error", status.error()}});
+      [this, order](const Result<ReceivedUpgrade>& received) {
+        if (!received.ok())
+          return ports_.log.warn("bundle not received", {{"error", received.error()}});
         if (order.id != 0 && received->staged == Staged::kNothing &&
             !received->report.error.empty())
           ports_.log.error("upgrade refused", {{"reason", received->report.error}});
