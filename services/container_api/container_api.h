@@ -5,6 +5,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <span>
 
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/loop/jobs.h"

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "core/base/utf8.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/os/file.h"
 #include "services/api/documents/documents.h"

@@ -98,7 +98,11 @@ void ExecRelay::exchange(const std::function<void(int)>& on_terminal) {
       watch(process_.end, !has_ended_, POLLIN)};
   if (poll(all.data(), all.size(), has_ended_ && to_client_.empty() ? 0 : 250) < 0) return;
   const auto& [client, input, output, errors, console, end] = all;
-  if ((client.revents & POLLIN) != 0) read_client();
+  if ((client.revents & POLLIN) != 0) {
+    const auto bytes = read_some(client_);
+    streams_.has_input = bytes.has_value();
+    to_command_ = bytes.value_or("");
+  }
   const bool is_gone =
       (client.revents & (POLLHUP | POLLERR)) != 0 && (client.revents & POLLIN) == 0;
   if (is_gone || ((client.revents & POLLOUT) != 0 && !write_some(client_, to_client_)))
@@ -114,12 +118,6 @@ void ExecRelay::exchange(const std::function<void(int)>& on_terminal) {
     process_.console = {};
   }
   has_ended_ = has_ended_ || end.revents != 0;
-}
-
-void ExecRelay::read_client() {
-  const auto bytes = read_some(client_);
-  streams_.has_input = bytes.has_value();
-  to_command_ = bytes.value_or("");
 }
 
 void ExecRelay::read_command(os::FileHandle& from, bool is_ready) {

@@ -37,7 +37,6 @@ class ExecRelay {
  private:
   Status send_head(const os::Cancellation& cancellation);
   void exchange(const std::function<void(int)>& on_terminal);
-  void read_client();
   void read_command(os::FileHandle& from, bool is_ready);
 
   runtime::ExecProcess& process_;

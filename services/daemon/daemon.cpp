@@ -18,14 +18,6 @@ constexpr Duration kDisarmPollInterval = milliseconds(20);
 
 }  // namespace
 
-Result<std::unique_ptr<Daemon>> Daemon::start(loop::Loop& loop, config::Settings settings,
-                                              const Process& process, const Logger& log) {
-  auto daemon = std::unique_ptr<Daemon>(new Daemon(loop, std::move(settings), log));
-  ES_CHECK(daemon->open_resources(loop, process, log));
-  ES_CHECK(daemon->open_services(process.unlock_key));
-  return daemon;
-}
-
 Daemon::Daemon(loop::Loop& loop, config::Settings settings, const Logger& log)
     : settings_(std::move(settings)),
       mailbox_(loop, kMailboxCapacity),
@@ -36,7 +28,7 @@ Daemon::Daemon(loop::Loop& loop, config::Settings settings, const Logger& log)
         post_([this, self, envelope] { image_distribution_->exchange().receive(self, envelope); });
       }) {}
 
-Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Logger& log) {
+Status Daemon::start(loop::Loop& loop, const Process& process, const Logger& log) {
   ES_CHECK(data_.acquire());
   host_.emplace(settings_, board::make_board(), dataplane::try_networks(), post_,
                 log.with_component("host"));
@@ -59,9 +51,8 @@ Status Daemon::open_resources(loop::Loop& loop, const Process& process, const Lo
   time_.emplace(loop, post_, settings_, member_, log.with_component("time"));
   resources_.emplace(Resources{loop, settings_, post_, log, data_, *host_, member_, *images_,
                                *image_distribution_, *containers_, *upgrader_, *time_});
-  upgrade_sender_.emplace(*resources_);
-  backup_runner_.emplace(*resources_);
-  return {};
+  manager_jobs_.emplace(*resources_);
+  return open_services(process.unlock_key);
 }
 
 Status Daemon::open_services(std::string_view unlock_key) {

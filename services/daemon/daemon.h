@@ -24,18 +24,23 @@ class Daemon {
     std::function<void(std::string_view unlock_key)> restart;  // see Upgrader::Ports
   };
 
-  // Errors: kIo, kCorrupt, kPrecondition; one sentence for the operator.
-  static Result<std::unique_ptr<Daemon>> start(loop::Loop& loop, config::Settings settings,
-                                               const Process& process, const Logger& log);
+  Daemon(loop::Loop& loop, config::Settings settings, const Logger& log);
+  // Call it first. Errors: kIo, kCorrupt, kPrecondition; one sentence for the operator.
+  Status start(loop::Loop& loop, const Process& process, const Logger& log);
 
   // Has failovers disarmed, and closes the API's socket, but leaves the cluster's containers running. Calls `done` in a later
   // turn of the loop; the daemon may be destroyed after it.
   void stop(std::function<void()> done);
 
  private:
-  Daemon(loop::Loop& loop, config::Settings settings, const Logger& log);
+  // What a manager does for the cluster outside its core.
+  struct ManagerJobs {
+    explicit ManagerJobs(const Resources& resources) : upgrades(resources), backups(resources) {}
 
-  Status open_resources(loop::Loop& loop, const Process& process, const Logger& log);
+    UpgradeSender upgrades;
+    BackupRunner backups;
+  };
+
   Status open_services(std::string_view unlock_key);
 
   // Each one uses only those above it, except in calls from the loop. The loop does not run during
@@ -53,8 +58,7 @@ class Daemon {
   std::optional<Upgrader> upgrader_;
   std::optional<TimeSync> time_;
   std::optional<Resources> resources_;
-  std::optional<UpgradeSender> upgrade_sender_;
-  std::optional<BackupRunner> backup_runner_;
+  std::optional<ManagerJobs> manager_jobs_;
   std::optional<MembershipController> membership_;
   std::optional<ApiServer> api_;
   // Its destructor stops the member, which fails the API's waiting requests; these use `api_`

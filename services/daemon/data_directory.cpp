@@ -49,8 +49,7 @@ Status DataDirectory::acquire() {
   // Lock both directories first: the containers in the run directory may belong to another daemon.
   for (const std::string& directory :
        std::set<std::string>{settings_.data_dir, settings_.run_dir}) {
-    ES_TRY(os::FileHandle lock, lock_directory(directory));
-    locks_.push_back(std::move(lock));
+    ES_TRY(locks_.emplace_back(), lock_directory(directory));
   }
   written_before_bytes_ = os::written_bytes(settings_.data_dir);
   return {};

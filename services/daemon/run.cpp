@@ -60,7 +60,7 @@ Result<int> run(config::Settings options, std::string_view shim) {
   std::optional<Successor> successor;
   loop::Loop loop;
   {
-    std::unique_ptr<Daemon> daemon;
+    const auto daemon = std::make_unique<Daemon>(loop, std::move(options), log);
     bool stopping = false;
     const auto begin_stop = [&] {
       if (std::exchange(stopping, true)) return;
@@ -79,8 +79,7 @@ Result<int> run(config::Settings options, std::string_view shim) {
       os::notify_systemd("STOPPING=1");
       begin_stop();
     };
-    ES_TRY(daemon,
-           Daemon::start(loop, std::move(options), {shim, unlock_key.view(), restart}, log));
+    ES_CHECK(daemon->start(loop, {shim, unlock_key.view(), restart}, log));
     unlock_key = {};
     loop::SignalWatch on_terminate(loop, SIGTERM, stop);
     loop::SignalWatch on_interrupt(loop, SIGINT, stop);

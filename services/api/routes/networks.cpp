@@ -255,10 +255,11 @@ void prune_next(const CallPtr& call, std::vector<state::Ref<Network>> rest, Json
   if (rest.empty()) return call->reply({{"NetworksDeleted", removed}});
   const state::Ref<Network> network = rest.back();
   rest.pop_back();
-  call->cluster.submit(orchestrator::RemoveNetwork{network->id}, [=](const auto& result) mutable {
-    if (result.ok()) removed.push_back(network->spec.name);
+  auto next = [=, rest = std::move(rest), removed = std::move(removed)](const auto& done) mutable {
+    if (done.ok()) removed.push_back(network->spec.name);
     prune_next(call, std::move(rest), std::move(removed));
-  });
+  };
+  call->cluster.submit(orchestrator::RemoveNetwork{network->id}, std::move(next));
 }
 
 // The filter "until" is a time, or a duration before now.

@@ -75,19 +75,16 @@ bool passes_filters(const Filters& filters, const Service& service) {
 void list_services(const CallPtr& call) {
   ES_REPLY_TRY(const Filters filters, call,
                Filters::parse(call->query("filters"), {"id", "name", "label", "mode", "runtime"}));
-  struct ServiceRow {
-    state::Ref<Service> service;
-    Json status;  // null: not requested
-  };
-  std::vector<ServiceRow> rows;
+  std::vector<std::pair<state::Ref<Service>, Json>> rows;  // the status is null unless requested
   for (const auto& [id, service] : call->cluster.tables()->rows<Service>()) {
     if (!passes_filters(filters, *service)) continue;
     rows.push_back({service, call->flag("status") ? service_status(*call, *service) : Json()});
   }
   const size_t count = rows.size();
   reply_list(call, count, [rows = std::move(rows)](size_t index) {
-    Json document = service_document(*rows[index].service);
-    if (!rows[index].status.is_null()) document["ServiceStatus"] = rows[index].status;
+    const auto& [service, status] = rows[index];
+    Json document = service_document(*service);
+    if (!status.is_null()) document["ServiceStatus"] = status;
     return document;
   });
 }

@@ -198,18 +198,18 @@ void MembershipSteps::request_admission(const api::JoinOptions& options) {
   constexpr auto kStep = membership::Step::kRequestAdmission;
   auto plan = plan_join(options, node_.settings, node_.host.description());
   if (!plan.ok()) return end(kStep, plan.error(), membership::Outcome::kRefused);
-  admission_.incarnation = plan->request.incarnation;
+  incarnation_ = plan->request.incarnation;
   joiner_ = std::make_unique<Joiner>(
       node_.loop, plan->token, std::move(plan->managers), std::move(plan->request),
       [this, options, listen = plan->requested_listen](Result<JoinResult> joined) {
         joiner_.reset();
         if (!joined.ok()) return end(kStep, joined.error(), membership::Outcome::kRefused);
-        wire::Membership& admitted = admission_.membership = std::move(joined->membership);
-        admitted.advertise = options.advertise_address;
-        admitted.listen = listen;
-        admitted.data_path = options.data_path;
+        admitted_ = std::move(joined->membership);
+        admitted_.advertise = options.advertise_address;
+        admitted_.listen = listen;
+        admitted_.data_path = options.data_path;
         entering_ = NewMembership{std::move(joined->identity),
-                                  node::LocalNode::joined(admitted, admission_.incarnation),
+                                  node::LocalNode::joined(admitted_, incarnation_),
                                   std::move(joined->unlock_key)};
         end(kStep);
       });
@@ -244,12 +244,11 @@ void MembershipSteps::await_leader() {
 
 void MembershipSteps::roll_back_join() {
   rollback_ = std::make_unique<JoinRollback>(
-      node_.loop, entering_->identity, admission_.membership, admission_.incarnation,
-      [this](bool is_removed) {
+      node_.loop, entering_->identity, admitted_, incarnation_, [this](bool is_removed) {
         const auto ended = std::move(rollback_);
         const Error advice =
             unavailable("the cluster still lists this board: run `edgeswarm node rm --force " +
-                        admission_.membership.node.to_string() + "` on a manager");
+                        admitted_.node.to_string() + "` on a manager");
         end(membership::Step::kRollBackJoin, is_removed ? Status() : advice);
       });
 }

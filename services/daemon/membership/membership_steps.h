@@ -26,12 +26,6 @@ class MembershipSteps {
   void run(membership::Step step, const RequestOptions& options);
 
  private:
-  // What the cluster knows of a node that it has admitted.
-  struct Admission {
-    wire::Membership membership;
-    uint64_t incarnation = 0;
-  };
-
   void end(membership::Step step, const Status& status = {},
            membership::Outcome on_error = membership::Outcome::kFailed);
   Status open_store(bool may_wait);
@@ -52,7 +46,9 @@ class MembershipSteps {
   ports::Loaded loaded_;                          // until the member starts
   std::vector<ports::AdoptedContainer> adopted_;  // until the member starts, or they are stopped
   std::optional<NewMembership> entering_;         // until the member starts, or has failed to
-  Admission admission_;
+  // These two are what the cluster knows of this node once it has admitted it.
+  wire::Membership admitted_;
+  uint64_t incarnation_ = 0;
   SocketAddress forced_address_;
   MemberSupervisor supervisor_;
   std::unique_ptr<Joiner> joiner_;
