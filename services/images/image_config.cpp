@@ -11,7 +11,7 @@ namespace es::images {
 
 namespace {
 
-// Ignores members of a wrong type: earlier versions have loaded such images.
+// Ignores members of a wrong type.
 HealthCheck read_health_check(const json::Json& check) {
   const auto number = [&](const char* name) {
     const json::Json& value = json::member(check, name);
