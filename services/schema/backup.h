@@ -19,14 +19,15 @@ struct BackupOverview {
   bool has_images = false;
   bool has_volumes = false;
   bool has_bind_volumes = false;
-  std::optional<int64_t> age_s;      // since the last verified backup began
-  std::string file;                  // of that backup
-  uint64_t size_bytes = 0;           // likewise
-  std::string error;                 // why the last run has failed; empty if it has not
-  std::string warnings;              // the lines that the last run has printed
-  bool is_requested = false;         // a run that a user has asked for has not ended
-  bool has_clock = true;             // false: it shows a year before 2020
-  std::optional<WallTime> next_at;   // of the next run or retry; not in the future while one runs
+  std::optional<int64_t> age_s;  // since the last verified backup began
+  std::string file;              // of that backup
+  uint64_t size_bytes = 0;       // likewise
+  std::string error;             // why the last run has failed; empty if it has not
+  std::string warnings;          // the lines that the last run has printed
+  bool is_requested = false;     // a run that a user has asked for has not ended
+  bool has_clock = true;         // false: it shows a year before 2020
+  // When the next backup is due. While a backup runs, this time has passed.
+  std::optional<WallTime> next_at;
   std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
 
   static constexpr auto kFields = field_list(
