@@ -3,11 +3,12 @@
 
 namespace es::version {
 
-// "1.2.3" for the git tag v1.2.3; otherwise the last tag and the time of the commit, such as
-// "1.2.3+20261225215753". toolchains/cmake/commit.cmake writes the definitions.
+// "1.2.3" for a release. Other commits add their time, as in "1.2.3~20261225215753" before that
+// release, and with '+' after it. toolchains/cmake/commit.cmake writes the definitions.
 extern const char* const kVersion;
+extern const char* const kReleaseUrl;  // where releases are published; empty in other builds
 
-// Both are empty if the sources were not in a git repository. The time is that of the commit, not
+// Both are empty if the sources have not come from git. The time is that of the commit, not
 // of the build, so that equal sources give equal programs.
 extern const char* const kGitCommit;   // "7924c3c", or "7924c3c-dirty" with uncommitted changes
 extern const char* const kCommitTime;  // RFC 3339

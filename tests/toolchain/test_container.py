@@ -210,5 +210,7 @@ def test_real_quick_tier(host):
 def test_real_package(host):
     host.run(host.dev, "package", "--arch", "arm64")
     fields = host.run("dpkg-deb", "--field", host.checkout / "build/packages/edgeswarm_arm64.deb")
-    assert "Architecture: arm64\n" in fields and "Version: 0.0.0\n" not in fields
+    assert "Architecture: arm64\n" in fields
+    files = subprocess.check_output(["dpkg-deb", "--fsys-tarfile", host.checkout / "build/packages/edgeswarm_arm64.deb"])
+    assert git(ROOT, "rev-parse", "HEAD")[:7].encode() in files, "git in the container cannot read the repository"
     expect_nothing_left(host)

@@ -1,6 +1,7 @@
-"""The version that toolchains/cmake/commit.cmake derives from git."""
+"""The version that toolchains/cmake/commit.cmake derives from VERSION.txt and git."""
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -14,17 +15,30 @@ def git(directory, *arguments, date="2027-01-02T03:04:05+01:00"):
                    env={**os.environ, "GIT_COMMITTER_DATE": date, "GIT_CONFIG_GLOBAL": os.devnull})
 
 
-def version_of(source):
+def definitions_of(source, **environment):
     out = source / "commit.cpp"
-    subprocess.run(["cmake", f"-DSOURCE={source}", f"-DOUT={out}", "-P", ROOT / "toolchains/cmake/commit.cmake"], check=True)
-    return re.search(r'kVersion = "(.*)"', out.read_text())[1]
+    subprocess.run(["cmake", f"-DSOURCE={source}", f"-DOUT={out}", "-P", ROOT / "toolchains/cmake/commit.cmake"], check=True,
+                   env={**os.environ, "ES_RELEASE_URL": "", **environment})
+    return dict(re.findall(r'(k\w+).*"(.*)";', out.read_text()))
+
+
+def version_of(source):
+    return definitions_of(source)["kVersion"]
+
+
+def write_sources(directory, version):
+    (directory / "toolchains/cmake").mkdir(parents=True)
+    for name in (".gitattributes", "toolchains/cmake/commit.txt"):
+        shutil.copy(ROOT / name, directory / name)
+    (directory / "VERSION.txt").write_text(f"{version}\n")
+    (directory / "file").write_text("1")
 
 
 @pytest.fixture
 def repository(tmp_path):
-    (tmp_path / "file").write_text("1")
+    write_sources(tmp_path, "0.9.0")
     git(tmp_path, "init", "-q")
-    git(tmp_path, "add", "file")
+    git(tmp_path, "add", ".")
     git(tmp_path, "commit", "-qm", "first")
     return tmp_path
 
@@ -35,26 +49,40 @@ def test_each_commit_and_release_is_an_upgrade(repository):
     versions.append(version_of(repository))
     git(repository, "commit", "--allow-empty", "-qm", "second", date="2027-02-01T00:00:00Z")
     versions.append(version_of(repository))
+    (repository / "VERSION.txt").write_text("0.10.0\n")
+    git(repository, "commit", "-qam", "third", date="2027-03-01T00:00:00Z")
+    git(repository, "tag", "v0.10.0-rc1")
+    versions.append(version_of(repository))
     git(repository, "tag", "-am", "annotated", "v0.10.0")
     versions.append(version_of(repository))
-    git(repository, "commit", "--allow-empty", "-qm", "third", date="2027-03-01T00:00:00Z")
-    git(repository, "tag", "v1.0.0-rc1")
-    versions.append(version_of(repository))
-    assert versions == ["0.0.0+20270102020405", "0.9.0", "0.9.0+20270201000000", "0.10.0", "0.10.0+20270301000000"]
+    assert versions == ["0.9.0~20270102020405", "0.9.0", "0.9.0+20270201000000", "0.10.0~20270301000000", "0.10.0"]
     for older, newer in zip(versions, versions[1:]):
         subprocess.run(["dpkg", "--compare-versions", older, "lt", newer], check=True)
 
 
 def test_changed_sources_are_not_the_release(repository):
-    git(repository, "tag", "v1.2.3")
+    git(repository, "tag", "v0.9.0")
     (repository / "file").write_text("2")
-    assert version_of(repository) == "1.2.3+20270102020405"
+    assert version_of(repository) == "0.9.0+20270102020405"
 
 
-def test_sources_without_a_repository_ignore_the_one_around_them(repository):
-    git(repository, "tag", "v1.2.3")
-    (repository / "unpacked").mkdir()
-    assert version_of(repository / "unpacked") == "0.0.0"
+@pytest.mark.parametrize("tag", ["v0.8.0", "v0.9.0"])
+def test_an_archive_knows_its_version_and_commit(repository, tag):
+    """Boards compare programs by the times of their commits."""
+    git(repository, "tag", tag)
+    git(repository, "archive", "--prefix=unpacked/", "-o", "archive.tar", "HEAD")
+    subprocess.run(["tar", "-xf", "archive.tar"], cwd=repository, check=True)
+    definitions = definitions_of(repository / "unpacked")
+    assert definitions == definitions_of(repository) and definitions["kMarkedTime"] == "2027-01-02T03:04:05+01:00"
+
+
+def test_copied_sources_ignore_the_repository_around_them(repository):
+    write_sources(repository / "copied", "1.2.3")
+    assert definitions_of(repository / "copied") == {"kVersion": "1.2.3", "kReleaseUrl": "", "kGitCommit": "", "kMarkedTime": ""}
+
+
+def test_the_environment_names_the_place_of_releases(repository):
+    assert definitions_of(repository, ES_RELEASE_URL="https://example.com/releases")["kReleaseUrl"] == "https://example.com/releases"
 
 
 def test_the_same_version_causes_no_compilation(repository):

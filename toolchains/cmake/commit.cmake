@@ -1,43 +1,40 @@
 # cmake -DSOURCE=DIRECTORY -DOUT=FILE -P commit.cmake: writes the version and the commit of the sources to a C++ file.
-# The file is not touched if it contains them already. Without git or a repository, the version is 0.0.0, and the other
-# texts are empty.
+# The file is not touched if it contains them already. docs/RELEASING.md explains the versions and $ES_RELEASE_URL.
 
 function(run_git out)
-  set(output "")
-  # Otherwise, git would describe a repository around unpacked sources.
-  if(EXISTS ${SOURCE}/.git)
-    execute_process(COMMAND ${CMAKE_COMMAND} -E env GIT_OPTIONAL_LOCKS=0 TZ=UTC git -C ${SOURCE} ${ARGN}
-                    OUTPUT_VARIABLE output OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-  endif()
+  execute_process(COMMAND ${CMAKE_COMMAND} -E env GIT_OPTIONAL_LOCKS=0 git -C ${SOURCE} ${ARGN} OUTPUT_VARIABLE output ERROR_QUIET)
   set(${out} "${output}" PARENT_SCOPE)
 endfunction()
 
-# X.Y.Z of the highest tag vX.Y.Z that the options of `git tag` select, or "".
-function(highest_release out)
-  run_git(tags tag --no-column --sort=-version:refname ${ARGN})
-  set(${out} "" PARENT_SCOPE)
-  if("\n${tags}\n" MATCHES "\nv([0-9]+\\.[0-9]+\\.[0-9]+)\n")
-    set(${out} ${CMAKE_MATCH_1} PARENT_SCOPE)
-  endif()
-endfunction()
+# Without its extension, this file would hide the header <version> on a file system that ignores case.
+file(STRINGS ${SOURCE}/VERSION.txt version)
 
-run_git(commit log -1 --format=%h --abbrev=7)
-run_git(time log -1 --format=%cI)
-run_git(changes status --porcelain --untracked-files=no)
-if(changes)
-  string(APPEND commit "-dirty")
+# In an archive, git has replaced the format in this file with a description of the commit (.gitattributes).
+file(READ ${SOURCE}/toolchains/cmake/commit.txt description)
+# Without the first condition, git would describe a repository around unpacked sources.
+if(EXISTS ${SOURCE}/.git AND description MATCHES "^.Format:([^$]+)")
+  run_git(description log -1 --no-show-signature "--format=${CMAKE_MATCH_1}")
+  run_git(changes status --porcelain --untracked-files=no)
 endif()
 
-highest_release(version --points-at HEAD)
-if(changes OR version STREQUAL "")
-  # For dpkg, 1.2.3+20261225215753 is an upgrade of 1.2.3 and of earlier commits, and older than the next release.
-  highest_release(version --merged HEAD)
-  if(version STREQUAL "")
-    set(version 0.0.0)
+if(description MATCHES "^([0-9a-f]+) ([^ ]+) ([0-9]+) ([^-\n]*)(-?)")
+  string(SUBSTRING ${CMAKE_MATCH_1} 0 7 commit)
+  set(time ${CMAKE_MATCH_2})
+  set(ENV{SOURCE_DATE_EPOCH} ${CMAKE_MATCH_3}) # TIMESTAMP formats this time instead of the current one.
+  set(last_tag "${CMAKE_MATCH_4}")
+  set(is_after_tag "${CMAKE_MATCH_5}")
+  string(TIMESTAMP digits %Y%m%d%H%M%S UTC)
+  # For dpkg, 1.2.3~TIME is older than 1.2.3, and 1.2.3+TIME is newer.
+  if(NOT last_tag STREQUAL "v${version}")
+    string(APPEND version "~${digits}")
+  elseif(is_after_tag OR changes)
+    string(APPEND version "+${digits}")
   endif()
-  run_git(suffix log -1 --format=+%cd --date=format-local:%Y%m%d%H%M%S)
-  string(APPEND version "${suffix}")
+  if(changes)
+    string(APPEND commit "-dirty")
+  endif()
 endif()
+set(release_url "$ENV{ES_RELEASE_URL}")
 
 file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
 #include "services/version/version.h"
@@ -45,6 +42,7 @@ file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
 namespace es::version {
 
 const char* const kVersion = "@version@";
+const char* const kReleaseUrl = "@release_url@";
 const char* const kGitCommit = "@commit@";
 constexpr char kMarkedTime[] = ES_COMMIT_TIME_MARK "@time@";
 const char* const kCommitTime = kMarkedTime + sizeof ES_COMMIT_TIME_MARK - 1;
