@@ -11,7 +11,7 @@ card_tools=(device-tree-compiler dosfstools fdisk mtools u-boot-tools)
 export TZ=UTC LC_ALL=C SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git -C "$ES_ROOT" log -1 --format=%ct 2>/dev/null || date +%s)}
 board_suite=trixie
 # shellcheck disable=SC2016 # fields of dpkg-deb
-versions_format='${Package}\t${Version}\t${source:Package}\t${source:Version}\n'
+versions_format='${Package}\t${Version}\t${source:Package}\t${source:Version}\t${Built-Using} ${Static-Built-Using}\n'
 
 preset_of() { # Debian architecture
   case $1 in
@@ -38,6 +38,24 @@ SOURCES
   private_apt_get update
   private_apt_get --download-only --no-install-recommends --yes install "$@"
   mv "$private_apt"/cache/archives/*.deb .
+}
+
+# Downloads source packages of the boards' suite to the current directory, and keeps the files that it has already. apt
+# checks them against the archive's signature. Arguments: source=version...
+download_sources() {
+  local private_apt=$PWD/apt main security log package missing=()
+  read -r main security < <(debian_mirrors)
+  write_private_apt_configuration amd64 <<SOURCES
+deb-src [$debian_keyring] $main $board_suite main non-free-firmware
+${security:+deb-src [$debian_keyring] $security $board_suite-security main non-free-firmware}
+SOURCES
+  log=$(private_apt_get --error-on=any update 2>&1) || die "cannot read Debian's package indexes; check the network:"$'\n'"$log"
+  for package; do
+    private_apt_get source --only-source --download-only "$package" &>/dev/null || missing+=("$package")
+  done
+  rm -r "$private_apt"
+  [[ ${#missing[@]} == 0 ]] || die "cannot download the sources of ${missing[*]}; check the network and the free space," \
+    "or take versions that the mirror has dropped from snapshot.debian.org"
 }
 
 # Prints where debian_system keeps a system, whether it exists or not. The arguments are the same.
@@ -101,6 +119,12 @@ make_initramfs() {
 make_card_initramfs() { # file, root directory of a system
   # shellcheck disable=SC2046 # a list of words
   make_initramfs "$1" "$2" "$ES_ROOT/toolchains/image/initramfs-init" $(words_of "$ES_ROOT/config/image/initramfs.list")
+}
+
+# Writes a .tar.gz that takes no order, times or owners from this machine.
+make_tarball() { # file, directory
+  tar --create --gzip --file="$1" --directory="${2%/*}" --sort=name --mtime="@$SOURCE_DATE_EPOCH" \
+    --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX "${2##*/}"
 }
 
 # Writes a read-only file system in which root owns every file. LZ4 is the quickest to make and to read.
