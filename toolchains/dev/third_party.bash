@@ -7,6 +7,7 @@
 # apt checks the archive's signature, and toolchains/third_party.sha256 has the hash of every pinned file.
 #
 # Mirrors drop a version when the next one appears. Setup then takes the current version, unless ES_REQUIRE_PINS=1.
+# The source archive of a release has the pinned files, so it needs no mirror.
 
 third_party_root=$EDGESWARM_CACHE/third_party
 private_apt=$EDGESWARM_CACHE/apt
@@ -22,6 +23,9 @@ native_entries() {
 
 # zlib, 1:1.3-1 -> zlib-1.3-1. CMake computes the same name.
 third_party_directory() { printf '%s/%s-%s' "$third_party_root" "$1" "${2#*:}"; } # name, version
+
+# Where the source archive of a release has the files of a pin, relative to its root.
+archived_pin() { say "third_party/pinned/$(basename "$(third_party_directory "$1" "${2#*=}")")"; } # name, package=version
 
 # The file that says what a pin has resolved to: "version source-package source-version suite". It is written last, so
 # the entry is complete if it exists. CMake reads it, too.
@@ -210,8 +214,15 @@ fetch_one() ( # entry
   trap 'rm -rf "$scratch"' EXIT
   mkdir "$scratch/download" "$scratch/kept"
   cd "$scratch/download" || exit
-  download_pin_or_current "$kind" "$suite" "$pin" >"$scratch/version"
-  read -r version suite <"$scratch/version"
+  archived=$ES_ROOT/$(archived_pin "$name" "$pin")
+  if [[ -d $archived ]]; then
+    cp "$archived"/* .
+    verify_downloads
+    version=${pin#*=}
+  else
+    download_pin_or_current "$kind" "$suite" "$pin" >"$scratch/version"
+    read -r version suite <"$scratch/version"
+  fi
   source="${pin%%=*} $version"
   # shellcheck disable=SC2016 # dpkg-deb expands these
   [[ $kind != deb ]] || source=$(dpkg-deb --show --showformat '${source:Package} ${source:Version}' ./*.deb)
@@ -236,15 +247,17 @@ is_fetched() { # name package=version
 }
 
 fetch_third_party() { # the function that prints the entries; by default, all
-  local entry name pin wanted=()
+  local entry name pin wanted=() remote=()
   while read -r entry; do
     read -r name _ _ _ pin _ <<<"$entry"
-    is_fetched "$name" "$pin" || wanted+=("$entry")
+    is_fetched "$name" "$pin" && continue
+    wanted+=("$entry")
+    [[ -d $ES_ROOT/$(archived_pin "$name" "$pin") ]] || remote+=("$entry")
   done < <("${1:-third_party_entries}")
   [[ ${#wanted[@]} == 0 ]] && return
   mkdir -p "$third_party_root"
   say "setup: fetching ${#wanted[@]} third-party packages"
-  update_third_party_indexes "${wanted[@]}"
+  [[ ${#remote[@]} == 0 ]] || update_third_party_indexes "${remote[@]}"
   for entry in "${wanted[@]}"; do
     fetch_one "$entry"
   done
