@@ -34,4 +34,7 @@ client_library(cli services console/* client/* spec/* progress/* compose/* stack
 add_subdirectory(services/version)
 add_subdirectory(services/dashboard/page)
 es_executable(edgeswarm . services/client_main.cpp)
-target_link_libraries(edgeswarm PRIVATE client_cli client_services client_platform client_core es_version es_embedded_dashboard)
+add_library(es_embedded_download STATIC)
+es_embed_file(es_embedded_download download ${CMAKE_SOURCE_DIR}/services/client/download.sh)
+target_link_libraries(edgeswarm PRIVATE client_cli client_services client_platform client_core es_version es_embedded_dashboard
+  es_embedded_download)

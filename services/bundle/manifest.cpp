@@ -56,8 +56,8 @@ Result<Header> parse_header(std::string_view start, const std::vector<std::strin
   if (trusted != nullptr && !key.empty() &&
       std::ranges::count(*trusted, layers::digest_of(key)) == 0)
     return Error{Errc::kUnauthorized,
-                 "is signed with a key that this board does not trust; "
-                 "add the line that `edgeswarm bundle key` prints for your key to edgeswarm.conf"};
+                 "is signed with a key that this board does not trust; run `edgeswarm node "
+                 "add` for the board, or add the line of `edgeswarm bundle key` to edgeswarm.conf"};
   if (key.empty() || !rest.starts_with(base64(key) + " " + base64(signature) + "\n") ||
       !crypto::verify_signature(key, signed_lines, signature))
     return corrupt("is damaged or was changed: its signature does not match");

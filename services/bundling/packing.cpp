@@ -14,6 +14,7 @@
 #include "services/bundle/programs.h"
 #include "services/bundle/systems.h"
 #include "services/client/archive_upload.h"
+#include "services/client/signing_key.h"
 #include "services/console/document.h"
 #include "services/images/reference.h"
 #include "services/json/json.h"
@@ -234,6 +235,15 @@ Status check_images_of_stacks(const Console& console, const std::vector<Content>
     }
   }
   return {};
+}
+
+Result<std::string> key_setting(const Console& console, const std::string& path) {
+  if (!os::exists(path)) {
+    ES_CHECK(write_signing_key(path, crypto::PrivateKey::generate()));
+    console.err("Created " + one_line(path) + ". Keep it secret; it signs bundles and upgrades.\n");
+  }
+  ES_TRY(const crypto::PrivateKey key, read_signing_key(path));
+  return "bundle-key = " + signer_of(key);
 }
 
 Status write_bundle(const std::string& path, Manifest manifest,

@@ -54,6 +54,8 @@ Result<std::vector<Content>> pack_stacks(const Console& console, const StackOpti
 // not with the digest that the service names.
 Status check_images_of_stacks(const Console& console, const std::vector<Content>& contents);
 
+// Returns the line of edgeswarm.conf that trusts the key at `path`. Creates a missing key.
+Result<std::string> key_setting(const Console& console, const std::string& path);
 // Writes and signs the bundle, and replaces `path` atomically and durably. Adds the parts of
 // `contents` to `manifest`.
 Status write_bundle(const std::string& path, Manifest manifest,

@@ -1,5 +1,5 @@
 #pragma once
-// Runs the programs of this machine that the command line relies on: ssh, docker and podman.
+// Runs the programs of this machine that the command line relies on, such as ssh and docker.
 
 #include <string>
 #include <vector>

@@ -3,8 +3,11 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "services/client/contexts.h"
 
 namespace es::client {
+
+std::string default_key_file() { return user_config_directory() + "/bundle.key"; }
 
 Result<crypto::PrivateKey> read_signing_key(const std::string& path) {
   ES_TRY(const std::string text, os::read_file(path, os::kSmallFileBytes));

@@ -11,6 +11,8 @@ namespace es::client {
 constexpr const char* kSigningKeyMark =
     "This key signs the bundles of edgeswarm. Keep it secret.\n";
 
+// The key is outside the project, so that neither git nor a build nor a deploy takes it along.
+std::string default_key_file();
 // Errors: kInvalid, kNotFound, kIo.
 Result<crypto::PrivateKey> read_signing_key(const std::string& path);
 // Also creates the directory. Errors: kIo.

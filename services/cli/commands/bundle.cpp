@@ -28,9 +28,6 @@ namespace es::cli {
 
 namespace {
 
-// The key is outside the project, so that neither git nor a build nor a deploy takes it along.
-std::string default_key_file() { return user_config_directory() + "/bundle.key"; }
-
 // Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
 Result<config::Settings> settings_in(const Console& console, const std::string& path) {
   config::Settings settings;
@@ -150,17 +147,12 @@ Result<int> bundle_key(Call& call) {
     return syntax.usage_error("missing FILE, and $HOME is not set");
   if (paths.empty()) paths.push_back(default_key_file());
 
-  if (!os::exists(paths[0])) {
-    if (std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
-      return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
-    ES_CHECK(write_signing_key(paths[0], crypto::PrivateKey::generate()));
-    call.console.err("Created " + one_line(paths[0]) +
-                     ". Keep it secret; boards need only this line:\n");
-  }
-  ES_TRY(const crypto::PrivateKey key, read_signing_key(paths[0]));
+  if (!os::exists(paths[0]) &&
+      std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
+    return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
+  ES_TRY(const std::string line, bundling::key_setting(call.console, paths[0]));
   // The file to which this is appended may lack its last line feed.
-  if (!call.console.is_terminal) call.console.out("\n");
-  call.console.out("bundle-key = " + bundle::signer_of(key) + "\n");
+  call.console.out((call.console.is_terminal ? "" : "\n") + line + "\n");
   return kExitSuccess;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/model/manager_policy.h"
+#include "services/bundling/packing.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/commands/all.h"
 #include "services/cli/remote/board_selection.h"
@@ -12,9 +13,12 @@
 #include "services/client/contexts.h"
 #include "services/client/endpoint.h"
 #include "services/client/engine_client.h"
+#include "services/client/published_release.h"
+#include "services/client/signing_key.h"
 #include "services/console/document.h"
 #include "services/json/write.h"
 #include "services/schema/join.h"
+#include "services/version/version.h"
 
 namespace es::cli {
 
@@ -24,6 +28,7 @@ constexpr const char* kFirstContext = "cluster";
 
 struct NodeAddOptions {
   bool is_manager = false;
+  bool skips_key = false;
   std::string package;
   std::string advertise_address;
 };
@@ -168,20 +173,24 @@ Status NodeAddition::add_to_context() const {
 Status NodeAddition::run() {
   // Before anything changes on the board: the cluster can take it, and it belongs to no other.
   ES_CHECK(find_cluster());
+  Installation wanted{options_.package, version::kVersion, {}};
   if (!manager_.empty()) {
     EngineClient manager(manager_);
     ES_CHECK(manager.get("/swarm"));
     ES_TRY(const Json info, manager.get("/info"));
     manager_count_ = static_cast<size_t>(number_at(info, "/Swarm/Managers"));
+    // After an upgrade, the cluster may refuse a board with the version of this client.
+    wanted.version = std::max(wanted.version, text_at(info, "/ServerVersion"), is_older_version);
   }
   ES_TRY(const BoardSystem system, inspect_board(url_));
   ES_TRY(const Membership before,
          check_membership(system.has_edgeswarm ? EngineClient(board_).get("/info").value_or({})
                                                : Json()));
-  // A second laptop only needs its context, and so no sudo.
-  ES_TRY(const bool is_healthy, before != Membership::kNone && options_.package.empty()
-                                    ? true
-                                    : prepare_board(call_.console, url_, system, options_.package));
+  if (!options_.skips_key && !user_config_directory().empty()) {
+    ES_TRY(wanted.key_setting, bundling::key_setting(call_.console, default_key_file()));
+  }
+  wanted.is_member = before != Membership::kNone;
+  ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ES_TRY(const Membership membership, check_membership(info));
   ES_CHECK(enter_cluster(membership, text_at(info, "/Swarm/NodeID")));
@@ -201,7 +210,8 @@ Result<int> node_add(Call& call) {
   syntax.flag(options.is_manager, "manager", "Add it as a manager; the first board is always one");
   syntax.text(options.package, "package", "PATH",
               "Debian package to install or upgrade to, or a directory with one for each "
-              "architecture (default: ., build/packages, or this program's directory)");
+              "architecture (default: download that of the release)");
+  syntax.flag(options.skips_key, "no-key", "Do not make the board trust your key for bundles");
   syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
               "Address at which other nodes reach the board (default: detected)");
   auto& boards = syntax.arguments(1, 1);

@@ -8,6 +8,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "services/cli/remote/run_on_board.h"
+#include "services/client/published_release.h"
 #include "services/client/ssh_process.h"
 #include "services/console/terminal.h"
 #include "services/version/version.h"
@@ -26,12 +27,21 @@ echo "$found:$(dpkg --print-architecture 2>/dev/null)")sh";
 
 constexpr int kExitDoctorFailed = 3;
 
-// Arguments: the package or "". The caller defines the function `doctor`.
+// The caller sets `line`. The file may lack its last line feed, and may later get a token.
+constexpr const char* kTrustFunction = R"sh(
+trust() (
+  umask 077; file=/etc/edgeswarm.conf
+  [ -z "$line" ] || grep -qs "^$line" $file || { printf '\n%s\n' "$line" >>$file && sync $file &&
+    echo "$(uname -n) now accepts upgrades and bundles that are signed with your key."; }
+); )sh";
+
+// Arguments: the package or "". The caller defines the functions `doctor` and `trust`.
 constexpr const char* kPrepareScript = R"sh(
 [ -z "$1" ] || dpkg --install --skip-same-version --refuse-downgrade "$1" >/dev/null || exit 1
 if [ -n "$SUDO_USER" ] && getent group edgeswarm >/dev/null; then
   usermod -aG edgeswarm "$SUDO_USER" || exit 1
 fi
+trust || exit 1
 findings=$(doctor) && status=0 || status=3
 printf %s "$findings" | grep -v '^ok '
 exit $status)sh";
@@ -68,13 +78,30 @@ Result<BoardSystem> inspect_board(const SshUrl& url) {
 }
 
 Result<bool> prepare_board(const Console& console, const SshUrl& url, const BoardSystem& system,
-                           const std::string& package) {
+                           const Installation& wanted) {
+  const auto& [package, version, key_setting, is_member] = wanted;
+  const std::string trust = "line=" + shell_quoted(key_setting) + kTrustFunction;
+  if (is_member && package.empty()) {
+    // A second laptop gets its context even without sudo.
+    if (!key_setting.empty() && run_as_root(console, url, trust + "trust").value_or(1) != 0)
+      console.err("WARNING: cannot install your key for upgrades; that needs sudo on the board\n");
+    return true;
+  }
+  PublishedRelease release;
   std::string file;
   if (!system.has_edgeswarm || !package.empty()) {
     if (system.architecture.empty())
       return unsupported("cannot install the package at " + url.to_string() +
                          ", which has no dpkg; see docs/boards.md");
-    ES_TRY(file, find_package(package, system.architecture));
+    if (package.empty() && has_release_url()) {
+      console.out("Downloading edgeswarm " + one_line(version) + ".\n");
+      auto got = release.open(version);
+      if (got.ok()) got = release.fetch("edgeswarm_" + *got + "_" + system.architecture + ".deb");
+      if (!got.ok()) return unavailable(got.error().message + ", or name a file with --package");
+      file = *got;
+    } else {
+      ES_TRY(file, find_package(package, system.architecture));
+    }
     // It is installed as root, and the current directory may be anybody's.
     const std::string question =
         "Install " + one_line(file) + " from the current directory as root? [y/N] ";
@@ -85,7 +112,7 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
     console.out("Installing " + one_line(file) + " on " + url.host + ".\n");
   }
   const std::string doctor = "doctor() { " + edgeswarm_on_board(url) + " doctor --fix; }";
-  ES_TRY(const int exit_code, run_as_root(console, url, doctor + kPrepareScript, file));
+  ES_TRY(const int exit_code, run_as_root(console, url, trust + doctor + kPrepareScript, file));
   end_shared_login(url);
   if (exit_code == 0 || exit_code == kExitDoctorFailed) return exit_code == 0;
   return Error{Errc::kIo, "the installation at " + url.to_string() +

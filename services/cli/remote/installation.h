@@ -16,11 +16,17 @@ struct BoardSystem {
 // Errors: those of query_board().
 Result<BoardSystem> inspect_board(const SshUrl& url);
 
-// Installs the Debian package, adds the user to the group of the socket, and runs `doctor --fix`.
-// `package` is a file, a directory with packages, or empty to search the usual places; then a board
-// that has edgeswarm keeps it. Returns false if `doctor` still finds something wrong. Errors:
-// kNotFound (no package), kUnsupported (no dpkg), kIo, those of run_as_root().
+struct Installation {
+  std::string package;      // a file or a directory; empty: download it, or search for it
+  std::string version;      // of the package that is downloaded
+  std::string key_setting;  // a line for edgeswarm.conf, or empty
+  bool is_member = false;   // A member of the cluster gets only the key, unless `package` is set.
+};
+
+// Installs the package and the key, adds the user to the socket's group, and runs `doctor --fix`.
+// A board that has edgeswarm keeps it, unless a package is named. Returns false if `doctor` still
+// finds something wrong. Errors: kNotFound (no package), kUnsupported (no dpkg), kUnavailable, kIo.
 Result<bool> prepare_board(const Console& console, const SshUrl& url, const BoardSystem& system,
-                           const std::string& package);
+                           const Installation& wanted);
 
 }  // namespace es::cli
