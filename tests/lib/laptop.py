@@ -66,10 +66,10 @@ class Laptop:
         with open(f"{self.directory}/ssh_config", "a") as file:
             file.write(f"Host {name}\nHostName {ip}\n")
 
-    def build_package(self):
-        """Packs the binary under test as `./dev package` does, into the laptop's directory."""
+    def build_package(self, program=None):
+        """Packs a program, by default the one under test, as `./dev package` does, into the laptop's directory."""
         programs = os.path.dirname(self.lab.write("programs/crun", ""))  # the boards are set to use runc
-        subprocess.run(["strip", "-o", f"{programs}/edgeswarm", self.lab.binary], check=True)
+        subprocess.run(["strip", "-o", f"{programs}/edgeswarm", program or self.lab.binary], check=True)
         build = "build/dev" if os.path.exists(f"{ROOT}/build/dev/edgeswarm") else "build/x86_64"  # for the other files
         architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
         path = f"{self.directory}/edgeswarm_{architecture}.deb"

@@ -24,6 +24,8 @@ http {{
     root {root};
     location /slow/ {{ alias {root}/; limit_rate 300k; }}
     location /private/ {{ alias {root}/; auth_basic lab; auth_basic_user_file {home}/users; }}
+    location ~ ^/redirected/(.*) {{ return 302 /$1; }}
+    location ~ ^/downgraded/(.*) {{ return 302 http://$host:8080/$1; }}
     location ~ ^/moved/(.*) {{ return 302 /private/$1; }}
   }}
 }}

@@ -3,12 +3,16 @@
 
 #include "core/base/text.h"
 #include "services/bundling/cluster_upgrade.h"
+#include "services/bundling/packing.h"
 #include "services/cli/args/syntax.h"
 #include "services/cli/commands/all.h"
+#include "services/client/published_release.h"
+#include "services/client/signing_key.h"
 #include "services/console/document.h"
 #include "services/console/terminal.h"
 #include "services/json/write.h"
 #include "services/progress/upgrade_progress.h"
+#include "services/version/version.h"
 
 namespace es::cli {
 
@@ -42,20 +46,62 @@ Status check_one_version(EngineClient& engine) {
   return precondition(text + "; run `edgeswarm upgrade FILE` to give them one");
 }
 
+// Returns the path of a signed bundle with the release `wanted`, or "" if no node needs the latest.
+Result<std::string> bundle_release(const Console& console, PublishedRelease& release,
+                                   const std::string& wanted, const std::string& key_file,
+                                   const schema::UpgradeOverview& cluster) {
+  ES_TRY(const std::string version, release.open(wanted));
+  bool is_needed = !wanted.empty() || cluster.state != UpgradeState::kCompleted;
+  for (const schema::UpgradeNode& node : cluster.nodes) {
+    if (is_older_version(version, node.version))
+      return invalid("node " + node.name + " runs " + node.version + ", which is newer than " +
+                     version + "; only `edgeswarm upgrade --rollback` goes back");
+    is_needed = is_needed || (node.version != version && node.step != schema::UpgradeStep::kDown);
+  }
+  if (is_older_version(version::kVersion, version))
+    console.out("On a laptop, run the install script again to get the client " + version + ".\n");
+  console.out((is_needed ? "Downloading " : "The cluster already runs ") + version + ".\n");
+  if (!is_needed) return std::string();
+  const auto key = read_signing_key(key_file);
+  if (!key.ok()) return invalid(key.error().message + "; use --key, or `node add` for each board");
+  std::vector<bundling::Content> parts;
+  // Any board that joins later finds its program. Systems are too large for that.
+  for (const char* architecture : {"amd64", "arm64", "armhf"}) {
+    const std::string name = "edgeswarm-" + version + "-" + architecture;
+    ES_CHECK(release.fetch(name + ".tar.gz"));
+    ES_TRY(parts.emplace_back(), bundling::pack_program(release.directory() + "/edgeswarm"));
+    ES_TRY(bundling::Content crun, bundling::pack_crun(release.directory() + "/crun", parts));
+    parts.push_back(std::move(crun));
+    const auto has_such_card = [&](const schema::UpgradeNode& node) {
+      return node.card_layout != 0 && runs_natively({node.architecture, "linux", node.variant},
+                                                    parts.back().part.platforms.front());
+    };
+    if (std::ranges::none_of(cluster.nodes, has_such_card)) continue;
+    ES_TRY(const std::string system, release.fetch(name + ".system"));
+    ES_TRY(parts.emplace_back(), bundling::pack_system(system));
+  }
+  const std::string path = release.directory() + "/edgeswarm-" + version + ".bundle";
+  const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
+  ES_CHECK(bundling::write_bundle(path, {"edgeswarm", sequence, {}}, parts, *key));
+  return path;
+}
+
 }  // namespace
 
 Result<int> upgrade_cluster(Call& call) {
   bool is_rollback = false;
   bool detaches = false;
-  Syntax syntax(call, {"upgrade edgeswarm-1.2.bundle",
-                       "upgrade edgeswarm-1.2.bundle < unlock-key.txt", "upgrade --rollback"});
+  std::string to, key_file = default_key_file();
+  Syntax syntax(call, {"upgrade", "upgrade new.bundle < unlock-key.txt", "upgrade --rollback"});
+  syntax.text(to, "to", "VERSION", "Download this release instead of the latest");
+  syntax.text(key_file, "k,key", "FILE", "Sign the release with this key, not the default");
   syntax.flag(is_rollback, "rollback",
               "Go back to the programs and systems from before the last upgrade");
   syntax.flag(detaches, "d,detach", "Do not wait for the nodes; `edgeswarm status` shows the rest");
   auto& paths = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
-  if (paths.empty() != is_rollback)
-    return syntax.usage_error("give either a bundle from `edgeswarm bundle create`, or --rollback");
+  if (paths.size() + is_rollback + !to.empty() > 1)
+    return syntax.usage_error("give only one of a bundle, --to and --rollback");
 
   EngineClient engine(call.endpoint);
   ES_TRY(const auto before, fetch_upgrade(engine));
@@ -68,7 +114,11 @@ Result<int> upgrade_cluster(Call& call) {
            engine.post(kUpgradePath, json::write(schema::UpgradeRequest{"", "", true})));
     id = text_at(started, "/ID");
   } else {
-    ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
+    PublishedRelease release;
+    ES_TRY(const std::string path,
+           paths.empty() ? bundle_release(call.console, release, to, key_file, before) : paths[0]);
+    if (paths.empty() && path.empty()) return kExitSuccess;
+    ES_TRY(const auto file, bundle::BundleFile::open(path));
     ES_TRY(reboots, bundling::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_TRY(id, bundling::start_upgrade(engine, file));
