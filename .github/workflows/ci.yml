@@ -76,8 +76,9 @@ jobs:
     with:
       command: release
 
-  # The only job that may write. It runs no code of the repository, and a maintainer publishes the draft.
-  draft:
+  # The only job that may write. It runs no code of the repository. gh publishes only after the last upload, so no client
+  # sees half a release.
+  publish:
     needs: release
     runs-on: ubuntu-24.04
     permissions:
@@ -86,6 +87,9 @@ jobs:
       - uses: actions/download-artifact@v7
         with:
           name: release
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --notes 'See CHANGELOG.md.' ./*
+      # The links of the changelog are relative to the repository, not to the page of a release.
+      - run: |
+          sed -E "s|\]\(([^):]+)\)|]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/\1)|g" NOTES.md >"$RUNNER_TEMP/notes"
+          gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --verify-tag --notes-file "$RUNNER_TEMP/notes" ./*
         env:
           GH_TOKEN: ${{ github.token }}

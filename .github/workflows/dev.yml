@@ -39,7 +39,7 @@ jobs:
 
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the version comes from the last tag
+          fetch-depth: 0 # the version depends on the last tag
           persist-credentials: false
 
       # conda-forge has zig, and some programs of the tests.
@@ -59,6 +59,17 @@ jobs:
         run: echo "$COMMAND" | xargs ./dev
         env:
           COMMAND: ${{ inputs.command }}
+          ES_RELEASE_URL: ${{ inputs.command == 'release' && format('{0}/{1}/releases', github.server_url, github.repository) || '' }}
+
+      # The GPL asks for these beside the images, and Debian's mirrors drop them with the next update.
+      - name: Add the sources of the card images
+        if: inputs.command == 'release'
+        run: |
+          ./dev image-sources
+          archive=edgeswarm-$(cat VERSION.txt)-image-sources.tar
+          cd build/release
+          tar --create --file="$archive" --directory=.. --remove-files image-sources
+          sha256sum "$archive" >>SHA256SUMS
 
       - uses: actions/cache/save@v5
         if: ${{ !cancelled() && steps.ccache.outcome == 'success' }}

@@ -78,13 +78,15 @@ es_test(toolchain.client NEEDS build.client-linux-amd64
         COMMAND tests/toolchain/client_smoke.sh ${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
 es_test(toolchain.setup COMMAND ${pytest} tests/toolchain/test_setup.py)
 es_test(toolchain.audit COMMAND ${pytest} tests/toolchain/test_audit.py)
+es_test(toolchain.image_sources NEEDS tools.qemu COMMAND ${pytest} tests/toolchain/test_image_sources.py)
+es_test(toolchain.install_script COMMAND ${pytest} tests/toolchain/test_install_script.py)
 es_test(toolchain.version COMMAND ${pytest} tests/toolchain/test_version.py)
 es_test(toolchain.libraries NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_libraries.py)
 es_test(toolchain.clangd NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_clangd.py)
 es_test(toolchain.workflow NEEDS tools.lint COMMAND ${pytest} tests/toolchain/test_workflow.py)
-es_test(toolchain.release USES builds NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
+es_test(toolchain.release USES builds TIMEOUT 21600 NEEDS build.x86_64 build.aarch64 build.armv7 tools.qemu
         build.client-linux-amd64 build.client-linux-arm64 build.client-macos-amd64 build.client-macos-arm64
-        COMMAND ${pytest} tests/toolchain/test_release.py)
+        COMMAND ${pytest} -o faulthandler_timeout=7200 tests/toolchain/test_release.py)
 
 # --- long series, and clusters with a second program
 
@@ -98,8 +100,10 @@ set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
 es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous
             ENVIRONMENT ES_PREVIOUS=${CMAKE_SOURCE_DIR}/build/previous/edgeswarm)
 if(CMAKE_HOST_SYSTEM_PROCESSOR STREQUAL x86_64)
-  es_e2e_test(products.laptop operate.laptop dev NEEDS build.client-linux-amd64 tools.e2e
-              ENVIRONMENT ES_CLIENT=${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
+  foreach(file laptop published_release)
+    es_e2e_test(products.${file} operate.${file} dev NEEDS build.client-linux-amd64 tools.e2e
+                ENVIRONMENT ES_CLIENT=${CMAKE_SOURCE_DIR}/build/client-linux-amd64/edgeswarm)
+  endforeach()
 endif()
 
 # --- other systems; each test builds and tests the program itself, and so has the machine for itself

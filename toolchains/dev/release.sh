@@ -1,15 +1,19 @@
-# usage: ./dev release
+# usage: [ES_RELEASE_URL=URL] ./dev release
 #
-# Make the files of a release in build/release. The commit must have a tag vX.Y.Z, the working tree must be clean, and each
-# third-party source must have its pinned version. Nothing is published. ARCH is amd64, arm64 or armhf:
+# Make the files of a release in build/release. The commit must have the tag vX.Y.Z for the version in VERSION.txt, the
+# working tree must be clean, and the mirror must have each pinned source. Nothing is published. URL is where the install
+# script and the programs look for releases (docs/RELEASING.md). ARCH is amd64, arm64 or armhf:
 #
-#   edgeswarm-X.Y.Z-ARCH.tar.gz        edgeswarm and crun, with the licences
+#   edgeswarm-X.Y.Z-ARCH.tar.gz        edgeswarm and crun
 #   edgeswarm-X.Y.Z-ARCH-debug.tar.gz  the debug symbols; unpack them in the same place
 #   edgeswarm_X.Y.Z_ARCH.deb           the Debian package
 #   edgeswarm-X.Y.Z-ARCH.img.zst       the card image (not for amd64)
 #   edgeswarm-X.Y.Z-ARCH.system        its system, for a bundle that updates cards
 #   edgeswarm-X.Y.Z-client-OS-CPU.tar.gz  the command line for laptops: linux or macos, amd64 or arm64
-#   components.tsv                      the Debian source package and version of everything that these contain
+#   edgeswarm-X.Y.Z-source.tar.gz      the sources and all pinned inputs, for a build without a network
+#   install.sh                         installs the client
+#   NOTES.md                           the section of CHANGELOG.md for this version
+#   components.tsv                     the Debian source package and version of everything that these contain
 #   SHA256SUMS                         the checksums of all other files
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 source toolchains/dev/components.bash
@@ -23,9 +27,9 @@ pack() { # archive in the release, file...
   local archive=$1 directory=$work/edgeswarm-$version-$architecture
   shift
   mkdir "$directory"
-  cp "$@" "$directory/"
-  tar --create --gzip --file="$out/$archive" --directory="$work" --sort=name --mtime="@$SOURCE_DATE_EPOCH" \
-    --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX "${directory##*/}"
+  cp "$@" LICENSE NOTICE "$directory/"
+  toolchains/release/licences "$architecture" >"$directory/THIRD-PARTY-LICENSES"
+  make_tarball "$out/$archive" "$directory"
   rm -r "$directory"
 }
 
@@ -42,19 +46,27 @@ add_architecture() {
   built=$(dpkg-deb --field "$package" Version)
   [[ $built == "$version" ]] || die "the product has the version $built, not $version; did the sources change during the build?"
   cp "$package" "$out/edgeswarm_${version}_$architecture.deb"
-  pack "$name.tar.gz" "$build"/{edgeswarm,crun} LICENSE NOTICE
+  pack "$name.tar.gz" "$build"/{edgeswarm,crun}
   pack "$name-debug.tar.gz" "$build/edgeswarm.debug"
-  { product_components "$architecture"; image_components "$architecture"; } | sed "s/^/$architecture /" |
-    tr ' ' '\t' >>"$out/components.tsv"
+  { product_components "$architecture"; image_components "$architecture"; image_built_using_components "$architecture"; } |
+    sed "s/^/$architecture /" | tr ' ' '\t' >>"$out/components.tsv"
 }
 
-[[ -e .git ]] || die "a release needs a git repository, because its version comes from a tag"
+[[ -e .git ]] || die "a release needs a git repository, because it is made from a tagged commit"
 # Untracked files count, because the build compiles every source file that it finds.
 changes=$(git status --porcelain --untracked-files=normal)
 [[ -z $changes ]] || die "the working tree has changes or untracked files; commit or remove them (see git status)"
-tag=$(git tag --no-column --points-at HEAD --sort=version:refname | grep -Ex 'v[0-9]+\.[0-9]+\.[0-9]+' | tail -n 1) ||
-  die "this commit has no tag vX.Y.Z; create one with git tag -a"
-version=${tag#v}
+version=$(<VERSION.txt)
+[[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+$ ]] || die "VERSION.txt has '$version'; write a version X.Y.Z into it"
+[[ -n $(git tag --points-at HEAD --list "v$version") ]] ||
+  die "this commit has no tag v$version; create it with git tag -a, or correct VERSION.txt"
+notes=$(awk -v version="$version" '$1 == "##" { is_wanted = $2 == version; next } is_wanted' CHANGELOG.md)
+[[ -n $notes ]] || die "CHANGELOG.md has no section '## $version'; write the notes of the release there"
+# The URL becomes a string in C++ and in a shell script.
+url=${ES_RELEASE_URL:-}
+[[ $url =~ ^(https?://[A-Za-z0-9._~:/-]*[A-Za-z0-9])?$ ]] ||
+  die "ES_RELEASE_URL is invalid; use one such as https://github.com/OWNER/NAME/releases"
+[[ -n $url ]] || warn "ES_RELEASE_URL is not set, so the users of these files must set EDGESWARM_RELEASE_URL"
 
 export ES_REQUIRE_PINS=1
 ./dev setup >&2
@@ -65,11 +77,18 @@ work=$(mktemp -d build/release.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 out=$work/release
 mkdir "$out"
+# This comes first, because it fails if a pin has left the mirror.
+toolchains/release/source-archive "$out/edgeswarm-$version-source.tar.gz"
+toolchains/release/write-install-script "$version" "$url" >"$out/install.sh"
+{
+  [[ -z $url ]] || printf 'To install the client:\n\n    curl -fsSL %s | sh\n' "$url/download/v$version/install.sh"
+  say "$notes"
+} >"$out/NOTES.md"
 printf 'architecture\tname\tsource\tversion\tsuite\tuse\n' >"$out/components.tsv"
 for architecture in amd64 arm64 armhf; do add_architecture; done
 ./dev build clients >&2
 for architecture in client-{linux,macos}-{amd64,arm64}; do
-  pack "edgeswarm-$version-$architecture.tar.gz" "build/$architecture/edgeswarm" LICENSE NOTICE
+  pack "edgeswarm-$version-$architecture.tar.gz" "build/$architecture/edgeswarm"
 done
 (cd "$out" && sha256sum -- * >../SHA256SUMS)
 mv "$work/SHA256SUMS" "$out/"
