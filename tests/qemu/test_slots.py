@@ -1,6 +1,7 @@
-"""The card's choice of a slot (docs/formats/card.md), with the real U-Boot, script and initramfs, on QEMU's Pi 3 for arm64 and
+"""The card's choice of a slot (docs/formats/card.md), with the real U-Boot, scripts and initramfs, on QEMU's Pi 3 for arm64 and
 its Pi 2 for armhf. The systems are stand-ins, and the test writes what the daemon would. The last tests are for the overlays."""
 import contextlib
+import gzip
 import os
 import pathlib
 import random
@@ -32,6 +33,11 @@ while :; do sleep 1; done
 """
 
 
+def small_system(files, path):
+    systems.run("mke2fs", "-qF", "-t", "ext4", "-O", "none,extent,filetype", "-b", "4096", "-N", "16", "-d", files, path, "200")
+    return path
+
+
 class Bench:
     """The systems and the card image of one architecture."""
     def __init__(self, architecture, directory):
@@ -54,11 +60,20 @@ class Bench:
         kernel = struct.pack("<I4xQQQ24x4s4x", loop, 0, 1 << 20, 8, b"ARM\x64") + random.randbytes(200_000)
         files, path = self.directory / f"{name}.files", self.directory / name
         files.mkdir()
+        if self.architecture == "arm64":
+            kernel = gzip.compress(kernel)
+        (files / "slot.scr").write_bytes(systems.read_file(self.linux, "slot.scr"))
         (files / "uImage").write_bytes(systems.u_boot_image(self.architecture, "kernel", f"system {name}", kernel))
         (files / "uInitrd").write_bytes(systems.u_boot_image(self.architecture, "ramdisk", "initramfs", random.randbytes(100_000)))
         (files / "root.squashfs").write_bytes(random.randbytes(400_000))
-        systems.run("mke2fs", "-q", "-t", "ext4", "-O", "none,extent,filetype", "-b", "4096", "-N", "16", "-d", files, path, "200")
-        return path
+        return small_system(files, path)
+
+    def with_script(self, text):
+        """A system that has only this script. None: its file is empty."""
+        files, path = self.directory / "script.files", self.directory / "script"
+        files.mkdir(exist_ok=True)
+        (files / "slot.scr").write_bytes(systems.u_boot_image(self.architecture, "script", "", f"{text}\n".encode()) if text else b"")
+        return small_system(files, path)
 
     @contextlib.contextmanager
     def powered(self, card, serial_input=os.devnull, trial_timeout_s=600):
@@ -67,7 +82,6 @@ class Bench:
         options = f"{card.read_boot_file('cmdline.txt').decode().strip()} trial_timeout={trial_timeout_s} {QUICK_EMULATION}"
         # The pins have the second UART of a Pi 3, and the first of a Pi 2.
         pins = ["-serial", "null"] * (self.architecture == "arm64") + ["-serial", "stdio"]
-        options += " console=ttyAMA0" * (self.architecture == "armhf")
 
         def shown(text):
             console = log.read_text(errors="replace")
@@ -145,19 +159,77 @@ def test_newest_valid_copy_counts(bench, card, first, second, slot):
     assert bench.boot(card)[1:] == (slot, False)
 
 
-@pytest.mark.parametrize("damaged", ["slot", "uImage", "uInitrd"])
+def expect_fallback_from_slot_3(bench, card):
+    """U-Boot goes on to the other slot, whether this one is on trial or good."""
+    for state, failures in (((2, 3, 2), [(3, True), (3, True)]), ((3, 0, 0), [(3, False)])):
+        card.write_state(*state)
+        with bench.powered(card) as wait:
+            console = wait(STARTED)
+        assert choices(console) == [*failures, (2, False)], console
+        assert re.findall(r"Image Name: +system (\w+)", console)[-1] == "old"
+
+
+@pytest.mark.parametrize("damaged", ["slot", "slot.scr", "uImage", "uInitrd"])
 def test_slot_that_does_not_load(bench, card, damaged):
-    """U-Boot goes on to the other slot, whether the damaged one is on trial or good."""
     system = bench.new.read_bytes()
     if damaged == "slot":
         system = random.randbytes(len(system))
+    elif damaged == "slot.scr":  # It would still boot, so only its checksum can tell.
+        system = system.replace(b"panic=10", b"panic=11")
     else:
         system = system.replace(systems.read_file(bench.new, damaged)[5000:5016], bytes(16))
     card.write(card.offset_of(3), system)
-    card.write_state(2, 3, 2)
+    expect_fallback_from_slot_3(bench, card)
+
+
+@pytest.mark.parametrize("name", ["slot.scr", "uImage", "uInitrd"])
+def test_missing_file(bench, card, name):
+    broken = shutil.copy(bench.new, bench.directory / "broken")
+    systems.run("debugfs", "-w", "-R", f"rm {name}", broken)
+    card.write_slot(3, broken)
+    expect_fallback_from_slot_3(bench, card)
+
+
+@pytest.mark.parametrize("script", ["true", "exit 1", "fi", "setenv good_slot 2; setenv devnum 7; env delete boot_slot fdt_addr trial"])
+def test_script_that_returns(bench, card, script):
+    card.write_slot(3, bench.with_script(script))
+    expect_fallback_from_slot_3(bench, card)
+
+
+def test_open_quote_is_refused(tmp_path):
+    """U-Boot may hang in such a script, so it must not get into a system."""
+    (tmp_path / "source").write_text("echo 'unfinished\n")
+    command = 'source "$ES_ROOT/toolchains/dev/debian.bash"; make_boot_script output source arm64'
+    result = subprocess.run(["bash", "-c", command], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode != 0 and "source: line 1" in result.stderr
+    assert not (tmp_path / "output").exists()
+
+
+def test_trial_leaves_nothing_behind(bench, card):
+    """Its script destroys the device tree, without which no kernel starts."""
+    card.write_slot(3, bench.with_script("mw.l ${fdt_addr} 0 10"))
+    card.write_state(2, 3, 1)
     assert bench.boot(card) == ("old", 2, False)
-    card.write_state(good=3)
-    assert bench.boot(card) == ("old", 2, False)
+
+
+def test_no_slot_boots(bench, card):
+    """The board starts again. An empty script does not run the one that is still in memory."""
+    card.write_slot(2, bench.with_script('echo "got ${devnum}:${slot}, trial ${trial}, layout ${card_layout}"'))
+    card.write_slot(3, bench.with_script(None))
+    with expect_no_write(card), bench.powered(card) as wait:
+        first_round = wait("resetting").partition("resetting")[0]
+    assert choices(first_round) == [(2, False), (3, False)]
+    assert re.findall(r"^got .*", first_round, re.M) == ["got 0:2, trial 0, layout 1"]
+
+
+def test_large_kernel(bench, card):
+    """Linux runs from the largest kernel that the script has room for, even in memory that a damaged slot has used before."""
+    size = {"arm64": 128 << 20, "armhf": (64 << 20) - 64}[bench.architecture]
+    debian = systems.debian_with_kernel_of(size, bench.architecture, bench.directory / "large.debian")
+    card.write_slot(3, systems.pack(bench.architecture, debian, bench.root, bench.directory / "large"))
+    card.write(card.offset_of(2), bench.old.read_bytes().replace(systems.read_file(bench.old, "uInitrd")[5000:5016], bytes(16)))
+    with bench.powered(card) as wait:
+        assert re.search(rf"(Uncompressed size|Data Size): +{size} ", wait("stand-in: slot 3, trial=0, loader=u-boot."))
 
 
 def test_only_a_trial_starts_the_watchdog(bench, card):
@@ -253,6 +325,8 @@ def test_boots_without_u_boot(bench, card):
     """The last line of config.txt boots the first slot, whatever the state says."""
     card.write_slot(2, bench.linux)
     card.write_state(2, 3, 2)
+    if bench.architecture == "armhf":  # The script of the slot would do this.
+        card.write_boot_file("cmdline.txt", card.read_boot_file("cmdline.txt").replace(b"ttyS1", b"ttyAMA0"))
     card.write_boot_file("config.txt", card.read_boot_file("config.txt").replace(b"#kernel=", b"kernel="))
     with expect_no_write(card), bench.powered(card) as wait:
         assert "U-Boot" not in wait("stand-in: slot 2, trial=, loader=.")

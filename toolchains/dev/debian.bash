@@ -127,6 +127,15 @@ make_tarball() { # file, directory
     --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX "${2##*/}"
 }
 
+# Writes a script in U-Boot's format, which has checksums.
+make_boot_script() { # file, source, architecture
+  # After a quote that is not closed, U-Boot's parser may never return, and then no other slot is tried.
+  bash -n "$2" || exit
+  sed -e '/^#/d' -e "s/@ARCHITECTURE@/$3/" "$2" >"$1.text"
+  mkimage -A "${3%hf}" -T script -C none -d "$1.text" "$1" >/dev/null
+  rm "$1.text"
+}
+
 # Writes a read-only file system in which root owns every file. LZ4 is the quickest to make and to read.
 make_squashfs() { # file, directory
   mksquashfs "$2" "$1" -noappend -all-root -no-xattrs -comp lz4 -quiet -no-progress

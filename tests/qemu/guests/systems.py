@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import shutil
+import struct
 import subprocess
 import tempfile
 import time
@@ -39,12 +40,26 @@ def release_of(debian):
     return os.listdir(f"{debian}/lib/modules")[0]
 
 
+def debian_with_kernel_of(size, architecture, directory):
+    """Makes `directory` a copy of debian_of() whose kernel has grown to `size` bytes, and still runs."""
+    debian = debian_of(architecture)
+    name = f"boot/vmlinuz-{release_of(debian)}"
+    kernel = bytearray(pathlib.Path(debian, name).read_bytes().ljust(size, b"\0"))
+    if architecture == "arm64":
+        struct.pack_into("<Q", kernel, 16, size)
+    (directory / "boot").mkdir(parents=True)
+    (directory / name).write_bytes(kernel)
+    for shared in ("bin", "lib", "usr"):
+        (directory / shared).symlink_to(f"{debian}/{shared}")
+    return directory
+
+
 def read_file(system, name):
     return run("debugfs", "-R", f"cat {name}", system, stderr=subprocess.DEVNULL)
 
 
 def u_boot_image(architecture, kind, name, content):
-    """`kind`: kernel or ramdisk. U-Boot prints the name when it loads the image."""
+    """`kind`: kernel, ramdisk or script. U-Boot prints the name when it loads the image."""
     with tempfile.TemporaryDirectory() as directory:
         pathlib.Path(directory, "content").write_bytes(content)
         run("mkimage", "-A", architecture.removesuffix("hf"), "-O", "linux", "-T", kind, "-C", "none", "-a", "2000000", "-n", name,
