@@ -92,12 +92,27 @@ def test_card(lab):
     assert (start + sectors) * 512 == CARD_BYTES
     size = int(pi.sh("df -B1 --output=size /var/lib/edgeswarm").split()[1])
     assert size > 0.9 * sectors * 512
+    assert int(pi.sh("stat -f -c %c /data")) >= size // 8192
     assert "Read-only file system" in pi.run("touch /etc/new").stderr
     assert pi.sh("ls -d /*/log/journal") == "/run/log/journal"
     assert (pi.sh("cat /sys/class/watchdog/watchdog0/identity; systemctl show --value -p RuntimeWatchdogUSec")
             == "Broadcom BCM2835 Watchdog timer\n15s")
     pi.sh("modprobe --dry-run --all vfat exfat ext4 usb-storage uas")  # for USB sticks
     assert int(pi.sh("date +%Y")) >= 2026, pi.sh("date")
+
+
+def test_trim(lab):
+    """The content of a removed file leaves the card. QEMU erases slowly, so another file takes most of the free space."""
+    pi, text = lab["pi"], "the middle of a removed file"
+    assert pi.sh("systemctl is-active edgeswarm-trim.timer") == "active"
+    pi.sh(f"cd /data && fallocate -l 16M removed && echo {text} | dd of=removed bs=1M seek=8 conv=notrunc,fsync && "
+          "fallocate -l $(($(stat -f -c %a .) * 4 - 8192))K filler && rm removed && sync -f .")
+    try:
+        assert pi.card.contains(text)
+        pi.sh("systemctl start edgeswarm-trim.service")
+        assert not pi.card.contains(text)
+    finally:
+        pi.sh("rm /data/filler && sync -f /data")
 
 
 def test_describes_the_card(lab):
