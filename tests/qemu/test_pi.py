@@ -130,6 +130,15 @@ def test_overlays(lab):
     lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0 /dev/i2c-1 /dev/gpiochip0")
 
 
+def test_module_options(lab):
+    """The kernel knows the options of the image, and accepts their values."""
+    pi = lab["pi"]
+    pi.sh("modprobe --all brcmfmac usb-storage")
+    assert "unknown parameter" not in pi.sh("dmesg")
+    assert pi.sh("cat /sys/module/brcmfmac/parameters/roamoff") == "1"
+    assert "152d:0578:u" in pi.sh("cat /sys/module/usb_storage/parameters/quirks")
+
+
 def test_saves_a_step_back(lab):
     """chronyd runs, and the saved time follows each step of the clock, also while a slow card still writes the last one."""
     pi = lab["pi"]
