@@ -37,19 +37,22 @@ std::string supplicant_file(const BoardSettings& board) {
 }  // namespace
 
 std::vector<BoardFile> board_files(const BoardSettings& board) {
-  const bool has_wifi = !board.wifi_ssid.empty();
-  const bool is_static = !board.address.empty();
+  // Two devices must not share an address. This file sorts first, so it wins for its device.
+  const std::string static_file = board.wifi_ssid.empty() ? network_file("eth0", 100, board, true)
+                                                          : network_file("wlan0", 600, board, true);
   std::string keys;
   for (const std::string& key : board.ssh_keys) keys += key + "\n";
   std::string overlays;
   for (const std::string& name : board.overlays) overlays += name + "\n";
-  return {{"systemd/network/50-edgeswarm-wired.network", 0644,
-           network_file("eth* en* usb*", 100, board, is_static && !has_wifi)},
-          {"systemd/network/50-edgeswarm-wifi.network", 0644,
-           network_file("wl*", 600, board, is_static && has_wifi)},
-          {"edgeswarm-board/wpa_supplicant.conf", 0600, supplicant_file(board)},
-          {"edgeswarm-board/authorized_keys", 0644, keys},
-          {"edgeswarm-board/overlays", 0644, overlays}};
+  return {
+      {"systemd/network/50-edgeswarm-wired.network", 0644,
+       network_file("eth* en* usb*", 100, board, false)},
+      {"systemd/network/50-edgeswarm-wifi.network", 0644, network_file("wl*", 600, board, false)},
+      {"edgeswarm-board/wpa_supplicant.conf", 0600, supplicant_file(board)},
+      {"edgeswarm-board/authorized_keys", 0644, keys},
+      {"edgeswarm-board/overlays", 0644, overlays},
+      {"systemd/network/40-edgeswarm-static.network", 0644,
+       board.address.empty() ? "" : static_file}};
 }
 
 }  // namespace es::config

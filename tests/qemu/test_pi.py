@@ -266,3 +266,16 @@ def test_power_cut(lab):
     assert wait_for("SSH", lambda: ssh(lab, "cat /etc/machine-id"), interval=1) == lab.machine_id
     assert pi.sh(f"readlink /proc/{pi.unit('MainPID')}/exe") == "/usr/local/bin/edgeswarm"
     assert int(pi.sh("date +%s")) >= LATER, pi.sh("date")
+
+
+def test_static_address(lab):
+    """Of three Ethernet devices, only eth0 gets it."""
+    pi = lab["pi"]
+    pi.sh("echo address = 198.51.100.7/24 >>/etc/edgeswarm.conf && systemctl restart edgeswarm-provision && networkctl reload")
+    pi.sh("ip link add eth0 type veth peer name eth1")
+
+    def holders():
+        return pi.sh("ip -color=never -4 -brief address show to 198.51.100.7 | cut -d@ -f1").split()
+    wait_for("the settings of eth1", lambda: "50-edgeswarm-wired.network" in pi.sh("networkctl status --lines=0 eth1"), interval=1)
+    assert wait_for("the address", holders, interval=1) == ["eth0"]
+    assert pi.sh("resolvectl mdns eth0").endswith("yes")

@@ -142,22 +142,28 @@ TEST_CASE("the secret of a site") {
   }
 }
 
-TEST_CASE("the static address is for Wi-Fi if there is one") {
+TEST_CASE("the static address goes to one device: the radio if Wi-Fi is set") {
   BoardSettings board{"", "", "", "10.0.0.2/24", "10.0.0.1", {"10.0.0.53"}, {}};
   const auto has = [&board](size_t file, const char* text) {
     return board_files(board).at(file).text.find(text) != std::string::npos;
   };
-  CHECK(has(0, "DNS=10.0.0.53\nAddress=10.0.0.2/24\n\n[Route]\nGateway=10.0.0.1\n"));
+  CHECK(has(0, "DHCP=ipv4"));
+  CHECK(has(5, "Name=eth0\n"));
+  CHECK(has(5, "DNS=10.0.0.53\nAddress=10.0.0.2/24\n\n[Route]\nGateway=10.0.0.1\n"));
   CHECK(has(1, "DHCP=ipv4\nLinkLocalAddressing=yes\n"));
   CHECK(board_files(board).at(2).text.empty());
   board.wifi_ssid = "a\"}";
   board.wifi_password = kOpenWifi;
   CHECK(has(0, "DHCP=ipv4"));
-  CHECK(has(1, "Address=10.0.0.2/24"));
+  CHECK(has(1, "DHCP=ipv4"));
+  CHECK(has(5, "Name=wlan0\n"));
+  CHECK(has(5, "Address=10.0.0.2/24"));
   CHECK(has(2, "ssid=61227d\nkey_mgmt=NONE\n"));
   board.wifi_password = "hush hush";
   CHECK(has(2, "psk=\"hush hush\"\n"));
   CHECK(board_files(board).at(2).mode == 0600);
+  board.address.clear();
+  CHECK(board_files(board).at(5).text.empty());
 }
 
 }  // namespace
