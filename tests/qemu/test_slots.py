@@ -1,5 +1,5 @@
 """The card's choice of a slot (docs/formats/card.md), with the real U-Boot, scripts and initramfs, on QEMU's Pi 3 for arm64 and
-its Pi 2 for armhf. The systems are stand-ins, and the test writes what the daemon would. The last tests are for the overlays."""
+its Pi 2 for armhf. The systems are stand-ins, and the test writes what the daemon would."""
 import contextlib
 import gzip
 import os
@@ -330,31 +330,3 @@ def test_boots_without_u_boot(bench, card):
     card.write_boot_file("config.txt", card.read_boot_file("config.txt").replace(b"#kernel=", b"kernel="))
     with expect_no_write(card), bench.powered(card) as wait:
         assert "U-Boot" not in wait("stand-in: slot 2, trial=, loader=.")
-
-
-def test_overlays_apply_to_each_tree(bench, card):
-    """Alone and together. They take no pin that the tree has given to another device."""
-    trees = [name for name in card.boot_files() if name.endswith(".dtb")]
-    models = {"3-b", "3-b-plus", "3-a-plus", "zero-2-w", *(("4-b", "400", "cm4-io") if bench.architecture == "arm64" else ("2-b",))}
-    assert models <= {name.split("-rpi-")[1].removesuffix(".dtb") for name in trees}
-    overlays = {name.removesuffix(".dtbo"): card.extract(f"overlays/{name}") for name in card.boot_files("overlays")}
-    expected = {"spi": ("/soc/spi@7e204000", "status", "okay"), "1-wire": ("/onewire", "compatible", "w1-gpio"),
-                "pwm": ("/soc/gpio@7e200000/header-pwm-pins", "brcm,pins", "18 19")}
-    assert overlays.keys() == expected.keys()
-    merged = bench.directory / "merged"
-    for tree in map(card.extract, trees):
-        for names in (*([name] for name in overlays), overlays):
-            systems.run("fdtoverlay", "-i", tree, "-o", merged, *(overlays[name] for name in names))
-            for node, key, value in map(expected.get, names):
-                assert systems.run("fdtget", merged, node, key, text=True).strip() == value, tree
-        assert not pins_in_use(tree) & {4, 7, 8, 9, 10, 11, 18, 19}, tree
-        assert {9, 10, 11, 18, 19} <= pins_in_use(merged), tree
-
-
-def pins_in_use(tree):
-    """Those in the default pin groups of the enabled devices."""
-    source = systems.run("dtc", "-q", "-I", "dtb", tree, text=True)
-    nodes = [dict(re.findall(r"(\S+) = [<\"](.*)[>\"];", node)) for node in re.split(r"[{}]", source)]
-    groups = {node.get("phandle"): node.get("brcm,pins", "") for node in nodes}
-    return {int(pin, 16) for node in nodes if node.get("status", "okay") == "okay"
-            for group in node.get("pinctrl-0", "").split() for pin in groups[group].split()}

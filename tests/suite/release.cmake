@@ -140,6 +140,7 @@ endforeach()
 
 set(tier release.image)
 es_test(qemu.slots ${qemu} COMMAND ${dev} qemu slots)
+es_test(qemu.models NEEDS tools.qemu COMMAND ${dev} qemu models)
 foreach(name pi site)
   es_test(qemu.${name} ${qemu} build.x86_64 COMMAND ${dev} qemu ${name})
 endforeach()

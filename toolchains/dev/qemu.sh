@@ -17,7 +17,8 @@
 #   pi           a Raspberry Pi 3 boots the card of `./dev image`, and joins a manager on this machine ($EDGESWARM)
 #   system       that Pi is one of three managers, takes a system with another kernel, and undoes three broken ones
 #   site         two such Pis form a site from the files of `site create`, and back it up to a USB stick with FAT32
-#   slots        U-Boot and the initramfs choose a slot of the card, and fall back; the overlays apply (both processors)
+#   slots        U-Boot and the initramfs choose a slot of the card, and fall back (both processors)
+#   models       for each model, the card has the drivers to reach its root, the kernel fits, and the overlays apply; nothing boots
 #   package      the Debian package under systemd: installation, upgrade, removal
 #   network      networks of tasks in detail
 #   tasks        images from other nodes, exec, and volumes on NFS
@@ -64,7 +65,7 @@ case $test in
     ./dev setup dosfstools exfatprogs >&2
     prepare_guests arm64
     ;;
-  slots) # needs no product
+  slots | models) # These need no product.
     ./dev setup "${card_tools[@]}" >&2
     for architecture in "${architectures[@]}"; do
       system=$(board_system "$architecture")
