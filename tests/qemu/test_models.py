@@ -84,6 +84,14 @@ def test_too_large_a_kernel_is_refused(image, capfd):
     assert re.fullmatch(r"dev: the \w+ kernel needs \d+ bytes, but .*\n", capfd.readouterr().err)
 
 
+def test_i2c_1_is_the_header(image):
+    for model in MODELS[image.architecture]:
+        tree = DeviceTree(image.trees[model])
+        (bus,) = tree.strings("/aliases", "i2c1")
+        assert tree.is_enabled(bus), model
+        assert [tree.cells(group, "brcm,pins") for group in tree.targets(bus, "pinctrl-0")] == [[2, 3]], model
+
+
 def test_overlays_apply_to_each_tree(image, tmp_path):
     """Alone and together. They take no pin that the tree has given to another device."""
     overlays = image.overlays

@@ -128,6 +128,7 @@ def test_describes_the_card(lab):
 def test_overlays(lab):
     """The kernel has drivers for the devices of the overlays in edgeswarm.conf, and for those that need none."""
     lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0 /dev/i2c-1 /dev/gpiochip0")
+    assert lab["pi"].sh("readlink /sys/bus/i2c/devices/i2c-1/of_node").endswith("/i2c@7e804000")
 
 
 def test_module_options(lab):
