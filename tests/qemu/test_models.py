@@ -96,7 +96,7 @@ def test_overlays_apply_to_each_tree(image, tmp_path):
     """Alone and together. They take no pin that the tree has given to another device."""
     overlays = image.overlays
     expected = {"spi": ("/soc/spi@7e204000", "status", "okay"), "1-wire": ("/onewire", "compatible", "w1-gpio"),
-                "pwm": ("/soc/gpio@7e200000/header-pwm-pins", "brcm,pins", "18 19")}
+                "pwm": ("/soc/gpio@7e200000/header-pwm-pins", "brcm,pins", "18 19"), "poe-fan": ("/poe-fan", "compatible", "pwm-fan")}
     assert overlays.keys() == expected.keys()
     merged = tmp_path / "merged"
     for tree in image.trees.values():
@@ -106,6 +106,20 @@ def test_overlays_apply_to_each_tree(image, tmp_path):
                 assert systems.run("fdtget", merged, node, key, text=True).strip() == value, tree
         assert not pins_in_use(tree) & {4, 7, 8, 9, 10, 11, 18, 19}, tree
         assert {9, 10, 11, 18, 19} <= pins_in_use(merged), tree
+
+
+def test_poe_fan(image, tmp_path):
+    """The fan and all that it needs have drivers, and it reaches its full speed before the processor is throttled."""
+    for model in MODELS[image.architecture] & {"3-b-plus", "4-b"}:
+        systems.run("fdtoverlay", "-i", image.trees[model], "-o", tmp_path / model, image.overlays["poe-fan"])
+        tree = DeviceTree(tmp_path / model)
+        assert "/soc/firmware" in tree.needed_by("/poe-fan")
+        for path in tree.needed_by("/poe-fan"):
+            assert image.drivers.can_drive(tree.compatible(path), {"pwm_fan", "pwm_raspberrypi_poe"}), path
+        levels = tree.cells("/poe-fan", "cooling-levels")
+        curve = {tree.cells(trip, "temperature")[0]: levels[tree.cells(path, "cooling-device")[2]]
+                 for path in tree.nodes for trip in tree.targets(path, "trip")}
+        assert [curve[temperature] for temperature in sorted(curve)] == levels[1:] and max(curve) < 80_000
 
 
 def pins_in_use(file):

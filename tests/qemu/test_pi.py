@@ -42,7 +42,7 @@ def lab(lab):
     pi = RaspberryPi(lab, "pi")
     with open(f"{lab.directory}/key.pub") as key:  # as an editor on Windows writes it
         settings = f"hostname = pi\r\njoin-token = {lab.token}\r\nssh-key = {key.read().strip()}\r\n"
-    settings += "overlay = spi\r\noverlay = 1-wire\r\noverlay = pwm\r\n"
+    settings += "overlay = spi\r\noverlay = 1-wire\r\noverlay = pwm\r\noverlay = poe-fan\r\n"
     pi.card.write_boot_file("edgeswarm.conf", pi.card.read_boot_file("edgeswarm.conf") + settings.encode())
     pi.card.write_boot_file("cmdline.txt", pi.card.read_boot_file("cmdline.txt").strip() + IMAGER_OPTIONS)
     dhcp = lab.write("udhcpd.conf", DHCP.format(prefix=PREFIX, directory=lab.directory))
@@ -127,7 +127,9 @@ def test_describes_the_card(lab):
 
 def test_overlays(lab):
     """The kernel has drivers for the devices of the overlays in edgeswarm.conf, and for those that need none."""
-    lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /sys/class/pwm/pwmchip0 /dev/i2c-1 /dev/gpiochip0")
+    lab["pi"].sh("ls /dev/spidev0.0 /dev/spidev0.1 /sys/bus/w1/devices/w1_bus_master1 /dev/i2c-1 /dev/gpiochip0")
+    lab["pi"].sh("ls -d /sys/devices/platform/soc/*20c000.pwm/pwm/pwmchip?")
+    assert lab["pi"].sh("cat /sys/class/thermal/thermal_zone0/cdev0/type") == "pwm-fan"
     assert lab["pi"].sh("readlink /sys/bus/i2c/devices/i2c-1/of_node").endswith("/i2c@7e804000")
 
 
@@ -236,7 +238,7 @@ def test_faulty_line(lab):
     report = pi.card.read_boot_file("edgeswarm-error.txt")
     pi.sh("cat /run/good >/etc/edgeswarm.conf; systemctl restart edgeswarm-provision")
     assert b"colour" in (report or b"")
-    assert b'unknown overlay "spy"; the card has: 1-wire pwm spi' in report
+    assert b'unknown overlay "spy"; the card has: 1-wire poe-fan pwm spi' in report
     assert pi.card.read_boot_file("edgeswarm-error.txt") is None
 
 

@@ -8,7 +8,7 @@ BEGIN_NODE, END_NODE, PROPERTY, END = 1, 2, 3, 9
 # These properties name other nodes. The value is the property of such a node that counts the arguments after its phandle.
 REFERENCES = {"clocks": "#clock-cells", "resets": "#reset-cells", "dmas": "#dma-cells", "mboxes": "#mbox-cells", "pwms": "#pwm-cells",
               "power-domains": "#power-domain-cells", "iommus": "#iommu-cells", "phys": "#phy-cells", "(.*-)?gpios?": "#gpio-cells",
-              "interrupts-extended": "#interrupt-cells", r".*-supply|pinctrl-\d+|interrupt-parent|mmc-pwrseq|firmware": None}
+              "interrupts-extended": "#interrupt-cells", r".*-supply|pinctrl-\d+|interrupt-parent|mmc-pwrseq|firmware|trip": None}
 
 
 class DeviceTree:
