@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Writes the data directory of an only manager to an archive, and its backup beside it, for tests/e2e/storage/test_old_data.py.
 
-usage: EDGESWARM=BINARY_OF_THAT_COMMIT make_data_directory.py tests/data/COMMIT
+usage: EDGESWARM=BINARY make_data_directory.py tests/data/level-N
 
 Run it as root on x86-64. The keys in the archive belong to no real cluster. To keep the archive small, the image has
 only one file, and the tasks run the machine's busybox.

@@ -1,4 +1,4 @@
-"""Data that commit 4b393f0a has written keeps working, and older data is refused (tests/data/make_data_directory.py)."""
+"""Data of version 0.1.0 keeps working, and older data is refused (tests/data/make_data_directory.py)."""
 import os
 import pathlib
 import subprocess
@@ -11,15 +11,15 @@ from lib.lab import ROOT
 from lib.upgrades import upgrade_state
 from lib.waiting import wait_for
 
-OLDEST_FEATURE_LEVEL = 9
+OLDEST_FEATURE_LEVEL = 11
 
 pytestmark = pytest.mark.skipif(os.uname().machine != "x86_64", reason="the image in the data is for x86-64")
 
 
-def board_with_data(lab, name, number, commit):
+def board_with_data(lab, name, number, archive):
     board = lab.boards[name] = Board(lab, name, number)
     os.mkdir(board.data_dir)
-    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{commit}.tar.xz", "-C", board.data_dir], check=True)
+    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{archive}.tar.xz", "-C", board.data_dir], check=True)
     return board
 
 
@@ -33,7 +33,7 @@ def expect_services(board, starts):
 
 def test_on_trial(lab):
     """During its trial, a program keeps the feature level of the one before it."""
-    board = board_with_data(lab, "m1", 1, "4b393f0a")
+    board = board_with_data(lab, "m1", 1, "level-11")
     board.environment = {"EDGESWARM_TRIAL": str(OLDEST_FEATURE_LEVEL)}
     board.power_on()
     expect_services(board, 2)
@@ -53,14 +53,14 @@ def test_services_and_volumes(lab):
 
 def test_backup(lab):
     board = lab.board("new")
-    restore(board, f"{ROOT}/tests/data/4b393f0a.backup", wait_s=0)
+    restore(board, f"{ROOT}/tests/data/level-11.backup", wait_s=0)
     expect_services(board, 2)
     board.power_off()
 
 
 def test_unsupported_data(lab):
     """The daemon refuses data of a version that was never released in one sentence, and changes no file."""
-    board = board_with_data(lab, "old", 9, "81fb309c")
+    board = board_with_data(lab, "old", 9, "level-5")
 
     def files():
         return {path: path.read_bytes() for path in pathlib.Path(board.data_dir).rglob("*") if path.is_file()}
@@ -69,3 +69,11 @@ def test_unsupported_data(lab):
     assert result.returncode != 0
     assert "never released and is not supported" in (result.stdout + result.stderr).splitlines()[-1]
     assert files() == before
+
+
+def test_unsupported_level(lab):
+    """The store of this level has today's format, so only its tables show that it is too old."""
+    board = board_with_data(lab, "nine", 10, "level-9")
+    result = lab.lan.machine.run(lab.binary, "daemon", "--data-dir", board.data_dir, "--run-dir", board.run_dir, check=False)
+    assert result.returncode != 0
+    assert "never released and is not supported" in (result.stdout + result.stderr).splitlines()[-1]
