@@ -190,15 +190,17 @@ def test_missing_file(bench, card, name):
     expect_fallback_from_slot_3(bench, card)
 
 
-@pytest.mark.parametrize("script", ["true", "exit 1", "fi", "setenv good_slot 2; setenv devnum 7; env delete boot_slot fdt_addr trial"])
+@pytest.mark.parametrize("script", ["true", "exit 1", "unknown_command",
+                                    "setenv good_slot 2; setenv devnum 7; env delete boot_slot fdt_addr trial"])
 def test_script_that_returns(bench, card, script):
     card.write_slot(3, bench.with_script(script))
     expect_fallback_from_slot_3(bench, card)
 
 
-def test_open_quote_is_refused(tmp_path):
+@pytest.mark.parametrize("script", ["echo 'unfinished", "fi"])
+def test_syntax_error_is_refused(tmp_path, script):
     """U-Boot may hang in such a script, so it must not get into a system."""
-    (tmp_path / "source").write_text("echo 'unfinished\n")
+    (tmp_path / "source").write_text(f"{script}\n")
     command = 'source "$ES_ROOT/toolchains/dev/debian.bash"; make_boot_script output source arm64'
     result = subprocess.run(["bash", "-c", command], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert result.returncode != 0 and "source: line 1" in result.stderr

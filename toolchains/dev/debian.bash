@@ -129,7 +129,7 @@ make_tarball() { # file, directory
 
 # Writes a script in U-Boot's format, which has checksums.
 make_boot_script() { # file, source, architecture
-  # After a quote that is not closed, U-Boot's parser may never return, and then no other slot is tried.
+  # After a syntax error, U-Boot's parser may never return, and then no other slot is tried.
   bash -n "$2" || exit
   sed -e '/^#/d' -e "s/@ARCHITECTURE@/$3/" "$2" >"$1.text"
   mkimage -A "${3%hf}" -T script -C none -d "$1.text" "$1" >/dev/null
