@@ -92,7 +92,7 @@ def test_index():
     ("    sudo edgeswarm node ls --all\n", "has no flag --all"),
     ("    edgeswarm -H unix:///x service create --name a \\\n        --nosuch busybox\n", "has no flag --nosuch"),
     ("```console\npi-1$ docker save a | edgeswarm image load -z\n```\n", "has no flag -z"),
-    ("Use `volume\nrelease --all`.", "has no flag --all"),
+    ("Use `volume\nabandon --all`.", "has no flag --all"),
     ("Use `--nosuch`.", "no command has the flag --nosuch"),
     ("    edgeswarm service create --name a busybox httpd --its-own-flag\n", None),
     ("    journalctl -u edgeswarm -p warning\n", None),

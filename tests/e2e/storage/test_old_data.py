@@ -16,10 +16,10 @@ OLDEST_FEATURE_LEVEL = 11
 pytestmark = pytest.mark.skipif(os.uname().machine != "x86_64", reason="the image in the data is for x86-64")
 
 
-def board_with_data(lab, name, number, archive):
+def board_with_data(lab, name, number, level):
     board = lab.boards[name] = Board(lab, name, number)
     os.mkdir(board.data_dir)
-    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{archive}.tar.xz", "-C", board.data_dir], check=True)
+    subprocess.run(["tar", "--xattrs", "--xattrs-include=*", "-xf", f"{ROOT}/tests/data/{level}.tar.xz", "-C", board.data_dir], check=True)
     return board
 
 

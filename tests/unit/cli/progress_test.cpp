@@ -122,7 +122,7 @@ TEST_CASE("the reason of a failure is shown until the next task of the slot runs
         "no suitable node");
   const char* const remedy =
       "volume db is on pi-2, which is down; to start without its data, run `edgeswarm volume "
-      "release db`";
+      "abandon db`";
   Json advised = made("44", task(1, "running", "pending", "", remedy));
   advised["Status"]["Advice"] = "edgeswarm volume abandon db";
   CHECK(shown({advised, second}) == remedy);

@@ -34,7 +34,7 @@ TEST_CASE("docker save and OCI archives load, however they are packed") {
         CHECK(found.config.labels == Labels{{"who", "me"}});
         const std::string layer = store.library.layers().layers_dir() + "/" +
                                   layers::LayerStore::layer_name(found.layers[0]);
-        CHECK(read_file(layer + "/bin/sh") == "shell");
+        CHECK(read_layer_file(layer, "/bin/sh") == "shell");
         // No layer is a blob: only the configuration, and what proves the digests, an index and a manifest.
         CHECK(entries_in(store.images_dir() + "/blobs/sha256") <= (found.digests.empty() ? 1 : 3));
       }
@@ -68,9 +68,9 @@ TEST_CASE("layers and archives of umoci, which end with the last byte of their l
   const auto loaded = store.load(archive.substr(0, archive.rfind("{}") + 2));
   REQUIRE_MESSAGE(loaded.ok(), loaded.error().message);
   const auto& layers = store.library.layers();
-  CHECK(read_file(layers.layers_dir() + "/" +
-                  layers::LayerStore::layer_name(layers::digest_of(layer)) + "/a") ==
-        std::string(700, 'x'));
+  CHECK(read_layer_file(
+            layers.layers_dir() + "/" + layers::LayerStore::layer_name(layers::digest_of(layer)),
+            "/a") == std::string(700, 'x'));
   image.layers = {layer.substr(0, layer.size() - 1)};
   CHECK(contains(cannot_load(docker_archive(image)), "not a complete tar archive"));
 }

@@ -1,8 +1,11 @@
 #pragma once
 // An ImageLibrary in a temporary directory.
 
+#include <fcntl.h>
+
 #include <doctest.h>
 
+#include "platform/linux/layers/object_store.h"
 #include "services/images/image_library.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"
@@ -52,6 +55,12 @@ inline std::string cannot_load(const std::string& archive) {
 
 inline bool contains(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
+}
+
+// Reads a file of an unpacked layer as overlayfs would: the content of a stub is in its object.
+inline std::string read_layer_file(const std::string& layer, const std::string& path) {
+  const std::string object = layers::object_of(os::open_file(layer + path, O_RDONLY).value().get());
+  return os::read_small_file(object.empty() ? layer + path : layer + "/" + object).value();
 }
 
 }  // namespace es::images

@@ -46,9 +46,9 @@ TEST_CASE("all platforms of an image are loaded, and the node's variant gets the
     const auto& layers = store.library.layers();
     CHECK(entries_in(layers.layers_dir()) == platforms.size());
     CHECK(store.library.images()[0].tags == *loaded);
-    CHECK(read_file(layers.layers_dir() + "/" +
-                    layers::LayerStore::layer_name(store.library.images()[0].layers[0]) +
-                    "/which") == one.expected);
+    CHECK(read_layer_file(layers.layers_dir() + "/" +
+                              layers::LayerStore::layer_name(store.library.images()[0].layers[0]),
+                          "/which") == one.expected);
     store.reopen();
     CHECK(store.library.images()[0].platforms == std::vector<Platform>{{"arm64", "linux", "v8"},
                                                                        {"arm", "linux", "v6"},

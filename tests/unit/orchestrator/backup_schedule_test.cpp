@@ -58,7 +58,11 @@ TEST_CASE("backup schedule: what is refused") {
       {"one line", [](auto& set) { set.spec->directory = std::string("/a\0b", 4); }},
       {"to keep", [](auto& set) { set.spec->keep = 0; }},
       {"to keep", [](auto& set) { set.spec->keep = kMaxKeptBackups + 1; }},
-      {"needs --volumes", [](auto& set) { set.spec->has_bind_volumes = true; }},
+      {"with --no-volumes",
+       [](auto& set) {
+         set.spec->has_volumes = false;
+         set.spec->has_bind_volumes = true;
+       }},
       {"passphrase", [](auto& set) { set.passphrase.pop_back(); }},
       {"passphrase", [](auto& set) { set.passphrase.resize(1'025); }},
       {"not found", [](auto& set) { set.spec->node = {}; }},
