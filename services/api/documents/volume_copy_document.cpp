@@ -18,8 +18,7 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
     if (copy.failover.state == FailoverState::kArming)
       out.failover_obstacle = "its mirror is too old, or its two nodes do not reach each other";
   }
-  const std::string name =
-      copy.is_set_aside() ? copy.name.substr(0, copy.name.rfind(".re")) : copy.name;
+  const std::string name = copy.is_set_aside() ? original_volume_name(copy.name) : copy.name;
   for (const auto& other : tables.copies_named(name)) {
     const std::optional<PastFailover>& past =
         copy.is_set_aside() ? other->failed_over : copy.failed_over;

@@ -110,7 +110,7 @@ def test_pulled_plug(lab, reader):
 
 
 def test_stranded_volume(lab, reader):
-    """A release starts the task with an empty volume, and the old data can be had again."""
+    """`volume abandon` starts the task with an empty volume, and the old data can be had again."""
     deploy_with_volume_on_pi_3(lab, reader)
     wait_for_diary(lab, 1)
     reader.follow(DATA, "Move a volume")

@@ -51,7 +51,7 @@ def test_cable_out(lab):
     assert lab["w1"].tasks_with_shims() == [task["ID"]]
 
 
-def test_release(lab):
+def test_abandon(lab):
     """An abandoned volume starts empty elsewhere. The former owner gets no traffic, stops its task, and sets its copy aside."""
     manager, owner = lab["m1"], lab["w1"]
     with placing_on(lab, "w1"):
@@ -91,7 +91,7 @@ def test_drain(lab):
 
 
 def test_node_rm(lab):
-    """`node rm` names the volumes that it strands, and their tasks wait for a release."""
+    """`node rm` names the volumes that it strands, and their tasks wait until they are abandoned."""
     manager = lab["m1"]
     start_on(lab, "w2", "archive")
     lab["w2"].power_off()

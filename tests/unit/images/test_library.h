@@ -6,6 +6,7 @@
 #include <doctest.h>
 
 #include "platform/linux/layers/object_store.h"
+#include "platform/linux/os/file.h"
 #include "services/images/image_library.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"
