@@ -81,8 +81,11 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
     ES_TRY(parts.emplace_back(), bundling::pack_system(system));
   }
   const std::string path = release.directory() + "/edgeswarm-" + version + ".bundle";
-  const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
-  ES_CHECK(bundling::write_bundle(path, {"edgeswarm", sequence, {}}, parts, *key));
+  // A repeated command must make the same bundle, or a rollback would skip the nodes of the first run.
+  // A system for another processor makes a later one.
+  const auto sequence =
+      static_cast<uint64_t>(parts.front().part.commit_time.ns / seconds(1).ns) + parts.size();
+  ES_CHECK(bundling::write_bundle(path, {"edgeswarm-release", sequence, {}}, parts, *key));
   return path;
 }
 

@@ -155,6 +155,14 @@ def test_one_command_upgrades_all_boards(lab, laptop):
     assert "already runs" in laptop.sh("edgeswarm upgrade")
 
 
+def test_a_repeated_upgrade_can_be_rolled_back(lab, laptop):
+    laptop.sh(f"edgeswarm upgrade --to {lab.second.version}")
+    laptop.sh("edgeswarm upgrade --rollback")
+    assert versions(laptop) == [lab.first.version] * 2
+    laptop.sh("edgeswarm upgrade")
+    assert versions(laptop) == [lab.second.version] * 2
+
+
 def test_no_downgrade(lab, laptop):
     before = upgrade_state(lab["pi-1"])["ID"]
     assert "which is newer than" in laptop.error_of(f"edgeswarm upgrade --to v{lab.first.version}")
