@@ -99,7 +99,7 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
   for (const auto& [name, copy] : missing) {
     if (!copy->promoted_from.empty() && copy->state != CopyState::kAbandoned) continue;
     if (copy->is_missing && copy->state == CopyState::kBound) continue;  // the user decides
-    // Tasks that came after a release wait for the end of this row.
+    // Tasks that came after it was abandoned wait for the end of this row.
     const auto may_create_it = [is_abandoned =
                                     copy->state == CopyState::kAbandoned](const auto& task) {
       return !is_abandoned || task->connectivity == Connectivity::kFenced;

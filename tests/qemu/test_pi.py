@@ -249,7 +249,7 @@ def test_bundle(lab):
     pi.sh("cd /run && edgeswarm bundle key key >trusted.conf && { cat /usr/bin/edgeswarm; echo; } >program && "
           "edgeswarm bundle create -k key -p program a.bundle")
     assert "Installed /usr/local/bin/edgeswarm, and restarted" in pi.sh(
-        "edgeswarm bundle apply --config /run/trusted.conf /run/a.bundle", timeout=240)
+        "edgeswarm bundle apply --local --config /run/trusted.conf /run/a.bundle", timeout=240)
     assert pi.wait_processes(SERVER, 1) == task
 
 

@@ -154,7 +154,7 @@ Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft
 
 Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft& draft,
                                      const CommandContext& context) {
-  ES_TRY(const Ref<VolumeCopy> copy, one_copy(draft, command.name, command.node, "--node"));
+  ES_TRY(const Ref<VolumeCopy> copy, one_copy(draft, command.name, command.node, "--from"));
   const auto refuse = [&](const std::string& why) {
     return precondition("volume " + copy->name + " " + why);
   };

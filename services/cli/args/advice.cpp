@@ -97,6 +97,7 @@ constexpr Habit kHabits[] = {
     {"cluster create,cluster init,swarm create", "init"},
     {"get events", "events"},
     {"backup ls,backup list,backup status", "backup schedule"},
+    {"backup rm,backup remove,backup delete,backup stop", "backup schedule none"},
     {"backup restore", "restore FILE"},
 };
 

@@ -26,7 +26,7 @@ std::string failover_lines(const Json& cluster) {
               : pretty_line(1, "Managers kept",
                             std::to_string(managers.count) + ", each replaced after " +
                                 go_duration(managers.replace_delay) + " down")) +
-         pretty_line(1, "Failover", "") +
+         pretty_line(1, "Reschedule", "") +
          pretty_line(2, "Stateful delay", go_duration(policy.stateful_delay)) +
          pretty_line(2, "Keep original", go_duration(policy.keep_original)) +
          pretty_line(2, "Startup grace", go_duration(policy.startup_grace)) +

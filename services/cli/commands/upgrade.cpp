@@ -59,7 +59,7 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
     is_needed = is_needed || (node.version != version && node.step != schema::UpgradeStep::kDown);
   }
   if (is_older_version(version::kVersion, version))
-    console.out("On a laptop, run the install script again to get the client " + version + ".\n");
+    console.out("On a laptop, run the install script of " + version + " to get its client.\n");
   console.out((is_needed ? "Downloading " : "The cluster already runs ") + version + ".\n");
   if (!is_needed) return std::string();
   const auto key = read_signing_key(key_file);

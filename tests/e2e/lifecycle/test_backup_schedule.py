@@ -67,7 +67,7 @@ def test_refusals(lab, words, reason):
 
 def test_missing_disk(lab):
     """The mount point is there, but on the card."""
-    result = lab.disk.schedule(lab["m1"], "--keep", "2", YEARLY)
+    result = lab.disk.schedule(lab["m1"], "--no-images", "--keep", "2", YEARLY)
     assert result.returncode == 1 and "is on the board's system disk" in result.stderr, result.stderr
     assert "Keep the passphrase off the site" in result.stderr
     assert "on w1 has failed" in wait_problem(lab["m1"], "backup-failed")["Cause"]
@@ -87,7 +87,7 @@ def test_retry_finds_the_disk(lab):
     (file,) = lab.disk.files()
     assert ["volume", "db", "w2"] in [line.split()[:3] for line in inspect(lab, file)]
     shown = status(lab["m1"])["Backup"]
-    assert (shown["Node"], shown["Volumes"], shown["File"], shown["Size"]) == ("w1", True, file.name, file.stat().st_size)
+    assert (shown["Node"], shown["Volumes"], shown["File"], shown["SizeBytes"]) == ("w1", True, file.name, file.stat().st_size)
     assert 0 <= shown["AgeSeconds"] < 180
     assert file.name in lab["m1"].es("backup", "schedule")
 
@@ -180,7 +180,7 @@ def test_unset_clock_and_missed_times(lab):
     lab.wait_ready(lab.boards, 1)
 
     due = time.gmtime(time.time() + 2 * 86400)
-    assert lab.disk.schedule(manager, "--keep", "2", f"0 0,1 {due.tm_mday} * *").returncode == 0
+    assert lab.disk.schedule(manager, "--no-images", "--keep", "2", f"0 0,1 {due.tm_mday} * *").returncode == 0
     restart_with_clock(manager, 5 * 86400)
     wait_for("the backup that was missed", lambda: last + 2 in lab.disk.numbers() and not backup_problems(manager), 240, 1)
     expect_unchanged("one backup for two times", lambda: backup_process(manager), 3)

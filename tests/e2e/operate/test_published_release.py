@@ -149,7 +149,7 @@ def test_another_laptop_adds_its_key(lab, laptop):
 def test_one_command_upgrades_all_boards(lab, laptop):
     tasks = laptop.sh("edgeswarm service ps -q shop_web")
     output = laptop.sh("edgeswarm upgrade")
-    assert "complete on 2 of 2 nodes" in output and "run the install script again" in output
+    assert "complete on 2 of 2 nodes" in output and "run the install script of" in output
     assert versions(laptop) == [lab.second.version] * 2
     assert laptop.sh("edgeswarm service ps -q shop_web") == tasks and lab.lan.page_at(lab["pi-1"].ip, 8080) == "hello"
     assert "already runs" in laptop.sh("edgeswarm upgrade")
