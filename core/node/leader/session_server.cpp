@@ -186,8 +186,10 @@ bool SessionServer::session_check(Step& step, NodeId from, const wire::SessionCh
     state.check_delay = kSessionCheckInterval - Duration{step.now.ns % kSessionCheckInterval.ns};
   step.send(from, {}, state);
   if (!current) return false;
+  // A session info may be lost, or arrive while the node installs the certificate of its earlier role.
   wire::SessionInfo info = session_info(from, check.session);
-  if (check.info_hash != info.hash) {  // a session info may be lost
+  const auto node = replica_.tables().node(from);
+  if (check.info_hash != info.hash || (node && node->certificate_role != info.role)) {
     sent_infos_[from] = info.hash;
     step.send(from, {}, std::move(info));
   }

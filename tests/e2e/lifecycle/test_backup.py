@@ -184,6 +184,7 @@ def test_damaged_and_locked_directory(lab):
     new, spare = lab["new"], lab["spare"]
     new.es("node", "demote", "m1", "m2")
     lab.wait_ready(["new"], 1)
+    wait_for("both to act as workers", lambda: not any(lab[name].get("/info")["Swarm"]["ControlAvailable"] for name in ("m1", "m2")), 60)
     new.es("swarm", "update", "--autolock")
     key = new.es("unlock-key", "-q")
     new.stop_daemon()
