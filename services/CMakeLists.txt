@@ -32,5 +32,6 @@ add_subdirectory(daemon)
 es_program(edgeswarm . es_daemon es_cli es_embedded_shim)
 if(ES_PRODUCT)
   target_link_options(edgeswarm PRIVATE -Wl,--wrap=__madvise) # see daemon/host/memory_lock.cpp
+  target_link_options(edgeswarm PRIVATE -Wl,--wrap=__cxa_demangle) # see main.cpp
   es_split_debug_symbols(edgeswarm)
 endif()

@@ -28,6 +28,14 @@ constexpr es::cli::Command kDaemon{
 
 }  // namespace
 
+// The products have this in the place of libstdc++'s demangler, which takes 40 kB. The message about
+// an uncaught exception then has the mangled name of its type.
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): the linker's name
+extern "C" char* __wrap___cxa_demangle(const char*, char*, size_t*, int* status) {
+  *status = -1;
+  return nullptr;
+}
+
 int main(int argc, char** argv) {
   if (argc == 1 && argv[0] == es::wire::kBackupProcessName) {
     // If this fails, the daemon has already warned of it.
