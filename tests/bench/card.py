@@ -66,6 +66,7 @@ def main():
     begin("card")
     with Lab() as lab:
         registry = ScriptedRegistry(lab, 6000)
+        registry.send_media_types()
         flags = ("--insecure-registry", registry.address)
         base = [busybox_layer(lab), built_layer(BASE, 0)]
         images = [registry.add(str(build), *base, built_layer(TOP, build)) for build in (1, 2)]

@@ -35,6 +35,7 @@ def measure_cluster(client, machines, images):
 
 def compare_with_docker(lab):
     registry = ScriptedRegistry(lab, 6000)
+    registry.send_media_types()
     flags = ("--insecure-registry", registry.address)
     base = [busybox_layer(lab), release_layer(host_files(BASE), 1)]
     tops = [release_layer(host_files(TOP), number) for number in (1, 2)]

@@ -75,6 +75,11 @@ class ScriptedRegistry:
         self.script = lambda request: False
         self.requests = []
 
+    def send_media_types(self):
+        """Docker refuses a manifest without its Content-Type."""
+        self.script = lambda request: "/manifests/" in request.path and request.content and request.respond(
+            200, request.content, {"Content-Type": "application/vnd.oci.image.manifest.v1+json"})
+
     def publish(self, tag, manifest, *blobs):
         """Returns the full name."""
         self.contents.update({tag: manifest, **{digest(one): one for one in (manifest, *blobs)}})
