@@ -134,7 +134,7 @@ struct RemoveFile {
 };
 
 // Ends the binding of a volume, and makes its node set the copy aside. The result's `id` is empty;
-// its warnings say which copies were released, and what follows from that.
+// its warnings say which copies were abandoned, and what follows from that.
 struct AbandonVolume {
   std::string name;
   // The host name, name or ID of the node whose copy is abandoned. Empty: the only bound copy, or of
@@ -159,7 +159,7 @@ struct MoveVolume {
   bool operator==(const MoveVolume&) const = default;
 };
 
-// Releases a volume whose node is lost, and binds it to the node of its newest mirror.
+// Abandons a volume whose node is lost, and binds it to the node of its newest mirror.
 struct PromoteVolume {
   std::string name;
   std::string node = {};  // the lost one; needed if there are several copies
