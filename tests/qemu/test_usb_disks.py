@@ -13,7 +13,7 @@ from guests.virt import VirtGuest
 
 KEY = "-k /files/key"
 # Each replaces the only earlier backup.
-COMMANDS = {"by_hand": f"edgeswarm backup {KEY} DIRECTORY/site.backup",
+COMMANDS = {"by_hand": f"edgeswarm backup create {KEY} DIRECTORY/site.backup",
             "by_schedule": f"edgeswarm backup schedule {KEY} --node n1 --dir DIRECTORY --keep 1 @yearly"}
 FORMATS = {"vfat": ("mkfs.vfat", "-F", "32"), "exfat": ("mkfs.exfat",), "ext4": ("mkfs.ext4", "-q")}
 
