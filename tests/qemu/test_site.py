@@ -42,7 +42,7 @@ def make_stick(path, file):
 @pytest.fixture(scope="module")
 def lab(lab):
     lab.laptop = laptop = Laptop(lab)
-    boards = [RaspberryPi(lab, NAMES[0], stick=f"{lab.directory}/stick"), RaspberryPi(lab, NAMES[1])]
+    boards = [RaspberryPi(lab, NAMES[0], stick=f"{lab.directory}/stick", has_eth0=True), RaspberryPi(lab, NAMES[1], has_eth0=True)]
     lab.write("laptop/compose.yaml", COMPOSE)
     laptop.sh(f"edgeswarm site create --ssh-key key.pub --floating-addr {ADDRESS}/24 -s shop=compose.yaml -i {image_for(lab, 'aarch64')} "
               f"shop {' '.join(f'{pi.name}={pi.ip}/24' for pi in boards)}")

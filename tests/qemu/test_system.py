@@ -29,7 +29,7 @@ def lab(lab):
     # An emulated node on a busy machine is sometimes silent for so long that its tasks would be replaced.
     manager.es("swarm", "update", "--dispatcher-heartbeat", "120s")
     lab.outside = Outside(lab)
-    pi = RaspberryPi(lab, "pi")
+    pi = RaspberryPi(lab, "pi", has_eth0=True)
     settings = f"hostname = pi\naddress = {PREFIX}.{pi.number}/24\njoin-token = {manager.es('join-token', '-q', 'manager')}\n"
     pi.card.write_boot_file("edgeswarm.conf", (settings + lab.builds.settings).encode())
     pi.power_on()

@@ -31,6 +31,10 @@ ADDED_OPTIONS = (
     # In systemd 257, these units have a timeout of their own, 90 s, which the default does not replace.
     *(drop_in_option(f"systemd-{name}.service", f"[Service]\nTimeoutStartSec={START_TIMEOUT_S}\n") for name in ("modules-load", "sysctl")),
     QUICK_EMULATION)
+# The kernel calls QEMU's network device usb0, but only eth0 gets a static address.
+ETH0_OPTION = drop_in_option("systemd-udevd.service", r"""[Service]
+ExecStartPre=sh -c "mkdir -p /run/udev/rules.d; echo 'KERNEL==\"usb0\", NAME=\"eth0\"' >/run/udev/rules.d/eth0.rules"
+""")
 
 
 class RaspberryPi(Guest):
@@ -38,14 +42,17 @@ class RaspberryPi(Guest):
     The firmware's part is done only by power_on()."""
     loader_end = "Starting kernel"
 
-    def __init__(self, lab, name, stick=None):
-        """`stick`: the path of a disk image, which the board has as a USB stick."""
+    def __init__(self, lab, name, stick=None, has_eth0=False):
+        """`stick`: the path of a disk image, which the board has as a USB stick. `has_eth0`: instead of usb0."""
         super().__init__(lab, name)
         self.card = Card(f"{ROOT}/build/images/edgeswarm-arm64.img", os.path.join(self.directory, "card"))
         self.stick = stick
+        self.has_eth0 = has_eth0
 
     def qemu_command(self):
         options = self.card.read_boot_file("cmdline.txt").decode().replace("console=ttyS1,115200", "").split()
+        if self.has_eth0:
+            options.append(ETH0_OPTION)
         return [*self.card.qemu_command(MODELS["arm64"], " ".join([*options, *ADDED_OPTIONS])),
                 "-serial", "stdio", "-serial", "chardev:shell",
                 *(("-blockdev", f"driver=file,node-name=stick,filename={self.stick}") if self.stick else ()),
@@ -73,12 +80,14 @@ class RaspberryPi(Guest):
     def wait_booted(self):
         super().wait_booted()
         wait_for("the network device", self._finds_network_device, 60)
+        if self.has_eth0:
+            wait_for("its name eth0", lambda: self.sh("ls -d /sys/class/net/eth0"), interval=1)
 
     def _finds_network_device(self):
         """On a busy machine, the kernel may miss that something is plugged into QEMU's USB controller
         ("dwc2: Not connected"), and gives up. QEMU 7.2 signals each connection only once, so this makes a new one."""
         try:
-            return wait_for("usb0", lambda: self.run("[ -e /sys/class/net/usb0 ]").returncode == 0, 6, interval=1)
+            return wait_for("the device", lambda: self.run("ls -d /sys/class/net/*/device").returncode == 0, 6, interval=1)
         except AssertionError:
             self._qmp("device_del", id="root")
             for device in self._usb_devices():
