@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     text = "edgeswarm bundle 1\n" + text + "\n";
     text += es::base64(key.public_key()) + " " + es::base64(key.sign(text)) + "\n";
   }
-  const auto header = bundle::parse_header(text);
+  const auto header = es::bundle::parse_header(text);
   ES_ASSERT(!header.ok() || header->size_bytes <= text.size());
   return 0;
 }
