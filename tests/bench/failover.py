@@ -63,6 +63,11 @@ def power_off_workers(lab, count):
         lab[victim].power_on()
         wait_for("the board to be back",
                  lambda victim=victim: manager.nodes()[victim]["Status"] == "Ready", 60)
+        # A node that returns takes no task until it has reported what became of its earlier ones.
+        node = next(node for node, name in manager.node_names().items() if name == victim)
+        wait_for("its earlier tasks to end",
+                 lambda node=node: all(task["Status"]["State"] in ("shutdown", "failed")
+                                       for task in manager.get("/tasks") if task.get("NodeID") == node), 10)
         manager.es("service", "update", "--detach", "--force", "--update-parallelism", "0", "web")
         wait_for("tasks on it",
                  lambda victim=victim: victim in (spread := manager.placement("web"))
