@@ -51,7 +51,7 @@ bool Agent::assign(WallTime wall, const wire::Assignments& assignments) {
   if (!receiver_.receive(assignments)) return false;
   // Removals first, because new tasks may need the resources that they free.
   for (const TaskId id : assignments.removed) controller_.forget(id);
-  if (assignments.released) volumes_.set_assignments(*assignments.released);
+  if (assignments.volumes) volumes_.set_assignments(*assignments.volumes);
   if (assignments.images) images_.set_retention(*assignments.images, effects_);
   if (assignments.devices) devices_.set_requested(assignments.devices->names);
   update_network(network_.apply(assignments));

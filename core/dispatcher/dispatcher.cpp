@@ -415,9 +415,9 @@ void Dispatcher::flush_session(Instant now, const state::Tables& tables, NodeId 
   for (const TaskId task : removed_tasks(tables, node, session)) {
     if (!flush.remove(task)) return;
   }
-  wire::VolumeAssignments released = volume_assignments(tables, node);
-  released.paths = host_paths_;
-  if (session.released != released && !flush.put(released)) return;
+  wire::VolumeAssignments volumes = volume_assignments(tables, node);
+  volumes.paths = host_paths_;
+  if (session.volumes != volumes && !flush.put(volumes)) return;
   const ImageRetention images = keepers_.retention_of(node);
   if (session.images != images && !flush.put(images)) return;
   if (session.devices != device_names_ && !flush.put(*device_names_)) return;

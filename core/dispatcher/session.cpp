@@ -79,10 +79,10 @@ bool SessionFlush::put(const StoredFile& file) {
   return true;
 }
 
-bool SessionFlush::put(const wire::VolumeAssignments& released) {
-  const size_t bytes = wire::encoded_size(released);
+bool SessionFlush::put(const wire::VolumeAssignments& volumes) {
+  const size_t bytes = wire::encoded_size(volumes);
   if (!reserve(bytes)) return false;
-  session_.released = next_.released = released;
+  session_.volumes = next_.volumes = volumes;
   return true;
 }
 
@@ -101,7 +101,7 @@ bool SessionFlush::put(const wire::DeviceNames& devices) {
 }
 
 void SessionFlush::finish() {
-  if (!session_.is_complete || bytes_ > 0 || next_.released) send(true);
+  if (!session_.is_complete || bytes_ > 0 || next_.volumes) send(true);
 }
 
 bool SessionFlush::reserve(size_t bytes) {
@@ -118,7 +118,7 @@ bool SessionFlush::reserve(size_t bytes) {
     bytes_ += bytes;
     return true;
   }
-  if (!is_empty || next_.released) send(false);
+  if (!is_empty || next_.volumes) send(false);
   session_.is_blocked = true;
   return false;
 }

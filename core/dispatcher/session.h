@@ -48,9 +48,9 @@ struct Session {
   // Tasks that the agent knows, with the desired states that were sent
   std::map<TaskId, TaskState> sent;
   std::set<FileId> known_files;
-  std::optional<wire::VolumeAssignments> released;  // as last sent
-  std::optional<ImageRetention> images;             // as last sent
-  std::optional<wire::DeviceNames> devices;         // as last sent
+  std::optional<wire::VolumeAssignments> volumes;  // as last sent
+  std::optional<ImageRetention> images;            // as last sent
+  std::optional<wire::DeviceNames> devices;        // as last sent
   // The networks of the node's tasks, the state that was sent, and the state that may have changed
   std::set<NetworkId> networks;
   std::set<wire::NetworkStateId> known_network_state;
@@ -84,7 +84,7 @@ class SessionFlush {
   [[nodiscard]] bool put(wire::NetworkState item);
   [[nodiscard]] bool remove(FileId file);
   [[nodiscard]] bool put(const StoredFile& file);
-  [[nodiscard]] bool put(const wire::VolumeAssignments& released);
+  [[nodiscard]] bool put(const wire::VolumeAssignments& volumes);
   [[nodiscard]] bool put(const ImageRetention& images);
   [[nodiscard]] bool put(const wire::DeviceNames& devices);
   // Call this when everything was added.

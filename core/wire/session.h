@@ -230,9 +230,9 @@ struct Assignments {
   std::vector<StoredFile> files = {};
   std::vector<FileId> removed_files = {};
   // Replaces the earlier list. Set in the first message of a session, and after a change.
-  std::optional<VolumeAssignments> released = {};
-  std::optional<ImageRetention> images = {};  // sent when it changes, like `released`
-  std::optional<DeviceNames> devices = {};    // sent when it changes, like `released`
+  std::optional<VolumeAssignments> volumes = {};
+  std::optional<ImageRetention> images = {};  // sent when it changes, like `volumes`
+  std::optional<DeviceNames> devices = {};    // sent when it changes, like `volumes`
 
   static constexpr auto kFields = field_list(
       field(1, "Session", &Assignments::session), field(2, "Sequence", &Assignments::sequence),
@@ -242,7 +242,7 @@ struct Assignments {
       field(8, "RemovedFacts", &Assignments::removed_network_state),
       field(9, "Files", &Assignments::files),
       field(10, "RemovedFiles", &Assignments::removed_files),
-      field(11, "Released", &Assignments::released), field(12, "Images", &Assignments::images),
+      field(11, "Volumes", &Assignments::volumes), field(12, "Images", &Assignments::images),
       field(15, "Devices", &Assignments::devices));
 };
 
