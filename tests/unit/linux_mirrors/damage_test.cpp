@@ -3,6 +3,7 @@
 
 #include "platform/linux/mirrors/damage.h"
 
+#include "platform/linux/os/directory.h"
 #include "platform/linux/volumes/volume_store.h"
 #include "tests/unit/linux_mirrors/trees.h"
 #include "tests/unit/skip.h"
