@@ -5,6 +5,7 @@
 #include "core/model/stack.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/bundle/programs.h"
 #include "services/bundling/delta.h"
 #include "services/bundling/installer.h"
 #include "services/bundling/packing.h"

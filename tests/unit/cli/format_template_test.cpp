@@ -9,6 +9,9 @@
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli::format_template_test {
+
+using namespace client;
+
 namespace {
 
 constexpr const char* kContainer = R"(

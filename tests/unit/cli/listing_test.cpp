@@ -14,6 +14,9 @@
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {
+
+using namespace client;
+
 namespace {
 
 using json::Json;

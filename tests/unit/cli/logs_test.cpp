@@ -5,6 +5,9 @@
 #include "services/client/stream_decoder.h"
 
 namespace es::cli {
+
+using namespace client;
+
 namespace {
 
 std::string encode_frame(char stream, const std::string& payload) {

@@ -8,6 +8,9 @@
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {
+
+using namespace client;
+
 namespace {
 
 const Json kNodes = Json::parse(
