@@ -120,9 +120,11 @@ std::string query_version(const OciRuntime& oci_runtime) {
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return {};
   const os::FileHandle reader(ends[0]);
   os::FileHandle writer(ends[1]);
-  // A child's standard output is /dev/null; its first own file is 3.
-  const auto child = spawn_child(
-      "/bin/sh", {"sh", "-c", "exec \"$0\" --version >&3", oci_runtime.path}, {writer.get()});
+  // A child's standard output is /dev/null; its first own file is 3. crun needs a state directory
+  // even for this, and only root can create the default one.
+  const auto child =
+      spawn_child("/bin/sh", {"sh", "-c", "exec \"$0\" --root / --version >&3", oci_runtime.path},
+                  {writer.get()});
   writer = os::FileHandle();
   if (!child.ok()) return {};
   std::array<char, 256> output{};  // the version is on the first line

@@ -85,6 +85,17 @@ TEST_CASE("an OCI runtime's version") {
   CHECK_FALSE(query_version(*oci_runtime).empty());
 }
 
+// crun 1.21 of Debian 13 creates its state directory for --version, too. If it cannot, it prints
+// "Failed to get state directory" and no version. tests/packager runs the real one without root.
+TEST_CASE("the version is known to a user who cannot create the runtime's state directory") {
+  char name[] = "/tmp/edgeswarm-crun-XXXXXX";
+  const std::string crun = std::string(mkdtemp(name)) + "/crun";
+  std::ofstream(crun) << "#!/bin/sh\n[ $1 = --root ] && [ -d $2 ] && echo crun version 1.21\n";
+  std::filesystem::permissions(crun, std::filesystem::perms::owner_all);
+  CHECK(query_version({OciRuntime::Kind::kCrun, crun}) == "1.21");
+  std::filesystem::remove_all(name);
+}
+
 TEST_CASE("an OCI runtime is found, or its absence explained") {
   CHECK_FALSE(find_oci_runtime("relative/crun").ok());
   CHECK(find_oci_runtime("/does/not/exist/crun").error().message ==
