@@ -88,11 +88,13 @@ def test_resume(lab):
 def test_save(lab):
     """Skopeo reads a saved copy in both formats, and it loads with the same ID."""
     board, path = lab["w2"], f"{lab.directory}/saved.tar"
+    load(lab, ["m1"], "saved:1", note_layer("saved"))  # the copies of notes:1 are superseded, and may be gone
+    assert read_note_on(lab, "w2", "saved:1") == "saved"
     for client, kind in ((board.docker, "docker-archive"), (board.es, "oci-archive")):
-        client("save", "-o", path, "notes:1")
+        client("save", "-o", path, "saved:1")
         subprocess.run(["skopeo", "--insecure-policy", "copy", "-q", f"{kind}:{path}", f"dir:{lab.directory}/{kind}"], check=True)
     lab["w6"].docker("load", "-i", path)
-    assert lab["w6"].get("/images/notes:1/json")["Id"] == lab["m1"].get("/images/notes:1/json")["Id"]
+    assert lab["w6"].get("/images/saved:1/json")["Id"] == lab["m1"].get("/images/saved:1/json")["Id"]
     board.expect_refusal("No such image", "save", "-o", path + "2", "nothing")
     assert glob.glob(path + "2*") == []
 
