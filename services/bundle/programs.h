@@ -10,7 +10,11 @@
 namespace es::bundle {
 
 // A program may be held in memory. This must fit a build with debug information.
+#ifdef __SANITIZE_ADDRESS__
+constexpr size_t kMaxProgramBytes = 512 << 20;  // the sanitizers' tables alone have 220 MB
+#else
 constexpr size_t kMaxProgramBytes = 256 << 20;
+#endif
 
 // Returns the time of the commit that an edgeswarm executable was built from; nothing for any other
 // bytes.
