@@ -13,12 +13,12 @@ import urllib.parse
 from .lan import PREFIX
 from .leftovers import cgroups_of, remove_cgroups, thaw
 from .namespaces import Machine, children_of, command_of
-from .waiting import Failed, wait_for
+from .waiting import TIMEOUT_SCALE, Failed, wait_for
 
 
 class Connection(http.client.HTTPConnection):
     def __init__(self, path, timeout):
-        super().__init__("edgeswarm", timeout=timeout)
+        super().__init__("edgeswarm", timeout=timeout * TIMEOUT_SCALE)
         self._path = path
 
     def connect(self):
@@ -100,7 +100,7 @@ class Board:
 
     def kill_daemon(self, sig=signal.SIGKILL):
         os.kill(self.pid, sig)
-        self._process.wait(timeout=20)
+        self._process.wait(timeout=20 * TIMEOUT_SCALE)
 
     def freeze_daemon(self):
         os.kill(self.pid, signal.SIGSTOP)
@@ -135,7 +135,7 @@ class Board:
         if self.port is not None:
             self.lab.lan.unplug_dead_machine(self.port)
         if self._process is not None:
-            self._process.wait(timeout=20)
+            self._process.wait(timeout=20 * TIMEOUT_SCALE)
         remove_cgroups(self.task_ids())
         shutil.rmtree(self.run_dir, ignore_errors=True)
 
@@ -217,10 +217,10 @@ class Board:
         try:
             return subprocess.run([self.lab.binary, "--run-dir", self.run_dir, *args],
                                   capture_output=True, text=True,
-                                  timeout=timeout, env=environment, **options)
+                                  timeout=timeout * TIMEOUT_SCALE, env=environment, **options)
         except subprocess.TimeoutExpired as expired:
             raise Failed(f"{format_command('edgeswarm', *args)} on {self.name} has not ended within "
-                         f"{timeout} s; it printed "
+                         f"{expired.timeout:g} s; it printed "
                          f"{(expired.stdout or b'')[-300:]!r}") from None
 
     def on_board(self, *args, before=()):
@@ -234,7 +234,7 @@ class Board:
         options.setdefault("stdin", subprocess.DEVNULL)
         if "input" in options:
             options.pop("stdin")
-        result = subprocess.run(["docker", *args], capture_output=True, text=True, timeout=timeout,
+        result = subprocess.run(["docker", *args], capture_output=True, text=True, timeout=timeout * TIMEOUT_SCALE,
                                 env=environment, **options)
         if check and result.returncode != 0:
             raise Failed(f"{format_command('docker', *args)} on {self.name} ended with {result.returncode}: "
