@@ -41,7 +41,7 @@ case ${1:-} in
   system) exec "$root/dev" qemu system ;;
   card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
 [[ -n ${EDGESWARM:-} || -x $root/build/x86_64/edgeswarm ]] || "$root/dev" build x86_64 edgeswarm
