@@ -159,7 +159,13 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
     return precondition("volume " + copy->name + " " + why);
   };
   ES_CHECK(check_no_host_path(mounted_together(draft, copy)));
+  const Ref<Node> owner = draft.node(copy->node_id);
+  const bool is_movable = owner && context.liveness.of(owner->id) == NodeState::kReady &&
+                          copy->exists && !cannot_move(*copy, *owner);
   if (state::newest_mirror(*copy) == nullptr) {
+    if (is_movable)
+      return refuse("has no complete mirror, but its node is ready; use `edgeswarm volume move " +
+                    copy->name + " NODE`");
     return refuse(
         "has no complete mirror; restore it from a backup, or start without its data with "
         "`edgeswarm volume abandon " +
@@ -174,9 +180,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       draft, (mirror != nullptr ? mirror : state::newest_mirror(*copy))->node_id);
   if (mirror == nullptr)
     return refuse("has its mirror on " + holder + ", which is not ready; bring it back first");
-  const Ref<Node> owner = draft.node(copy->node_id);
-  if (owner && context.liveness.of(owner->id) == NodeState::kReady && copy->exists &&
-      !cannot_move(*copy, *owner)) {
+  if (is_movable) {
     return refuse("is on " + owner->description.hostname +
                   ", which is ready, and a promotion would "
                   "lose its latest changes; use `edgeswarm volume move " +
