@@ -69,8 +69,9 @@ std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> clas
     return {&ServiceOverview::crash_looping, last_error};
   if (is_unhealthy(status)) return {&ServiceOverview::unhealthy, reason};
   if (status.state == TaskState::kRunning) return {nullptr, ""};
-  return {&ServiceOverview::starting,
-          status.restarts.failure_streak > 0 ? "restarts after " + last_error : reason};
+  // The message of a task that waits names the remedy, which its last error does not.
+  const bool is_restarting = status.restarts.failure_streak > 0 && status.wait->empty();
+  return {&ServiceOverview::starting, is_restarting ? "restarts after " + last_error : reason};
 }
 
 schema::Mode mode_of(const ServiceMode& mode) {

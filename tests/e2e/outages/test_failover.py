@@ -145,6 +145,7 @@ def test_owner_alone(lab):
     for board in others:
         board.power_off()
     wait_for("the end of the database", lambda: owner.machine.run("pgrep", "-x", "postgres", check=False).returncode == 1, 30, 0.5)
+    wait_for("the remedy in `status`", lambda: "volume unfence db" in " ".join(owner.call("status").stdout.split()), 60, 1)
     owner.expect_refusal("nothing was changed", "volume", "unfence", "db", input="")
     owner.es("volume", "unfence", "db", input="y\n")
     with Client(owner) as client:
