@@ -99,6 +99,7 @@ constexpr Habit kHabits[] = {
     {"backup ls,backup list,backup status", "backup schedule"},
     {"backup rm,backup remove,backup delete,backup stop", "backup schedule none"},
     {"backup restore", "restore FILE"},
+    {"backup verify,backup check,backup test,backup validate", "backup inspect FILE"},
 };
 
 // Verbs of other programs, and ours. They apply after any noun that has our verb.
@@ -133,7 +134,7 @@ std::string advice_for(std::string_view command) {
     if (find_command(list) != nullptr) return use(list);
   }
   if (noun == "backup" && verb.find(' ') == verb.npos && similar_command(command).empty())
-    return use("backup create FILE");
+    return "to write a backup, " + use("backup create FILE");
   return noun == "image" || noun == "container" ? advice_for(verb) : "";
 }
 
