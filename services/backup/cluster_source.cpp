@@ -7,6 +7,7 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/state/image_catalog.h"
+#include "core/state/volume_bindings.h"
 #include "services/backup/backup_source.h"
 #include "services/backup/image_check.h"
 #include "services/backup/summary.h"
@@ -50,7 +51,8 @@ class ClusterCopy {
   bool should_retry(const Part& part, const Error& error);
   // For another node, it allows only the requests of wire::BackupAccess.
   EngineClient engine_of(NodeId node) const;
-  Status copy_images_of(const Node& node, const state::ImageCatalog& catalog,
+  // Copies images that `node` has reported, and asks `source` for them.
+  Status copy_images_of(const Node& node, NodeId source, const state::ImageCatalog& catalog,
                         const ImageFilter& is_wanted);
 
   const Console& console_;
@@ -139,7 +141,8 @@ EngineClient ClusterCopy::engine_of(NodeId node) const {
   }));
 }
 
-Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& catalog,
+Status ClusterCopy::copy_images_of(const Node& node, NodeId source,
+                                   const state::ImageCatalog& catalog,
                                    const ImageFilter& is_wanted) {
   for (auto image = node.images.begin(); image != node.images.end();) {
     std::vector<std::pair<std::string, std::string>> parameters{{"digests", "1"}};
@@ -163,7 +166,7 @@ Status ClusterCopy::copy_images_of(const Node& node, const state::ImageCatalog& 
     ImageCheck check(std::move(digests), std::move(pipe));
     ES_TRY(
         const std::string error,
-        copy_response(engine_of(node.id), "/images/get" + query(parameters), part, false, &check));
+        copy_response(engine_of(source), "/images/get" + query(parameters), part, false, &check));
     if (!error.empty()) {
       console_.err("Cannot read the images of " + one_line(part.hostname) + ": " + one_line(error) +
                    "\n");
@@ -193,16 +196,21 @@ Status ClusterCopy::copy_images() {
   };
   // An old image may go meanwhile, and then fails its whole archive.
   for (const ImageFilter& filter : {is_useful, stays}) {
-    if (const auto self = tables_.node(self_)) ES_CHECK(copy_images_of(*self, catalog, filter));
+    if (const auto self = tables_.node(self_))
+      ES_CHECK(copy_images_of(*self, self_, catalog, filter));
     for (const auto& [id, node] : tables_.rows<Node>()) {
-      if (id != self_) ES_CHECK(copy_images_of(*node, catalog, filter));
+      if (id != self_) ES_CHECK(copy_images_of(*node, id, catalog, filter));
     }
   }
   for (const auto& [id, node] : tables_.rows<Node>()) {
     for (const StoredImage& image : node->images) {
-      if (image.state == ImageState::kFailed || !is_needed(image) ||
-          !copied_images_.insert(image_key(image)).second)
-        continue;
+      if (image.state == ImageState::kFailed || !is_needed(image)) continue;
+      // This node may run the image without reporting it. Its copy has only one platform.
+      const ImageFilter is_this = [&](const StoredImage& one) { return &one == &image; };
+      if (id != self_ && !copied_images_.contains(image_key(image)) &&
+          catalog.platforms_of(image.digest).size() == 1)
+        ES_CHECK(copy_images_of(*node, self_, catalog, is_this));
+      if (!copied_images_.insert(image_key(image)).second) continue;
       const Part part{PartKind::kImages, image.name.empty() ? image.digest : image.name, id,
                       node->description.hostname, console_.now()};
       ES_CHECK(out_.add_failed_part(part, "no node that has it could send it"));
@@ -215,9 +223,16 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
   const auto node = tables_.node(copy.node_id);
   Part part{PartKind::kVolume, copy.name, copy.node_id,
             node ? node->description.hostname : copy.hostname, console_.now()};
+  const auto fail = [&](std::string cause) {
+    const VolumeMirror* const mirror = state::newest_mirror(copy);
+    if (const auto holder = mirror != nullptr ? tables_.node(mirror->node_id) : nullptr)
+      cause += "; to save its mirror, run `edgeswarm volume export --mirror " + copy.name +
+               " FILE` on " + holder->description.hostname;
+    return out_.add_failed_part(part, cause);
+  };
   if (copy.is_absent && copy.fault != DiskFault::kReadOnly)
-    return out_.add_failed_part(
-        part, copy.fault == DiskFault::kNone ? "it is missing on its node" : "its disk has failed");
+    return fail(copy.fault == DiskFault::kNone ? "it is missing on its node"
+                                               : "its disk has failed");
   if (copy.is_host_path() || (copy.has_options && !with_binds)) {
     console_.err(skipped_volume_text(console_, part));
     return {};
@@ -226,7 +241,7 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
   auto volume = engine_of(copy.node_id).get(path);
   while (!volume.ok() && should_retry(part, volume.error()))
     volume = engine_of(copy.node_id).get(path);
-  if (!volume.ok()) return out_.add_failed_part(part, volume.error().message);
+  if (!volume.ok()) return fail(volume.error().message);
   for (const auto& [key, value] : value_at(*volume, "/Labels").items())
     part.labels[key] = text_of(value);
   part.is_bind = copy.has_options;
