@@ -23,6 +23,10 @@ std::string volume_path(const std::string& name) {
   return "/edgeswarm/v1/volumes/" + path_escape(name);
 }
 
+bool is_on_node(const schema::VolumeOverview& copy, const std::string& node) {
+  return copy.node == node || copy.node_id.to_string() == node;
+}
+
 // Returns nothing if no node has the volume.
 Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string& endpoint,
                                                               const std::string& name,
@@ -35,7 +39,8 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
     return one.state == CopyState::kAbandoned || (is_bound && one.state != CopyState::kBound);
   });
   if (copies.empty()) return std::optional<schema::VolumeOverview>();
-  if (copies.size() > 1) std::erase_if(copies, [&](const auto& one) { return one.node != node; });
+  if (copies.size() > 1)
+    std::erase_if(copies, [&](const auto& one) { return !is_on_node(one, node); });
   if (copies.size() != 1)
     return invalid("several nodes have volume " + name + "; choose one with --node");
   if (copies[0].is_absent || copies[0].moving_to || copies[0].is_being_restored)
@@ -68,6 +73,13 @@ Status await_volume(const std::string& endpoint, const std::string& name,
 
 }  // namespace
 
+Status check_volume_on_node(const std::string& endpoint, const std::string& name,
+                            const std::string& node) {
+  ES_TRY(const auto copy, copy_to_replace(endpoint, name, node));
+  if (copy && is_on_node(*copy, node)) return {};
+  return not_found("volume " + name + " is not on " + node + "; see `edgeswarm volume ls`");
+}
+
 Status restore_volume(const Console& console, const std::string& endpoint, const std::string& name,
                       const std::string& node, const Labels& labels, layers::ByteSource& archive) {
   ES_TRY(const auto copy, copy_to_replace(endpoint, name, node));
@@ -83,7 +95,10 @@ Status restore_volume(const Console& console, const std::string& endpoint, const
   request.upload = [&] { return archive.next(); };
   ES_CHECK(EngineClient(endpoint).request(std::move(request)));
   ES_CHECK(await_volume(endpoint, name, imported));
-  if (!copy) return {};
+  if (!copy) {
+    console.err("No node had this volume, so it was created on the node that was asked.\n");
+    return {};
+  }
   EngineClient engine(endpoint);
   const auto begun = engine.post(volume_path(name) + "/update" + query({{"replacement", imported}}),
                                  Json::object());

@@ -10,6 +10,11 @@
 
 namespace es::client::backup {
 
+// Errors: kNotFound unless the copy that restore_volume() would replace is on `node`, a host name or
+// an ID; those of the API.
+Status check_volume_on_node(const std::string& endpoint, const std::string& name,
+                            const std::string& node);
+
 // Imports the archive beside the volume, and has the cluster exchange the two while their tasks are
 // stopped. A volume that no node has is created, with `labels`. `node` chooses among several copies.
 // Errors: those of `archive` and of the API; the volume then has its old data, or gets the new.

@@ -72,7 +72,8 @@ Status with_volume_of_backup(const Call& call, const std::vector<std::string>& w
            !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
   });
   if (copies.empty())
-    return not_found("the backup has no such volume; see `edgeswarm backup inspect`");
+    return not_found("the backup has no such volume" + (node.empty() ? "" : " from " + node) +
+                     "; see `edgeswarm backup inspect`");
   if (copies.size() > 1)
     return invalid("the backup has several copies of it; choose one with --node");
   if (!copies[0].error.empty()) return unavailable(backup::incomplete_text(copies[0]));
@@ -90,6 +91,7 @@ Status with_volume_of_backup(const Call& call, const std::vector<std::string>& w
 // The archive is complete before anything is imported.
 Status restore_from_volume(const Call& call, const std::vector<std::string>& words,
                            const std::string& node) {
+  if (!node.empty()) ES_CHECK(backup::check_volume_on_node(call.endpoint, words[1], node));
   ES_TRY(const os::FileHandle file, open_temporary_file());
   bool is_written = true;
   http::ClientRequest request;
@@ -125,6 +127,12 @@ Result<int> backup_create(Call& call) {
   const bool is_standard_output = paths[0] == "-";
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
+  // The earlier file may have the only copy of what this one lacks.
+  struct stat earlier{};
+  const bool replaces =
+      !is_standard_output && lstat(paths[0].c_str(), &earlier) == 0 && S_ISREG(earlier.st_mode);
+  if (replaces && !directory.empty())
+    return conflict(paths[0] + " exists, and --data-dir saves only one board; name a new file");
 
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
   std::vector<backup::ListedPart> parts;
@@ -141,10 +149,6 @@ Result<int> backup_create(Call& call) {
     parts = out.parts();
     return out.finish();
   };
-  // The earlier file may have the only copy of what this one lacks.
-  struct stat earlier{};
-  const bool replaces =
-      !is_standard_output && lstat(paths[0].c_str(), &earlier) == 0 && S_ISREG(earlier.st_mode);
   const std::string path = replaces ? paths[0] + ".incomplete" : paths[0];
   ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(path, write));
 
@@ -159,6 +163,7 @@ Result<int> backup_create(Call& call) {
                             : selection.has_images ? ", without volumes"
                                                    : ", without images and volumes";
   call.console.err(backup::paragraph(call.console, "Wrote " + named(paths[0]) + scope + "."));
+  if (!directory.empty()) call.console.err("It has no images or volumes of other boards.\n");
   return kExitSuccess;
 }
 
@@ -216,6 +221,8 @@ Result<int> volume_restore(Call& call) {
   syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
   auto& words = syntax.arguments(2, 2);
   if (const auto code = syntax.parse()) return *code;
+  if (is_from_volume && !key_file.empty())
+    return syntax.usage_error("--from-volume reads no backup; leave out --key-file");
   const auto restore = [&](backup::BackupReader& reader) {
     return backup::restore_volume(call.console, call.endpoint, words[1], node,
                                   reader.parts().back().part.labels, reader);

@@ -76,9 +76,10 @@ def test_refused_backups(lab):
     lab["w1"].expect_refusal("not a manager", "backup", "create", *key_flags(lab), path)
     assert lab["w1"].request("POST", "/edgeswarm/v1/backup")[0] == 503
     lab["m1"].expect_refusal("at least 12", "backup", "create", path, input="short\n")
-    lab["m1"].expect_refusal("a daemon is using", "backup", "create", *key_flags(lab), "--data-dir", lab["m1"].data_dir, path)
+    lab["m1"].expect_refusal("a daemon is using", "backup", "create", *key_flags(lab), "--data-dir", lab["m1"].data_dir, f"{path}.new")
     lab["gone"].stop_daemon()
-    lab["gone"].expect_refusal("use that of a manager", "backup", "create", *key_flags(lab), "--data-dir", lab["gone"].data_dir, path)
+    lab["gone"].expect_refusal("use that of a manager", "backup", "create", *key_flags(lab), "--data-dir", lab["gone"].data_dir,
+                               f"{path}.new")
     lab["gone"].start_daemon()
     assert [one.read_text() for one in pathlib.Path(lab.directory).glob("earlier.backup*")] == ["earlier"]
 

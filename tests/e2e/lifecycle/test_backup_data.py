@@ -54,6 +54,18 @@ def test_contents(lab):
         assert row in [one[:3] for one in rows], rows
 
 
+def test_volume_restore_ignores_no_argument(lab):
+    """A flag that cannot apply is refused before the data changes, and a new volume does not pass for a restored one."""
+    manager, from_volume = lab["m1"], ("volume", "restore", "--from-volume")
+    manager.expect_refusal("no such volume from w2", "volume", "restore", *key_flags(lab), "--node", "w2", lab.backup, "db")
+    manager.expect_refusal("leave out --key-file", *from_volume, *key_flags(lab), "files", "db")
+    for target in ("db", "typo"):
+        manager.expect_refusal(f"volume {target} is not on w2", *from_volume, "--node", "w2", "files", target)
+    assert "it was created" in manager.call(*from_volume, "files", "typo").stderr
+    manager.es("volume", "rm", "typo")
+    assert copies_of(lab, "db") == {"w1": ["first"]}
+
+
 def test_owner_survives_or_is_lost(lab):
     """A board that survives keeps its volume and its task. The volume of one that is away comes from the backup."""
     note(lab, "w1", "db", "newer")
@@ -106,7 +118,9 @@ def test_mirror_after_the_backup(lab):
     manager.es("volume", "update", "--label-add", "edgeswarm.volume.mirror=1m", "db")
     wait_for("a complete mirror", lambda: "db w1, " in (listed := manager.es("volume", "ls", "--format", "{{.Name}} {{.Mirror}}"))
              and "s old" in listed, 60)
-    destroy(manager, lab["w2"])
+    destroy(lab["w2"])
+    manager.expect_refusal("volume export --mirror db FILE` on w1", "backup", "create", "--no-images", *key_flags(lab), lab.backup)
+    destroy(manager)
     manager = lab.board("n3")
     remove_copy_of_backup(manager, restore(manager, lab.backup, wait_s=SMALL_WAIT_S), "w1 has a mirror that may be newer")
     wait_for_pending(manager, "db", "volume promote db")
@@ -147,6 +161,7 @@ def test_only_manager_is_rescued_in_place(lab):
     board.power_off()
     os.remove(f"{board.data_dir}/store/edge.made")
     path = f"{lab.directory}/rescued.backup"
+    board.expect_refusal("name a new file", "backup", "create", *key_flags(lab), "--data-dir", board.data_dir, lab.backup)
     board.es("backup", "create", *key_flags(lab), "--data-dir", board.data_dir, path)
     for name in ("store", "node.pem"):
         os.rename(f"{board.data_dir}/{name}", f"{lab.directory}/old-{name}")
