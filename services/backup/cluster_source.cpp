@@ -168,8 +168,9 @@ Status ClusterCopy::copy_images_of(const Node& node, NodeId source,
         const std::string error,
         copy_response(engine_of(source), "/images/get" + query(parameters), part, false, &check));
     if (!error.empty()) {
-      console_.err("Cannot read the images of " + one_line(part.hostname) + ": " + one_line(error) +
-                   "\n");
+      if (source == node.id)
+        console_.err("Cannot read the images of " + one_line(part.hostname) + ": " +
+                     one_line(error) + "\n");
       break;
     }
     copied_images_.insert(keys.begin(), keys.end());
