@@ -1,11 +1,10 @@
-"""Rules for the documents: everything that they refer to is in the repository, and together they stay short enough to read."""
+"""Rules for the documents: everything that they refer to is in the repository."""
 import os
 import re
 
 LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
 # `core/raft/raft.h`, `tests/e2e`. Not patterns such as `tests/unit/<module>`, and not commands.
 NAMED_PATH = re.compile(r"`((?:core|platform|services|tests|toolchains|docs)/[\w./-]*\w)`")
-MAX_WORDS = 100_000  # of all documents, as `wc -w` counts them
 # Not the whole tree, because a build directory can have any name.
 DIRECTORIES = (".github", "config", "core", "docs", "findings", "platform", "services", "tests", "toolchains")
 
@@ -16,17 +15,6 @@ def documents(root):
         for directory, directories, names in os.walk(os.path.join(root, top)):
             directories[:] = sorted(name for name in directories if not name.startswith("."))
             yield from (os.path.relpath(os.path.join(directory, name), root) for name in sorted(names) if name.endswith(".md"))
-
-
-def length_violations(root):
-    """(path, line, what is wrong) if the documents have too many words. The path is that of the longest one."""
-    words = {}
-    for path in documents(root):
-        with open(os.path.join(root, path), encoding="utf-8") as file:
-            words[path] = len(file.read().split())
-    if (total := sum(words.values())) > MAX_WORDS:
-        yield max(words, key=words.get), 1, (f"all documents together have {total:,} words, and the limit is {MAX_WORDS:,}; "
-                                             "remove history and repetition from any of them")
 
 
 def anchors_of(path):

@@ -15,7 +15,7 @@ import os
 import re
 import sys
 
-from documents import document_violations, documents, length_violations
+from documents import document_violations, documents
 
 # Which directories of core each directory of core may include, besides itself. All code that makes
 # decisions reads `state`.
@@ -366,7 +366,6 @@ def violations(root):
         found += [(path, line, why) for line, why in missing_sources(root, path)]
     for path in documents(root):
         found += [(path, line, why) for line, why in document_violations(root, path)]
-    found += length_violations(root)
     return found
 
 

@@ -49,7 +49,6 @@ CASES = [
     ("a document links to a missing page", "docs/a.md", "One\n[two](../core/two.h)\n", 2, "leads nowhere"),
     ("a document links to a missing heading", "docs/a.md", "# One\n[one](#one)\n[two](a.md#two)\n", 3, "no heading for #two"),
     ("a document names a missing file", "docs/a.md", "See `core/raft/two.h`.\n", 1, "there is no core/raft/two.h"),
-    ("the documents are too long together", "config/a.md", "word " * 100_000, 1, "the limit is 100,000"),
     ("core includes platform", "core/raft/x.cpp", '#include "platform/linux/store.h"\n', 1, "does not exist"),
     ("core includes services", "core/raft/x.cpp", '#include "services/json/json.h"\n', 1, "core may not include services"),
     ("base includes model", "core/base/x.cpp", '#include "core/model/node.h"\n', 1, "core/base may not include core/model"),

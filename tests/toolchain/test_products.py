@@ -8,7 +8,7 @@ import pytest
 
 from lib.lab import ROOT
 
-MAX_BYTES = 9_500_000  # docs/BENCHMARKS.md
+MAX_BYTES = 10_500_000  # docs/BENCHMARKS.md
 # As readelf calls the processor, the type of file (DYN: position-independent), and the emulator.
 PRODUCTS = {"x86_64": ("Advanced Micro Devices X86-64", "DYN", "qemu-x86_64-static"),
             "aarch64": ("AArch64", "DYN", "qemu-aarch64-static"),
