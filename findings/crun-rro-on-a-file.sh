@@ -1,7 +1,7 @@
 #!/bin/bash
 # crun 1.8.1 (Debian 12) cannot start a container if a bind mount of a regular file has the option "rro" of the OCI
 # runtime specification: it opens the target with O_DIRECTORY. runc 1.1.5 runs the same bundle. Later versions of crun
-# look at the type of the source first. services/shim/bind_sources.cpp leaves the option out for files.
+# look at the type of the source first. services/daemon/shim/bind_sources.cpp leaves the option out for files.
 #
 # Seen:  open mount target `/file`: Not a directory
 #

@@ -3,7 +3,7 @@
 # FROM scratch, and the command ends with 0. Podman 4.3.1 (Debian 12) ignores the whole platform, so a build for arm64 after
 # one for amd64 gives the amd64 image. Podman 5.8.2 (conda-forge) compares the architecture, but not the variant, so a build
 # for arm/v6 after one for arm/v7 gives the v7 image. With --no-cache, both give what was asked for. A site with several
-# models of boards needs such builds; services/stack/local_engine.cpp checks the platform of each.
+# models of boards needs such builds; services/client/stack/local_engine.cpp checks the platform of each.
 #
 # Seen:  4.3.1: amd64, arm64 from the cache: amd64; without it: arm64
 #        5.8.2: arm/v7, arm/v6 from the cache: arm/v7; without it: arm/v6

@@ -25,16 +25,16 @@ client_library(platform platform/linux
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
   os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/open_inside os/wall_clock os/write_pacer)
-client_library(services services
+client_library(shared services/shared
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
-  bundle/bundle_file bundle/manifest bundle/programs bundle/systems bundle/transfer)
-client_library(cli services console/* client/* spec/* progress/* compose/* stack/* backup/* bundling/* doctor/report doctor/site
+  bundle/bundle_file bundle/manifest upgrade/programs upgrade/systems upgrade/transfer)
+client_library(cli services/client console/* engine/* spec/* progress/* compose/* stack/* backup/* bundles/* doctor/report doctor/site
   dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|installer|directory_source|scheduled_run|site_apply")
 
-add_subdirectory(services/version)
-add_subdirectory(services/dashboard/page)
+add_subdirectory(services/shared/version)
+add_subdirectory(services/client/dashboard/page)
 es_executable(edgeswarm . services/client_main.cpp)
 add_library(es_embedded_download STATIC)
-es_embed_file(es_embedded_download download ${CMAKE_SOURCE_DIR}/services/client/download.sh)
-target_link_libraries(edgeswarm PRIVATE client_cli client_services client_platform client_core es_version es_embedded_dashboard
+es_embed_file(es_embedded_download download ${CMAKE_SOURCE_DIR}/services/client/engine/download.sh)
+target_link_libraries(edgeswarm PRIVATE client_cli client_shared client_platform client_core es_version es_embedded_dashboard
   es_embedded_download)

@@ -6,14 +6,14 @@
 #include <climits>
 
 #include "platform/linux/os/process.h"
-#include "services/backup/backup_source.h"
-#include "services/bundling/installer.h"
-#include "services/channel/channels.h"
-#include "services/cli/cli.h"
-#include "services/cli/commands/all.h"
-#include "services/cli/shutdown.h"
-#include "services/doctor/this_board.h"
-#include "services/stack/adoption.h"
+#include "services/client/backup/backup_source.h"
+#include "services/client/bundles/installer.h"
+#include "services/client/channel/channels.h"
+#include "services/client/cli/cli.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/shutdown.h"
+#include "services/client/doctor/this_board.h"
+#include "services/client/stack/adoption.h"
 
 namespace es {
 

@@ -2,9 +2,9 @@
 
 #include "core/wire/backup_stream.h"
 #include "platform/linux/crypto/self_test.h"
-#include "services/backup/scheduled_run.h"
-#include "services/cli/args/settings_flags.h"
-#include "services/cli/cli.h"
+#include "services/client/backup/scheduled_run.h"
+#include "services/client/cli/args/settings_flags.h"
+#include "services/client/cli/cli.h"
 #include "services/daemon/host/memory_lock.h"
 #include "services/daemon/run.h"
 

@@ -10,7 +10,7 @@
 //     };
 //
 // This list determines the encoding on the wire and on disk (core/wire/codec.h) and the JSON of the
-// API (services/json). The number of a field is permanent and must never be reused for another
+// API (services/shared/json). The number of a field is permanent and must never be reused for another
 // field. The name is Docker's.
 //
 // A field from a later feature level (core/model/feature_level.h) has this level in its

@@ -1,5 +1,5 @@
 #pragma once
-// JsonWriter: writes JSON where services/json is not available. A text that is not UTF-8 or has a
+// JsonWriter: writes JSON where services/shared/json is not available. A text that is not UTF-8 or has a
 // zero byte makes the whole document invalid for programs written in C. invalid_text() returns the
 // first such text.
 

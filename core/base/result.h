@@ -17,7 +17,7 @@
 
 namespace es {
 
-// What kind of failure it is; services/api maps it to an HTTP status.
+// What kind of failure it is; services/daemon/api maps it to an HTTP status.
 enum class Errc {
   kInvalid,   // the request is invalid in any state (400)
   kNotFound,  // 404

@@ -25,7 +25,7 @@ constexpr const char* kInPlaceLabel = "edgeswarm.stack.in-place";
 // of the anonymous volumes that it shares with the original; empty if it has its own.
 constexpr const char* kOneOffLabel = "edgeswarm.one-off";
 
-// In front of the command of such a container, this makes its init only wait (services/shim/init.h).
+// In front of the command of such a container, this makes its init only wait (services/daemon/shim/init.h).
 // The client then starts the command with `exec`, so that it gets all output and the exit code.
 constexpr const char* kPauseArgument = "--pause";
 

@@ -1,20 +1,20 @@
 #pragma once
-// ApiServer: serves Docker's API, with the routes of services/container_api, on the daemon's socket
+// ApiServer: serves Docker's API, with the routes of services/daemon/container_api, on the daemon's socket
 // and on those of tasks; and the metrics on their port.
 
 #include <functional>
 #include <memory>
 #include <optional>
 
-#include "services/api/docker_api.h"
-#include "services/container_api/container_api.h"
 #include "services/daemon/alerting/site_monitor.h"
+#include "services/daemon/api/docker_api.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/backup/backup_receiver.h"
+#include "services/daemon/container_api/container_api.h"
 #include "services/daemon/host/docker_link.h"
 #include "services/daemon/metrics_server.h"
 #include "services/daemon/streams/remote_access.h"
-#include "services/http/server.h"
+#include "services/shared/http/server.h"
 
 namespace es::daemon {
 

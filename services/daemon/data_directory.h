@@ -13,8 +13,8 @@
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/store/sqlite_store.h"
-#include "services/config/settings.h"
 #include "services/daemon/membership/membership_backup.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "services/api/metrics.h"
+#include "services/daemon/api/metrics.h"
 
 namespace es::daemon {
 

@@ -7,9 +7,9 @@
 #include <string>
 
 #include "core/base/backoff.h"
-#include "services/api/backends.h"
+#include "services/daemon/api/backends.h"
 #include "services/daemon/resources.h"
-#include "services/http/server.h"
+#include "services/shared/http/server.h"
 
 namespace es::daemon {
 

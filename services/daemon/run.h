@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "core/base/result.h"
-#include "services/config/settings.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

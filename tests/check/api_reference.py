@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes docs/formats/api.md from the routes of /edgeswarm/v1 and the field lists in services/schema.
+"""Writes docs/formats/api.md from the routes of /edgeswarm/v1 and the field lists in services/shared/schema.
 
 usage: api_reference.py
 
@@ -15,7 +15,7 @@ SCALARS = {"bool": "boolean", "std::string": "string", "double": "number", "Wall
            "Duration": "nanoseconds", "json::Json": "JSON"}
 INTRODUCTION = """# The API at /edgeswarm/v1
 
-<!-- tests/check/api_reference.py writes this page from the field lists in services/schema. -->
+<!-- tests/check/api_reference.py writes this page from the field lists in services/shared/schema. -->
 
 The daemon serves these routes beside Docker's Engine API, on the same socket:
 
@@ -48,7 +48,7 @@ def definitions(texts):
 
 class Page:
     def __init__(self):
-        self.own = definitions(headers("services/schema"))
+        self.own = definitions(headers("services/shared/schema"))
         self.known = definitions(headers("core/base", "core/model", "core/wire")) | self.own
         self.pending = [name for name, (_, body, _) in self.own.items() if "kFields" in body] + ["Reason"]
 

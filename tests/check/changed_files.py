@@ -13,7 +13,7 @@ import sys
 from headers import flags_of
 
 MAX_FILES = 20  # each takes some seconds
-OWN_FLAGS = ("services/shim/", "services/client_main.cpp")  # these are compiled with other flags
+OWN_FLAGS = ("services/daemon/shim/", "services/client_main.cpp")  # these are compiled with other flags
 
 
 def changed_files(root):

@@ -32,42 +32,51 @@ for _module in ("scheduler", "orchestrator"):
 CORE["node"] = set(CORE) | {"node"}
 CORE["driver"] = set(CORE) | {"driver"}  # runs the node
 
-# Which directories of services each directory of services may include, besides itself. Each names only
-# those above it, so there is no cycle.
-SERVICES = {
-    "json": set(), "http": set(), "shim": set(), "version": set(),
-    "logs": {"json", "http"},
+# Which modules of its own group each module of services may include, besides itself. Each names only those above it, so there is
+# no cycle. The client and the daemon may also include all shared modules, but not each other.
+SHARED = {
+    "json": set(), "http": set(), "version": set(),
     "images": {"json"},
     "registry": {"json", "http", "images"},
-    "distribution": {"images", "registry"},
     "config": {"registry"},
     "schema": {"json"},
     "status": {"json", "http", "schema"},
-    "api": {"json", "schema", "http", "logs", "images"},
-    "container_api": {"json", "schema", "http", "logs", "images", "api"},
-    "cdi": {"json"},
-    "bundle": {"json", "images", "version"},
+    "bundle": {"json"},
+    "upgrade": {"json", "images", "version", "bundle"},
 }
-SERVICES["daemon"] = set(SERVICES) - {"shim"}
-# The same table for the side of the client, which the daemon does not use. Each may also include SHARED_WITH_CLIENT.
+DAEMON = {
+    "shim": set(), "log_format": set(), "distribution": set(), "cdi": set(),
+    "api": {"log_format"},
+    "container_api": {"log_format", "api"},
+}
 CLIENT = {
     "console": set(),
-    "client": {"console"},
+    "engine": {"console"},
     "spec": {"console"},
-    "progress": {"console", "client"},
+    "progress": {"console", "engine"},
     "compose": {"console", "spec"},
-    "stack": {"console", "client", "spec", "progress", "compose"},
-    "backup": {"console", "client", "progress"},
-    "bundling": {"console", "client", "progress", "compose", "stack"},
-    "channel": {"console", "client", "progress", "bundling"},
-    "doctor": {"console", "client"},
-    "dashboard": {"console", "client"},
+    "stack": {"console", "engine", "spec", "progress", "compose"},
+    "backup": {"console", "engine", "progress"},
+    "bundles": {"console", "engine", "progress", "compose", "stack"},
+    "channel": {"console", "engine", "progress", "bundles"},
+    "doctor": {"console", "engine"},
+    "dashboard": {"console", "engine"},
 }
 CLIENT["cli"] = set(CLIENT)
-SHARED_WITH_CLIENT = {"json", "schema", "status", "http", "version", "images", "registry", "config", "bundle"}
-SERVICES |= {module: others | SHARED_WITH_CLIENT for module, others in CLIENT.items()}
+
+
+def in_group(group, modules):
+    return {f"{group}/{module}" for module in modules}
+
+
+# The same for the paths below services.
+SERVICES = {f"shared/{module}": in_group("shared", others) for module, others in SHARED.items()}
+for _group, _table in (("daemon", DAEMON), ("client", CLIENT)):
+    SERVICES |= {f"{_group}/{module}": in_group(_group, others) | in_group("shared", SHARED) for module, others in _table.items()}
+SERVICES["daemon/shim"] = set()  # a program of its own, without a C library
+SERVICES["daemon"] = in_group("shared", SHARED) | in_group("daemon", set(DAEMON) - {"shim"})  # all other files of that directory
 SERVICES["main.cpp"] = set(SERVICES)  # joins the daemon and the command line into one program
-SERVICES["client_main.cpp"] = set(CLIENT)
+SERVICES["client_main.cpp"] = in_group("client", CLIENT)
 
 PLATFORM_MAY_INCLUDE = {"base", "model", "wire", "dns", "ports"}
 PURE_TESTS = ("scenario", "sim", "linearizability")
@@ -124,7 +133,7 @@ def source_files(root):
 def core_module_of_test(parts):
     """The directory of core that tests/unit/<directory> tests, or None."""
     is_unit_test = parts[:2] == ["tests", "unit"] and len(parts) > 3
-    return parts[2] if is_unit_test and parts[2] in CORE and parts[2] not in SERVICES else None
+    return parts[2] if is_unit_test and parts[2] in CORE and parts[2] not in DAEMON else None
 
 
 def core_include_violation(path, module, target):
@@ -137,9 +146,15 @@ def core_include_violation(path, module, target):
     return None
 
 
+def services_module_of(path):
+    """The key of SERVICES that a file below services must have."""
+    parts = path.split("/")
+    return "daemon" if parts[1] == "daemon" and parts[2] not in DAEMON else "/".join(parts[1:3])
+
+
 def services_include_violation(module, target):
     """Why a file in services/`module` may not include `target`, another file of services, or None."""
-    other = target.split("/")[1]
+    other = services_module_of(target)
     if module not in SERVICES:
         return f"services/{module} is not a module of services; add it to tests/check/rules.py"
     if other != module and other not in SERVICES[module]:
@@ -178,7 +193,7 @@ def layering_violation(path, parts, target):
         return None if top in ("core", "platform") else f"platform may not include {top}"
     if parts[0] == "services":
         if top == "services":
-            return services_include_violation(parts[1], target)
+            return services_include_violation(services_module_of(path), target)
         return f"services may not include {top}" if top == "tests" else None
     # tests
     pure = parts[1] in PURE_TESTS or core_module_of_test(parts)
@@ -341,7 +356,7 @@ def build_file_violations(root, path, test_libraries):
     for line, library in linked_libraries(text):
         other = library[len("es_"):] if library.startswith("es_") else None
         # If services has a module with the same name, the library of core has a prefix.
-        other = None if other is None or other in SERVICES else other.removeprefix("core_")
+        other = None if other is None or other in DAEMON else other.removeprefix("core_")
         if other not in CORE and not (pure and library in test_libraries):
             yield line, f"{'/'.join(parts[:-1])} links only core, not {library}"
         elif module and other != module and other not in CORE[module]:

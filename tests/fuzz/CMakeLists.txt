@@ -25,12 +25,12 @@ es_fuzz(netlink
                 platform/linux/dataplane/legacy_iptables.cpp
         LIBS es_model)
 es_fuzz(constraint LIBS es_state)
-es_fuzz(task_settings SOURCES services/cdi/specification.cpp platform/linux/runtime/devices.cpp
+es_fuzz(task_settings SOURCES services/daemon/cdi/specification.cpp platform/linux/runtime/devices.cpp
         LIBS es_json es_linux_os tp_yaml)
 es_fuzz(schedule LIBS es_model)
-es_fuzz(pattern SOURCES services/api/pattern.cpp LIBS es_base)
-es_fuzz(http_request SOURCES services/http/request_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
-es_fuzz(http_response SOURCES services/http/response_parser.cpp services/http/message.cpp LIBS es_base tp_llhttp)
+es_fuzz(pattern SOURCES services/daemon/api/pattern.cpp LIBS es_base)
+es_fuzz(http_request SOURCES services/shared/http/request_parser.cpp services/shared/http/message.cpp LIBS es_base tp_llhttp)
+es_fuzz(http_response SOURCES services/shared/http/response_parser.cpp services/shared/http/message.cpp LIBS es_base tp_llhttp)
 es_fuzz(discovery SOURCES platform/linux/transport/discovery_message.cpp LIBS es_wire es_linux_crypto)
 es_fuzz(tree_extractor LIBS es_linux_layers)
 es_fuzz(stream_relay SOURCES services/daemon/streams/stream_relay.cpp services/daemon/streams/relayed_socket.cpp
@@ -38,36 +38,36 @@ es_fuzz(stream_relay SOURCES services/daemon/streams/stream_relay.cpp services/d
 es_fuzz(wire LIBS es_wire es_model)
 es_fuzz(gossip LIBS es_gossip)
 es_fuzz(json_body
-        SOURCES services/api/documents/service_document.cpp
-                services/api/documents/node_document.cpp services/api/documents/cluster_document.cpp services/api/documents/shapes.cpp
+        SOURCES services/daemon/api/documents/service_document.cpp
+                services/daemon/api/documents/node_document.cpp services/daemon/api/documents/cluster_document.cpp services/daemon/api/documents/shapes.cpp
         LIBS es_json es_orchestrator)
-set(image_sources services/images/archive_plan.cpp services/images/image_config.cpp
-                  services/images/manifest.cpp services/images/platform_match.cpp services/images/reference.cpp
-                  services/images/saved_digests.cpp services/images/variants.cpp)
+set(image_sources services/shared/images/archive_plan.cpp services/shared/images/image_config.cpp
+                  services/shared/images/manifest.cpp services/shared/images/platform_match.cpp services/shared/images/reference.cpp
+                  services/shared/images/saved_digests.cpp services/shared/images/variants.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
 es_fuzz(layer_delta LIBS es_linux_layers)
 es_fuzz(volume_pass LIBS es_linux_mirrors)
-es_fuzz(image_reference SOURCES services/images/reference.cpp LIBS es_model)
-es_fuzz(manifest SOURCES ${image_sources} services/images/image_source.cpp LIBS es_json es_linux_layers)
+es_fuzz(image_reference SOURCES services/shared/images/reference.cpp LIBS es_model)
+es_fuzz(manifest SOURCES ${image_sources} services/shared/images/image_source.cpp LIBS es_json es_linux_layers)
 es_fuzz(registry_response
-        SOURCES services/http/message.cpp services/registry/challenge.cpp
-                services/registry/url.cpp
+        SOURCES services/shared/http/message.cpp services/shared/registry/challenge.cpp
+                services/shared/registry/url.cpp
         LIBS es_json es_linux_layers)
-file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/compose/*.cpp
-     ${CMAKE_SOURCE_DIR}/services/spec/*.cpp)
+file(GLOB stack_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/services/client/compose/*.cpp
+     ${CMAKE_SOURCE_DIR}/services/client/spec/*.cpp)
 es_fuzz(compose
-        SOURCES ${stack_sources} services/console/human.cpp services/images/reference.cpp
+        SOURCES ${stack_sources} services/client/console/human.cpp services/shared/images/reference.cpp
         LIBS es_json es_state es_linux_os tp_yaml)
 es_fuzz(settings
-        SOURCES services/config/config_file.cpp services/config/daemon_flags.cpp
-                services/config/file_keys.cpp services/config/board_files.cpp services/registry/url.cpp
-                services/config/site_secret.cpp services/config/update_window.cpp services/http/message.cpp
+        SOURCES services/shared/config/config_file.cpp services/shared/config/daemon_flags.cpp
+                services/shared/config/file_keys.cpp services/shared/config/board_files.cpp services/shared/registry/url.cpp
+                services/shared/config/site_secret.cpp services/shared/config/update_window.cpp services/shared/http/message.cpp
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
-es_fuzz(bundle SOURCES services/bundle/manifest.cpp LIBS es_json es_linux_layers)
-es_fuzz(backup SOURCES services/backup/backup_file.cpp services/backup/sealed_stream.cpp
+es_fuzz(bundle SOURCES services/shared/bundle/manifest.cpp LIBS es_json es_linux_layers)
+es_fuzz(backup SOURCES services/client/backup/backup_file.cpp services/client/backup/sealed_stream.cpp
         LIBS es_wire es_linux_mirrors)
-es_fuzz(ssh_url SOURCES services/client/ssh_url.cpp LIBS es_base)
+es_fuzz(ssh_url SOURCES services/client/engine/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)
 

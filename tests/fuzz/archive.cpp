@@ -10,7 +10,7 @@
 #include <filesystem>
 
 #include "platform/linux/layers/archive_reader.h"
-#include "services/images/archive_plan.h"
+#include "services/shared/images/archive_plan.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -1,7 +1,7 @@
 // The file of a backup. Random bytes never pass its authentication, so the input is also sealed as
 // records, and then says where to damage the result.
 
-#include "services/backup/backup_file.h"
+#include "services/client/backup/backup_file.h"
 #include "tests/fuzz/input.h"
 
 namespace {

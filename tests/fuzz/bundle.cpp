@@ -1,7 +1,7 @@
 // The header of a bundle. Anybody can sign one, so the input is also read as a signed manifest.
 
 #include "core/base/base64.h"
-#include "services/bundle/manifest.h"
+#include "services/shared/bundle/manifest.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -2,8 +2,8 @@
 // config`. Each is also read as `.env`.
 
 #include "core/base/text.h"
-#include "services/compose/dotenv.h"
-#include "services/compose/stack.h"
+#include "services/client/compose/dotenv.h"
+#include "services/client/compose/stack.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

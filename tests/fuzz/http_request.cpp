@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "services/http/request_parser.h"
+#include "services/shared/http/request_parser.h"
 #include "tests/fuzz/input.h"
 
 namespace {

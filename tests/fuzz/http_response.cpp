@@ -1,7 +1,7 @@
 // A response from a board, which the client reads. For any bytes in any pieces, the parser ends with a
 // response or an error message.
 
-#include "services/http/response_parser.h"
+#include "services/shared/http/response_parser.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -1,6 +1,6 @@
 // Image names: shortening a short name does not change it.
 
-#include "services/images/reference.h"
+#include "services/shared/images/reference.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -6,7 +6,7 @@
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/wire/codec.h"
-#include "services/api/documents/documents.h"
+#include "services/daemon/api/documents/documents.h"
 #include "tests/fuzz/input.h"
 
 namespace {

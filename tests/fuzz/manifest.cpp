@@ -5,7 +5,7 @@
 #include "core/base/text.h"
 #include "core/model/image_reference.h"
 #include "platform/linux/layers/layer_store.h"
-#include "services/images/image_source.h"
+#include "services/shared/images/image_source.h"
 #include "tests/fuzz/input.h"
 
 namespace {

@@ -1,7 +1,7 @@
 // Patterns of filters: their validity does not depend on the text, and a glob without special
 // characters matches itself.
 
-#include "services/api/pattern.h"
+#include "services/daemon/api/pattern.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

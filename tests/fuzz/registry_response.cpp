@@ -1,6 +1,6 @@
 // What we parse of a registry's response: the challenge, the location, and the body of an error.
 
-#include "services/registry/challenge.h"
+#include "services/shared/registry/challenge.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "services/config/board_files.h"
-#include "services/config/config_file.h"
+#include "services/shared/config/board_files.h"
+#include "services/shared/config/config_file.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -1,7 +1,7 @@
 // ssh:// URLs: no part of an accepted one is an option for ssh or needs quotes in a shell, and it
 // can be printed and parsed again.
 
-#include "services/client/ssh_url.h"
+#include "services/client/engine/ssh_url.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

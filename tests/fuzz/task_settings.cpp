@@ -3,8 +3,8 @@
 #include "core/model/task_settings.h"
 
 #include "core/model/label_registry.h"
-#include "services/cdi/specification.h"
-#include "services/json/json.h"
+#include "services/daemon/cdi/specification.h"
+#include "services/shared/json/json.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

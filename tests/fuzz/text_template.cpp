@@ -2,8 +2,8 @@
 // the document cannot add control characters to the output.
 
 #include "core/model/placeholders.h"
-#include "services/json/format_template.h"
-#include "services/json/json.h"
+#include "services/shared/json/format_template.h"
+#include "services/shared/json/json.h"
 #include "tests/fuzz/input.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -1,6 +1,6 @@
 #pragma once
 // `edgeswarm backup create` and `edgeswarm restore` in a simulated cluster. The steps are those of
-// services/backup; all decisions come from core/.
+// services/client/backup; all decisions come from core/.
 
 #include <string>
 #include <utility>

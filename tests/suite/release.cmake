@@ -20,7 +20,7 @@ endfunction()
 set(asan_units ${units})
 set(tsan_units) # the core has no threads
 foreach(unit ${units})
-  if(IS_DIRECTORY ${CMAKE_SOURCE_DIR}/services/${unit} OR
+  if(IS_DIRECTORY ${CMAKE_SOURCE_DIR}/services/daemon/${unit} OR
      (NOT IS_DIRECTORY ${CMAKE_SOURCE_DIR}/core/${unit} AND NOT unit MATCHES "^(sim|linearizability|growth)$"))
     list(APPEND tsan_units ${unit})
   endif()

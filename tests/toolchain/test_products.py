@@ -40,7 +40,7 @@ def test_static(preset, program):
     assert re.findall("INTERP|NEEDED", headers) == []
 
 
-@pytest.mark.parametrize("program", ["edgeswarm", "crun", "services/shim/edgeswarm-shim"])
+@pytest.mark.parametrize("program", ["edgeswarm", "crun", "services/daemon/shim/edgeswarm-shim"])
 def test_large_pages(preset, program):
     """The kernel of a Raspberry Pi 5 has pages of 16 KiB, also for 32-bit programs."""
     segments = re.findall(r"LOAD .* (0x\w+)$", readelf("--program-headers", "--wide", built(preset, program)), re.M)

@@ -37,7 +37,7 @@ endif()
 set(release_url "$ENV{ES_RELEASE_URL}")
 
 file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
-#include "services/version/version.h"
+#include "services/shared/version/version.h"
 
 namespace es::version {
 

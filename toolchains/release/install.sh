@@ -10,7 +10,7 @@
 {
   version=@VERSION@
   default_url=@RELEASE_URL@
-  . services/client/download.sh
+  . services/client/engine/download.sh
 
   choose_client() {
     case $(uname -s):$(uname -m) in

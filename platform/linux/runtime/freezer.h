@@ -1,6 +1,6 @@
 #pragma once
 // Freezer: keeps all containers of a volume still, for a limited time. A shim freezes and thaws them
-// (services/shim/freeze.h), so they never depend on the daemon to run again.
+// (services/daemon/shim/freeze.h), so they never depend on the daemon to run again.
 
 #include <functional>
 #include <list>

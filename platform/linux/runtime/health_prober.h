@@ -17,7 +17,7 @@
 namespace es::runtime {
 
 // RunningProbe: one run of a container's health check. A shim supervises it
-// (services/shim/probe.h).
+// (services/daemon/shim/probe.h).
 class RunningProbe {
  public:
   // Runs `shim` with this command line. `done` may destroy this object. Errors: kNotFound, kIo; it

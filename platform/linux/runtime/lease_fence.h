@@ -1,6 +1,6 @@
 #pragma once
 // LeaseFence: implements ports::Runtime::fence_volumes(). Each container with a deadline has a file with
-// that time, and a process that watches the file (services/shim/fence.cpp), so no daemon is needed.
+// that time, and a process that watches the file (services/daemon/shim/fence.cpp), so no daemon is needed.
 
 #include <string>
 

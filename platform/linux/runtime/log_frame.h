@@ -11,7 +11,7 @@
 namespace es::runtime {
 
 constexpr size_t kFrameHeaderBytes = 24;
-// The header, the shim's line buffer (services/shim/main.cpp), and the newline.
+// The header, the shim's line buffer (services/daemon/shim/main.cpp), and the newline.
 constexpr size_t kMaxFrameBytes = kFrameHeaderBytes + 4096 + 1;
 
 // Returns the frame at the start of `bytes`, and its length including the newline. The reader sets

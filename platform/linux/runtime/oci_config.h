@@ -37,12 +37,12 @@ struct BundleInfo {
   Labels default_network_sysctls;  // for a network namespace of the container's own
 };
 
-// The path of the shim's executable in a container with an init (services/shim/init.h), the same as
+// The path of the shim's executable in a container with an init (services/daemon/shim/init.h), the same as
 // in Docker.
 constexpr const char* kInitPath = "/sbin/docker-init";
 
 // The source of one of the service's bind mounts. Only the shim may access it, because it may be
-// on a file server that hangs (services/shim/bind_sources.h).
+// on a file server that hangs (services/daemon/shim/bind_sources.h).
 struct BindSource {
   std::string path;
   size_t options_offset = 0;    // in config.json: the mount options that depend on the source

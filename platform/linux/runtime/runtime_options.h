@@ -29,7 +29,8 @@ struct RuntimeOptions {
   std::function<void(const loop::Handle<uv_pipe_t>& listener)> on_api_client;
   CdiResolver resolve_cdi = nullptr;  // null: no CDI name is known
   std::string cgroup_parent = "/edgeswarm";
-  std::string_view shim;  // the executable of services/shim; must live as long as the runtime
+  std::string_view
+      shim;  // the executable of services/daemon/shim; must live as long as the runtime
   uint32_t log_segment_bytes = kMaxLogBytes / kLogSegments;  // less on small boards (log_space.h)
   // A start that takes longer is killed. Only a hanging OCI runtime or file server should reach it.
   Duration start_timeout = seconds(60);

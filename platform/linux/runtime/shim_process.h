@@ -15,7 +15,7 @@ struct ShimProcess {
 };
 
 struct ShimFiles {
-  std::vector<os::FileHandle> passed;  // in the order of services/shim/options.h
+  std::vector<os::FileHandle> passed;  // in the order of services/daemon/shim/options.h
   os::FileHandle started;              // the daemon's end of the pipe that reports the start
 };
 

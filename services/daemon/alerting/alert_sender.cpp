@@ -7,7 +7,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/wall_clock.h"
-#include "services/registry/web_client.h"
+#include "services/shared/registry/web_client.h"
 
 namespace es::daemon {
 

@@ -6,7 +6,7 @@
 
 #include "core/base/backoff.h"
 #include "services/daemon/alerting/history_replica.h"
-#include "services/status/alert_request.h"
+#include "services/shared/status/alert_request.h"
 
 namespace es::daemon {
 

@@ -6,9 +6,9 @@
 #include "core/membership/lifecycle.h"
 #include "core/model/problem_kinds.h"
 #include "platform/linux/os/atomic_file.h"
-#include "services/api/routes/overview.h"
-#include "services/status/problems.h"
-#include "services/status/readings.h"
+#include "services/daemon/api/routes/overview.h"
+#include "services/shared/status/problems.h"
+#include "services/shared/status/readings.h"
 
 namespace es::daemon {
 

@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
-#include "services/api/backends.h"
 #include "services/daemon/alerting/alert_sender.h"
 #include "services/daemon/alerting/start_counter.h"
+#include "services/daemon/api/backends.h"
 
 namespace es::daemon {
 

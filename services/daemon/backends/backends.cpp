@@ -8,7 +8,7 @@
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/ca.h"
 #include "platform/linux/os/process.h"
-#include "services/version/version.h"
+#include "services/shared/version/version.h"
 
 namespace es::daemon {
 

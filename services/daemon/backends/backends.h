@@ -8,7 +8,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/address_probe.h"
 #include "platform/linux/os/wall_clock.h"
-#include "services/api/backends.h"
+#include "services/daemon/api/backends.h"
 #include "services/daemon/host/node_readings.h"
 #include "services/daemon/resources.h"
 
@@ -33,7 +33,7 @@ class LinuxSystem final : public api::SystemBackend {
 
 class LocalHost final : public api::HostBackend {
  public:
-  // `client_jobs`: those of services/container_api. It outlives this object.
+  // `client_jobs`: those of services/daemon/container_api. It outlives this object.
   LocalHost(const Resources& resources, const loop::Jobs& client_jobs)
       : node_(resources), client_jobs_(client_jobs) {}
 

@@ -3,9 +3,9 @@
 #include "core/state/bounds.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/process_usage.h"
-#include "services/api/documents/metric_list.h"
+#include "services/daemon/api/documents/metric_list.h"
 #include "services/daemon/backends/backends.h"
-#include "services/version/version.h"
+#include "services/shared/version/version.h"
 
 namespace es::daemon {
 

@@ -17,7 +17,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/os_error.h"
-#include "services/json/time_text.h"
+#include "services/shared/json/time_text.h"
 
 namespace es::daemon {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "platform/linux/cgroup/self_protection.h"
-#include "services/cdi/specification.h"
+#include "services/daemon/cdi/specification.h"
 
 namespace es::daemon {
 

@@ -11,7 +11,7 @@
 #include "platform/linux/runtime/container_runtime.h"
 #include "services/daemon/host/host_monitor.h"
 #include "services/daemon/member/current_member.h"
-#include "services/images/local_images.h"
+#include "services/shared/images/local_images.h"
 
 namespace es::daemon {
 

@@ -9,7 +9,7 @@
 
 #include "platform/linux/board/device_scan.h"
 #include "platform/linux/os/os_error.h"
-#include "services/cdi/specification.h"
+#include "services/daemon/cdi/specification.h"
 
 namespace es::daemon {
 

@@ -9,10 +9,10 @@
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/runtime/container_runtime.h"
-#include "services/bundle/boot_card.h"
 #include "services/daemon/membership/network_address.h"
-#include "services/json/time_text.h"
-#include "services/version/version.h"
+#include "services/shared/json/time_text.h"
+#include "services/shared/upgrade/boot_card.h"
+#include "services/shared/version/version.h"
 
 namespace es::daemon {
 

@@ -11,7 +11,7 @@
 #include "core/ports/board.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/loop/jobs.h"
-#include "services/config/settings.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

@@ -10,8 +10,8 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
-#include "services/json/json.h"
-#include "services/json/lenient.h"
+#include "services/shared/json/json.h"
+#include "services/shared/json/lenient.h"
 
 namespace es::daemon {
 

@@ -9,7 +9,7 @@
 
 #include "core/base/log.h"
 #include "platform/linux/loop/timer.h"
-#include "services/api/backends.h"
+#include "services/daemon/api/backends.h"
 
 namespace es::daemon {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "services/api/backends.h"
+#include "services/daemon/api/backends.h"
 #include "services/daemon/member/member.h"
 
 namespace es::daemon {

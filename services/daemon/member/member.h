@@ -13,7 +13,8 @@
 #include "platform/linux/crypto/vault.h"
 #include "platform/linux/dataplane/floating_link.h"
 #include "platform/linux/runtime/container_runtime.h"
-#include "services/api/notification.h"
+#include "services/daemon/api/notification.h"
+#include "services/daemon/distribution/image_distribution.h"
 #include "services/daemon/host/device_monitor.h"
 #include "services/daemon/logs/log_saver.h"
 #include "services/daemon/logs/log_stream.h"
@@ -27,7 +28,6 @@
 #include "services/daemon/member/rootfs_cache.h"
 #include "services/daemon/pressure/pressure_monitors.h"
 #include "services/daemon/streams/stream_relay.h"
-#include "services/distribution/image_distribution.h"
 
 namespace es::daemon {
 

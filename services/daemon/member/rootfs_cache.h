@@ -11,7 +11,7 @@
 #include "core/agent/local_task.h"
 #include "core/ports/runtime.h"
 #include "platform/linux/loop/timer.h"
-#include "services/images/local_images.h"
+#include "services/shared/images/local_images.h"
 
 namespace es::daemon {
 

@@ -6,9 +6,9 @@
 
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/transport/interfaces.h"
-#include "services/config/config_file.h"
-#include "services/config/site_secret.h"
 #include "services/daemon/membership/network_address.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/config/site_secret.h"
 
 namespace es::daemon {
 

@@ -14,8 +14,8 @@
 #include "core/identity/join_token.h"
 #include "core/membership/founding.h"
 #include "platform/linux/transport/discovery.h"
-#include "services/config/settings.h"
 #include "services/daemon/membership/membership_controller.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

@@ -10,9 +10,9 @@
 #include "platform/linux/crypto/ca.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/wall_clock.h"
-#include "services/config/config_file.h"
-#include "services/config/site_secret.h"
 #include "services/daemon/membership/network_address.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/config/site_secret.h"
 
 namespace es::daemon {
 

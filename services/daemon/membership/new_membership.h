@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "core/ports/store.h"
-#include "services/api/backends.h"
-#include "services/config/settings.h"
+#include "services/daemon/api/backends.h"
 #include "services/daemon/membership/joiner.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

@@ -11,7 +11,7 @@
 #include "core/agent/node_volumes.h"
 #include "core/wire/readings.h"
 #include "platform/linux/loop/loop.h"
-#include "services/images/local_images.h"
+#include "services/shared/images/local_images.h"
 
 namespace es::daemon {
 

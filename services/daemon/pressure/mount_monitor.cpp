@@ -6,8 +6,8 @@
 #include "platform/linux/os/block_device.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/volumes/host_paths.h"
-#include "services/json/json.h"
-#include "services/json/lenient.h"
+#include "services/shared/json/json.h"
+#include "services/shared/json/lenient.h"
 
 namespace es::daemon {
 

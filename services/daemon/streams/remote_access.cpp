@@ -8,8 +8,8 @@
 #include "platform/linux/dataplane/namespace.h"
 #include "platform/linux/os/socket_pair.h"
 #include "platform/linux/transport/native_address.h"
-#include "services/api/lookup.h"
-#include "services/api/router.h"
+#include "services/daemon/api/lookup.h"
+#include "services/daemon/api/router.h"
 
 namespace es::daemon {
 

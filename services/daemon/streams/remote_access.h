@@ -7,7 +7,7 @@
 
 #include "platform/linux/loop/jobs.h"
 #include "services/daemon/resources.h"
-#include "services/http/server.h"
+#include "services/shared/http/server.h"
 
 namespace es::daemon {
 

@@ -14,7 +14,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/runtime/child_process.h"
-#include "services/json/time_text.h"
+#include "services/shared/json/time_text.h"
 
 namespace es::daemon {
 

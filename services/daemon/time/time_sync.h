@@ -8,8 +8,8 @@
 #include "core/wire/readings.h"
 #include "platform/linux/loop/jobs.h"
 #include "platform/linux/loop/timer.h"
-#include "services/config/settings.h"
 #include "services/daemon/time/chrony.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

@@ -13,10 +13,10 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/runtime/child_process.h"
-#include "services/bundle/program_files.h"
-#include "services/bundle/systems.h"
 #include "services/daemon/membership/network_address.h"
-#include "services/registry/web_client.h"
+#include "services/shared/registry/web_client.h"
+#include "services/shared/upgrade/program_files.h"
+#include "services/shared/upgrade/systems.h"
 
 namespace es::daemon {
 

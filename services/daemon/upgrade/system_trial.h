@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "services/bundle/system_slots.h"
 #include "services/daemon/upgrade/upgrader.h"
+#include "services/shared/upgrade/system_slots.h"
 
 namespace es::daemon {
 

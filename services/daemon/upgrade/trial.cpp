@@ -14,8 +14,8 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/systemd.h"
-#include "services/bundle/program_files.h"
 #include "services/daemon/upgrade/successor.h"
+#include "services/shared/upgrade/program_files.h"
 
 namespace es::daemon {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "core/base/log.h"
-#include "services/config/settings.h"
+#include "services/shared/config/settings.h"
 
 namespace es::daemon {
 

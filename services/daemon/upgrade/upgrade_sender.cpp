@@ -1,8 +1,8 @@
 #include "services/daemon/upgrade/upgrade_sender.h"
 
-#include "services/api/streams/socket_stream.h"
-#include "services/bundle/program_files.h"
-#include "services/bundle/transfer.h"
+#include "services/daemon/api/streams/socket_stream.h"
+#include "services/shared/upgrade/program_files.h"
+#include "services/shared/upgrade/transfer.h"
 
 namespace es::daemon {
 

@@ -8,15 +8,15 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/socket_pair.h"
-#include "services/bundle/program_files.h"
-#include "services/bundle/series.h"
-#include "services/bundle/system_slots.h"
-#include "services/bundle/systems.h"
-#include "services/bundle/transfer.h"
-#include "services/config/config_file.h"
-#include "services/config/settings.h"
 #include "services/daemon/upgrade/successor.h"
 #include "services/daemon/upgrade/system_trial.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/config/settings.h"
+#include "services/shared/upgrade/program_files.h"
+#include "services/shared/upgrade/series.h"
+#include "services/shared/upgrade/system_slots.h"
+#include "services/shared/upgrade/systems.h"
+#include "services/shared/upgrade/transfer.h"
 
 namespace es::daemon {
 namespace {

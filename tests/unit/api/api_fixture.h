@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "services/api/call.h"
-#include "services/api/docker_api.h"
-#include "services/json/json.h"
+#include "services/daemon/api/call.h"
+#include "services/daemon/api/docker_api.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/api/fake_cluster.h"
 
 namespace es::api {

@@ -13,8 +13,8 @@
 #include "doctest/doctest.h"
 #include "platform/linux/loop/mailbox.h"
 #include "platform/linux/loop/timer.h"
-#include "services/api/docker_api.h"
-#include "services/http/server.h"
+#include "services/daemon/api/docker_api.h"
+#include "services/shared/http/server.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/skip.h"
 

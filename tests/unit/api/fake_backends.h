@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "services/api/backends.h"
+#include "services/daemon/api/backends.h"
 
 namespace es::api {
 

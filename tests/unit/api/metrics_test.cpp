@@ -1,7 +1,7 @@
 // The text format of Prometheus, and which node reports the figures of the cluster.
 
 #include "doctest/doctest.h"
-#include "services/api/documents/metric_list.h"
+#include "services/daemon/api/documents/metric_list.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api::metrics_test {

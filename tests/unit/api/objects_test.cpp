@@ -4,7 +4,7 @@
 #include <set>
 
 #include "doctest/doctest.h"
-#include "services/api/lookup.h"
+#include "services/daemon/api/lookup.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {

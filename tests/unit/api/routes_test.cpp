@@ -1,8 +1,8 @@
 // Which request reaches which handler, and the responses of a node that cannot serve a request.
 
 #include "doctest/doctest.h"
-#include "services/api/filters.h"
-#include "services/api/router.h"
+#include "services/daemon/api/filters.h"
+#include "services/daemon/api/router.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {

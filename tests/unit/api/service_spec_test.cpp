@@ -2,9 +2,9 @@
 
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
-#include "services/api/documents/documents.h"
-#include "services/api/documents/service_request.h"
-#include "services/api/documents/shapes.h"
+#include "services/daemon/api/documents/documents.h"
+#include "services/daemon/api/documents/service_request.h"
+#include "services/daemon/api/documents/shapes.h"
 #include "tests/unit/api/fake_cluster.h"
 
 namespace es::api {

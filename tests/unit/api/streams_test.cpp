@@ -4,7 +4,7 @@
 #include <set>
 
 #include "doctest/doctest.h"
-#include "services/logs/docker_stream.h"
+#include "services/daemon/log_format/docker_stream.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {

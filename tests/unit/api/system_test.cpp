@@ -256,7 +256,7 @@ TEST_CASE("networks, and objects that edgeswarm does not have") {
 }
 
 // All other routes of Docker's API (moby, daemon/server/router): none responds with "page not
-// found". Except those of services/container_api, which need a real node.
+// found". Except those of services/daemon/container_api, which need a real node.
 TEST_CASE("every route of Docker's API has a response") {
   ApiFixture it;
   struct Case {

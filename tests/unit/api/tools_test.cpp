@@ -2,7 +2,7 @@
 
 #include "core/model/restart_policy.h"
 #include "doctest/doctest.h"
-#include "services/api/pattern.h"
+#include "services/daemon/api/pattern.h"
 #include "tests/unit/api/api_fixture.h"
 
 namespace es::api {

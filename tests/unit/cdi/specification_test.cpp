@@ -1,4 +1,4 @@
-#include "services/cdi/specification.h"
+#include "services/daemon/cdi/specification.h"
 
 #include <cstdlib>
 #include <filesystem>

@@ -1,15 +1,15 @@
 // What the command line answers to a command that it lacks.
 
-#include "services/cli/args/advice.h"
+#include "services/client/cli/args/advice.h"
 
 #include <algorithm>
 
 #include "core/base/text.h"
 #include "doctest/doctest.h"
-#include "services/cli/args/help.h"
-#include "services/cli/args/syntax.h"
-#include "services/cli/cli.h"
-#include "services/cli/commands.h"
+#include "services/client/cli/args/help.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/cli.h"
+#include "services/client/cli/commands.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

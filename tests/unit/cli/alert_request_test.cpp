@@ -1,7 +1,7 @@
-#include "services/status/alert_request.h"
+#include "services/shared/status/alert_request.h"
 
 #include "doctest/doctest.h"
-#include "services/json/json.h"
+#include "services/shared/json/json.h"
 
 namespace es::status::alert_request_test {
 namespace {

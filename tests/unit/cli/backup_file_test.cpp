@@ -1,6 +1,6 @@
 // The file of a backup: what is written is read, and every damage is noticed.
 
-#include "services/backup/backup_file.h"
+#include "services/client/backup/backup_file.h"
 
 #include <doctest.h>
 

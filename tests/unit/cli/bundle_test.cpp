@@ -5,8 +5,8 @@
 #include "doctest/doctest.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
-#include "services/bundle/bundle_file.h"
-#include "services/bundling/packing.h"
+#include "services/client/bundles/packing.h"
+#include "services/shared/bundle/bundle_file.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::client::bundling {

@@ -1,10 +1,10 @@
 // What `status` says about the clocks of the nodes.
 
-#include "services/status/clocks.h"
+#include "services/shared/status/clocks.h"
 
 #include "core/base/text.h"
 #include "doctest/doctest.h"
-#include "services/status/problems.h"
+#include "services/shared/status/problems.h"
 
 namespace es::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "services/client/cluster_pin.h"
+#include "services/client/engine/cluster_pin.h"
 
 #include "doctest/doctest.h"
 

@@ -9,10 +9,10 @@
 #include <sstream>
 
 #include "core/base/text.h"
-#include "services/compose/dotenv.h"
-#include "services/compose/keys.h"
-#include "services/compose/stack.h"
-#include "services/console/document.h"
+#include "services/client/compose/dotenv.h"
+#include "services/client/compose/keys.h"
+#include "services/client/compose/stack.h"
+#include "services/client/console/document.h"
 
 namespace es::client::compose {
 

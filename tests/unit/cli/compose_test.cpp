@@ -3,8 +3,8 @@
 
 #include <doctest.h>
 
-#include "services/compose/stack.h"
-#include "services/console/document.h"
+#include "services/client/compose/stack.h"
+#include "services/client/console/document.h"
 
 namespace es::client::compose {
 

@@ -3,9 +3,9 @@
 #include <sstream>
 
 #include "doctest/doctest.h"
-#include "services/cli/args/settings_flags.h"
-#include "services/cli/cli.h"
-#include "services/config/board_files.h"
+#include "services/client/cli/args/settings_flags.h"
+#include "services/client/cli/cli.h"
+#include "services/shared/config/board_files.h"
 #include "tests/unit/cli/recorder.h"
 #include "tests/unit/config/config_file.h"
 

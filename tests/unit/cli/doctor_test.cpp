@@ -4,8 +4,8 @@
 
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
-#include "services/console/board_text.h"
-#include "services/doctor/report.h"
+#include "services/client/console/board_text.h"
+#include "services/client/doctor/report.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::client {

@@ -1,6 +1,6 @@
 // The CLI's client with a fake daemon: lists that exceed the size limit for one response.
 
-#include "services/client/engine_client.h"
+#include "services/client/engine/engine_client.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -9,9 +9,9 @@
 #include <thread>
 
 #include "doctest/doctest.h"
-#include "services/cli/cli.h"
-#include "services/http/listen_socket.h"
-#include "services/json/json.h"
+#include "services/client/cli/cli.h"
+#include "services/shared/http/listen_socket.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

@@ -1,11 +1,11 @@
 // The templates of --format. Where a test names Docker, the expected output is that of its client,
 // version 29.5.2, for a daemon that responds with the same JSON.
 
-#include "services/json/format_template.h"
+#include "services/shared/json/format_template.h"
 
 #include "doctest/doctest.h"
-#include "services/console/listing.h"
-#include "services/json/json.h"
+#include "services/client/console/listing.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli::format_template_test {

@@ -8,10 +8,10 @@
 
 #include "core/base/text.h"
 #include "doctest/doctest.h"
-#include "services/cli/args/syntax.h"
-#include "services/cli/cli.h"
-#include "services/cli/commands.h"
-#include "services/console/human.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/cli.h"
+#include "services/client/cli/commands.h"
+#include "services/client/console/human.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

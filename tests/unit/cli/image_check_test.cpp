@@ -1,4 +1,4 @@
-#include "services/backup/image_check.h"
+#include "services/client/backup/image_check.h"
 
 #include "doctest/doctest.h"
 

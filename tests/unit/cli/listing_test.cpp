@@ -6,11 +6,11 @@
 #include "core/base/closest_match.h"
 #include "core/base/printable.h"
 #include "doctest/doctest.h"
-#include "services/console/human.h"
-#include "services/console/listing.h"
-#include "services/console/table.h"
-#include "services/json/json.h"
-#include "services/spec/values.h"
+#include "services/client/console/human.h"
+#include "services/client/console/listing.h"
+#include "services/client/console/table.h"
+#include "services/client/spec/values.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

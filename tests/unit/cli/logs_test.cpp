@@ -1,8 +1,8 @@
 // Docker's log frames: split at any place, and hostile ones.
 
 #include "doctest/doctest.h"
-#include "services/cli/format/log_line.h"
-#include "services/client/stream_decoder.h"
+#include "services/client/cli/format/log_line.h"
+#include "services/client/engine/stream_decoder.h"
 
 namespace es::cli {
 

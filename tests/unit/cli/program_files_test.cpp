@@ -1,6 +1,6 @@
 // The files of a change of the program. tests/e2e runs real trials.
 
-#include "services/bundle/program_files.h"
+#include "services/shared/upgrade/program_files.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,7 +9,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "services/bundling/packing.h"
+#include "services/client/bundles/packing.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
 namespace es::client::bundling {

@@ -1,10 +1,10 @@
 // The progress display: how far a service is, and when it has converged.
 
 #include "doctest/doctest.h"
-#include "services/console/human.h"
-#include "services/json/json.h"
-#include "services/progress/convergence.h"
-#include "services/progress/display.h"
+#include "services/client/console/human.h"
+#include "services/client/progress/convergence.h"
+#include "services/client/progress/display.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

@@ -1,4 +1,4 @@
-#include "services/client/published_release.h"
+#include "services/client/engine/published_release.h"
 
 #include <array>
 

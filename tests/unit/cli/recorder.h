@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/console/console.h"
+#include "services/client/console/console.h"
 
 namespace es::client {
 

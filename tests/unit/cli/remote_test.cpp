@@ -7,8 +7,8 @@
 #include <sstream>
 
 #include "doctest/doctest.h"
-#include "services/cli/cli.h"
-#include "services/client/endpoint.h"
+#include "services/client/cli/cli.h"
+#include "services/client/engine/endpoint.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli::remote_test {

@@ -1,8 +1,8 @@
 // The files that `site create` writes for the cards.
 
 #include "doctest/doctest.h"
-#include "services/cli/site/cards.h"
-#include "services/config/config_file.h"
+#include "services/client/cli/site/cards.h"
+#include "services/shared/config/config_file.h"
 
 namespace es::cli::site_cards_test {
 namespace {

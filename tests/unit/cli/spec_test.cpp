@@ -3,10 +3,10 @@
 #include <map>
 
 #include "doctest/doctest.h"
-#include "services/cli/args/spec_edits.h"
-#include "services/cli/commands.h"
-#include "services/json/json.h"
-#include "services/spec/mount_text.h"
+#include "services/client/cli/args/spec_edits.h"
+#include "services/client/cli/commands.h"
+#include "services/client/spec/mount_text.h"
+#include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli {

@@ -6,9 +6,9 @@
 #include "core/base/text.h"
 #include "core/model/problem_kinds.h"
 #include "doctest/doctest.h"
-#include "services/console/document.h"
-#include "services/console/status_text.h"
-#include "services/status/problems.h"
+#include "services/client/console/document.h"
+#include "services/client/console/status_text.h"
+#include "services/shared/status/problems.h"
 #include "tests/unit/generated_table.h"
 
 namespace es::client {

@@ -1,10 +1,10 @@
 // Short flags, and what errors in the command line reveal.
 
-#include "services/cli/args/syntax.h"
+#include "services/client/cli/args/syntax.h"
 
 #include "doctest/doctest.h"
-#include "services/cli/cli.h"
-#include "services/cli/commands.h"
+#include "services/client/cli/cli.h"
+#include "services/client/cli/commands.h"
 #include "tests/unit/cli/recorder.h"
 
 namespace es::cli::syntax_test {

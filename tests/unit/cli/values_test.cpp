@@ -1,6 +1,6 @@
 // The values of flags: parsed exactly, or refused with a clear error.
 
-#include "services/spec/values.h"
+#include "services/client/spec/values.h"
 
 #include <unistd.h>
 

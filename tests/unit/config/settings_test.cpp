@@ -1,13 +1,13 @@
 // edgeswarm.conf, and the files that are made from it.
 
-#include "services/config/config_file.h"
+#include "services/shared/config/config_file.h"
 
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "doctest/doctest.h"
 #include "platform/linux/os/file.h"
-#include "services/config/board_files.h"
-#include "services/config/site_secret.h"
+#include "services/shared/config/board_files.h"
+#include "services/shared/config/site_secret.h"
 #include "tests/unit/config/config_file.h"
 
 namespace es::config::settings_test {

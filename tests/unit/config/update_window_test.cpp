@@ -1,4 +1,4 @@
-#include "services/config/update_window.h"
+#include "services/shared/config/update_window.h"
 
 #include "doctest/doctest.h"
 

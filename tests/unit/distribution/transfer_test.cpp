@@ -7,8 +7,8 @@
 
 #include "core/base/prng.h"
 #include "platform/linux/loop/mailbox.h"
-#include "services/distribution/blob_server.h"
-#include "services/distribution/peer_source.h"
+#include "services/daemon/distribution/blob_server.h"
+#include "services/daemon/distribution/peer_source.h"
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 

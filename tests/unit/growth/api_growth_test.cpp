@@ -7,10 +7,10 @@
 #include "core/state/constraint.h"
 #include "core/wire/codec.h"
 #include "doctest/doctest.h"
-#include "services/api/documents/documents.h"
-#include "services/api/filters.h"
-#include "services/http/message.h"
-#include "services/images/image_config.h"
+#include "services/daemon/api/documents/documents.h"
+#include "services/daemon/api/filters.h"
+#include "services/shared/http/message.h"
+#include "services/shared/images/image_config.h"
 #include "tests/unit/growth/cost.h"
 
 namespace es::growth {

@@ -3,7 +3,7 @@
 #include "doctest/doctest.h"
 #include "platform/linux/layers/archive_reader.h"
 #include "platform/linux/layers/layer_unpacker.h"
-#include "services/images/archive_plan.h"
+#include "services/shared/images/archive_plan.h"
 #include "tests/unit/growth/cost.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"

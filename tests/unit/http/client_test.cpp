@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "doctest/doctest.h"
-#include "services/http/client.h"
-#include "services/http/listen_socket.h"
+#include "services/shared/http/client.h"
+#include "services/shared/http/listen_socket.h"
 #include "tests/unit/http/server_fixture.h"
 
 namespace es::http {

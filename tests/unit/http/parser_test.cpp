@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "doctest/doctest.h"
-#include "services/http/request_parser.h"
+#include "services/shared/http/request_parser.h"
 
 namespace es::http {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "platform/linux/loop/timer.h"
 #include "platform/linux/transport/native_address.h"
-#include "services/http/listen_socket.h"
+#include "services/shared/http/listen_socket.h"
 
 namespace es::http {
 

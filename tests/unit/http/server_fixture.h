@@ -9,7 +9,7 @@
 
 #include "platform/linux/loop/loop.h"
 #include "platform/linux/os/file_handle.h"
-#include "services/http/server.h"
+#include "services/shared/http/server.h"
 
 namespace es::http {
 

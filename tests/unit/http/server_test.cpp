@@ -8,7 +8,7 @@
 #include <fstream>
 
 #include "doctest/doctest.h"
-#include "services/http/listen_socket.h"
+#include "services/shared/http/listen_socket.h"
 #include "tests/unit/http/server_fixture.h"
 
 namespace es::http {

@@ -1,6 +1,6 @@
 // The fields of an image's configuration that need parsing.
 
-#include "services/images/image_config.h"
+#include "services/shared/images/image_config.h"
 
 #include "doctest/doctest.h"
 

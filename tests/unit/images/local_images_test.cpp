@@ -5,8 +5,8 @@
 #include <chrono>
 #include <deque>
 
-#include "services/images/local_images.h"
-#include "services/images/reference.h"
+#include "services/shared/images/local_images.h"
+#include "services/shared/images/reference.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 

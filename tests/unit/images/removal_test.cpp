@@ -1,5 +1,5 @@
 #include "doctest/doctest.h"
-#include "services/images/image_digests.h"
+#include "services/shared/images/image_digests.h"
 
 namespace es::images {
 

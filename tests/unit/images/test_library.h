@@ -7,7 +7,7 @@
 
 #include "platform/linux/layers/object_store.h"
 #include "platform/linux/os/file.h"
-#include "services/images/image_library.h"
+#include "services/shared/images/image_library.h"
 #include "tests/unit/images/archives.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 

@@ -1,7 +1,7 @@
 // Images with several platforms.
 
-#include "services/images/image_digests.h"
-#include "services/images/image_source.h"
+#include "services/shared/images/image_digests.h"
+#include "services/shared/images/image_source.h"
 #include "tests/unit/images/test_library.h"
 
 namespace es::images {

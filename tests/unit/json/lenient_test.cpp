@@ -1,9 +1,9 @@
 // Reading single values of a document.
 
-#include "services/json/lenient.h"
+#include "services/shared/json/lenient.h"
 
 #include "doctest/doctest.h"
-#include "services/json/json.h"
+#include "services/shared/json/json.h"
 
 namespace es::json::lenient_test {
 namespace {

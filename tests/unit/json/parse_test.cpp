@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "doctest/doctest.h"
-#include "services/json/json.h"
-#include "services/json/response.h"
-#include "services/json/time_text.h"
+#include "services/shared/json/json.h"
+#include "services/shared/json/response.h"
+#include "services/shared/json/time_text.h"
 
 namespace es::json {
 namespace {

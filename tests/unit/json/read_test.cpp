@@ -1,9 +1,9 @@
 // Reading untrusted JSON: every error names the position.
 
-#include "services/json/read.h"
+#include "services/shared/json/read.h"
 #include "core/model/service.h"
 #include "doctest/doctest.h"
-#include "services/json/write.h"
+#include "services/shared/json/write.h"
 
 namespace es::json {
 namespace {

@@ -10,8 +10,8 @@
 #include "core/model/service.h"
 #include "core/model/task.h"
 #include "doctest/doctest.h"
-#include "services/json/read.h"
-#include "services/json/write.h"
+#include "services/shared/json/read.h"
+#include "services/shared/json/write.h"
 
 namespace es {
 namespace {

@@ -1,4 +1,4 @@
-// Parsing image names. The tests of services/images cover how Docker prints them.
+// Parsing image names. The tests of services/shared/images cover how Docker prints them.
 
 #include <string>
 

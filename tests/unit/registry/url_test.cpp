@@ -2,8 +2,8 @@
 
 #include <doctest.h>
 
-#include "services/registry/challenge.h"
-#include "services/registry/url.h"
+#include "services/shared/registry/challenge.h"
+#include "services/shared/registry/url.h"
 
 namespace es::registry {
 

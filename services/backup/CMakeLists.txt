@@ -1,1 +1,0 @@
-es_module(backup DEPS model node state json version images config schema console client progress linux)

@@ -1,1 +1,0 @@
-es_module(bundle DEPS base model wire json images linux version)

@@ -1,1 +1,0 @@
-es_module(bundling DEPS json images schema bundle console client progress compose stack linux board)

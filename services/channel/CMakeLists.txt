@@ -1,1 +1,0 @@
-es_module(channel DEPS json registry config schema bundle console client progress bundling linux)

@@ -1,0 +1,1 @@
+es_module(backup DEPS model node state json version images config schema console engine progress linux)

@@ -1,0 +1,323 @@
+#include "services/client/backup/restorer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "core/base/text.h"
+#include "core/model/unlock_key.h"
+#include "core/state/change.h"
+#include "core/state/draft.h"
+#include "core/state/image_catalog.h"
+#include "core/state/volume_bindings.h"
+#include "core/wire/codec.h"
+#include "platform/linux/layers/layer_store.h"
+#include "services/client/backup/summary.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/archives.h"
+#include "services/client/engine/change.h"
+#include "services/client/engine/engine_client.h"
+#include "services/client/engine/unlock_key.h"
+#include "services/client/progress/wait.h"
+#include "services/shared/schema/restore.h"
+
+namespace es::client::backup {
+
+namespace {
+
+constexpr const char* kRestoreTarget = "/edgeswarm/v1/restore";
+// For a node to report to the leader. Above node::kVolumeListTimeout.
+constexpr Duration kReportTimeout = seconds(30);
+
+Error board_is_member() {
+  return precondition(
+      "this board is in a cluster; restore on a fresh one, or run `edgeswarm leave` first");
+}
+
+// Two backups of an idle cluster have the same state, but not the same time.
+std::string identity_of(const Contents& contents) {
+  return layers::digest_of(wire::encode(contents.parts.front().part) + contents.state);
+}
+
+Result<std::string> state_with_identity(state::Tables tables, const Contents& contents) {
+  state::Draft draft(tables);
+  Cluster cluster = *tables.cluster();
+  cluster.feature_level = kFeatureLevel;  // as the restore does; a lower one lacks the field
+  cluster.restored_from = identity_of(contents);
+  draft.put(std::move(cluster));
+  const state::Change change{{}, tables.cluster()->time_floor, draft.take_actions()};
+  if (const auto refused = tables.apply(tables.index() + 1, change).refused) return *refused;
+  return tables.snapshot();
+}
+
+// Returns nothing if the board is in no cluster.
+Result<std::optional<schema::RestoreProgress>> unfinished_restore(EngineClient engine) {
+  ES_TRY(const Json info, engine.get("/info"));
+  if (text_at(info, "/Swarm/LocalNodeState") == "inactive") return {std::nullopt};
+  const auto status = read_as<schema::RestoreProgress>(engine.get(kRestoreTarget));
+  if (!status.ok() || !status->is_in_progress) return board_is_member();
+  return {*status};
+}
+
+Result<bool> is_locked(EngineClient engine) {
+  ES_TRY(const Json info, engine.get("/info"));
+  return text_at(info, "/Swarm/LocalNodeState") == "locked";
+}
+
+class Restorer {
+ public:
+  Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
+           const Contents& contents, const state::Tables& tables, BackupReader& reader)
+      : console_(console),
+        endpoint_(endpoint),
+        options_(options),
+        contents_(contents),
+        tables_(tables),
+        catalog_(tables),
+        reader_(reader) {}
+
+  Status send_state(const std::string& state) const;
+  // Restores the reader's current part. `listed`: the same part, as it was verified.
+  Status restore_part(const ListedPart& listed);
+  Status finish(const Cluster& cluster);
+
+ private:
+  // Each request has its own connection, because the daemon closes one that is idle.
+  EngineClient engine() const { return EngineClient(endpoint_); }
+  void say(const std::string& text) const { console_.out(paragraph(console_, text)); }
+  void warn(const std::string& text) const {
+    console_.err(paragraph(console_, "WARNING: " + text));
+  }
+  Result<http::Response> upload(http::ClientRequest request);
+  Status await_survivors();
+  Status import_volume(const Part& part, const std::string& name, const std::string& node);
+  Status restore_images(const ListedPart& listed);
+  Status restore_volume(const ListedPart& listed);
+  Status import_beside(const ListedPart& listed, const std::string& reason);
+
+  const Console& console_;
+  const std::string& endpoint_;
+  const RestoreOptions& options_;
+  const Contents& contents_;
+  const state::Tables& tables_;        // of the backup
+  const state::ImageCatalog catalog_;  // likewise
+  BackupReader& reader_;
+  Status read_;  // of the file
+  bool has_waited_ = false;
+};
+
+Status Restorer::send_state(const std::string& state) const {
+  say("Checking that no manager of the cluster answers...");
+  layers::StringSource source(state);
+  http::ClientRequest request;
+  request.method = "POST";
+  request.target = kRestoreTarget + query({{"advertise", options_.advertise_address},
+                                           {"listen", options_.listen_address},
+                                           {"data-path", options_.data_path}});
+  request.upload = [&source] { return source.next(); };
+  ES_CHECK(engine().request(std::move(request)));
+  say("This node is now the only manager.");
+  return {};
+}
+
+Result<http::Response> Restorer::upload(http::ClientRequest request) {
+  request.upload = [this] {
+    auto chunk = reader_.next();
+    if (!chunk.ok()) read_ = chunk.error();
+    return chunk;
+  };
+  return engine().request(std::move(request));
+}
+
+// A board that comes later still keeps its volumes, but their tasks then wait for the user.
+Status Restorer::await_survivors() {
+  if (std::exchange(has_waited_, true)) return {};
+  say("Waiting up to " + go_duration(options_.survivor_timeout) + " for surviving boards...");
+  for (Polling poll(options_.survivor_timeout + kReportTimeout); poll.next();) {
+    ES_TRY(const auto status, read_as<schema::RestoreProgress>(engine().get(kRestoreTarget)));
+    const std::vector<std::string>& found = status.confirmed;
+    const std::vector<std::string>& lost = status.unconfirmed;
+    const bool is_ready = status.is_self_confirmed;
+    if (!is_ready || (!lost.empty() && poll.elapsed() < options_.survivor_timeout)) continue;
+    if (!found.empty()) say("Found: " + joined_with(found, ", "));
+    if (!lost.empty()) say("Not found: " + joined_with(lost, ", "));
+    return {};
+  }
+  return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
+}
+
+Status Restorer::import_volume(const Part& part, const std::string& name, const std::string& node) {
+  Json labels;
+  for (const auto& [key, value] : part.labels) labels[key] = value;
+  const bool has_labels = name == part.name && !part.labels.empty();
+  http::ClientRequest request;
+  request.method = "PUT";
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +
+                   query({{"node", node}, {"labels", has_labels ? json::print(labels) : ""}});
+  ES_CHECK(upload(std::move(request)));
+  return {};
+}
+
+// The cluster works without this copy, so a card without room for it does not stop the restore.
+Status Restorer::import_beside(const ListedPart& listed, const std::string& reason) {
+  const Part& part = listed.part;
+  const std::string name =
+      part.name.substr(0, 200) + ".restored-" + short_id(part.node.to_string());
+  const Status imported = import_volume(part, name, "");
+  if (imported.ok() || imported.error().code == Errc::kConflict)
+    say("The backup's copy of " + listed.title() + " is on this node as volume " + name + ": " +
+        reason + ".");
+  else
+    warn("cannot import " + listed.title() + " (" + imported.error().message +
+         "), and it is not needed: " + reason + "; `edgeswarm backup extract` gets it");
+  return {};
+}
+
+Status Restorer::restore_volume(const ListedPart& listed) {
+  const Part& part = listed.part;
+  if (part.is_bind) return import_beside(listed, "copy it to its directory yourself");
+  const auto copy = state::copy_on(state::Draft(tables_), part.name, part.node);
+  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
+                             query({{"from", part.node.to_string()},
+                                    {"created", copy ? std::to_string(copy->created_at.ns) : ""}});
+  const auto plan = read_as<schema::RestorePlan>(engine().get(target));
+  if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
+  if (!plan.ok()) return import_beside(listed, plan.error().message);
+  if (plan->is_done) {
+    say("Restored " + listed.title() + " before.");
+    return {};
+  }
+  const std::string& node = plan->node;
+  // An import that was never bound does not say from which replica it is.
+  const bool is_ambiguous =
+      plan->is_imported && std::ranges::any_of(contents_.parts, [&](const ListedPart& other) {
+        return other.part.kind == part.kind && other.part.name == part.name &&
+               other.part.node != part.node;
+      });
+  if (node.empty() || is_ambiguous) {
+    const std::string name = part.name.substr(0, 200) + ".from-" + short_id(part.node.to_string());
+    const Status imported = import_volume(part, name, "");
+    if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
+    warn("no node can take " + listed.title() + ", because a node has only one volume of a name; " +
+         "its data is on this node as volume " + name);
+    return {};
+  }
+  if (!plan->is_imported) ES_CHECK(import_volume(part, part.name, node));
+  for (Polling poll; poll.next();) {
+    const auto bound = engine().post(target + "&to=" + node);
+    if (bound.ok()) break;
+    if (bound.error().code == Errc::kConflict) {
+      say("The restored copy of " + listed.title() + " is not used: " + bound.error().message +
+          ".");
+      return {};
+    }
+    if (bound.error().code != Errc::kNotFound || poll.elapsed() > kReportTimeout)
+      return bound.error();
+  }
+  say("Restored " + listed.title() + " to " + plan->hostname + ".");
+  return {};
+}
+
+// A name on a manager outranks the registry. So an image keeps its name only if a user has loaded it
+// on a manager. Services that are pinned to its digest need none.
+Status Restorer::restore_images(const ListedPart& listed) {
+  std::vector<std::string> allowed{"-"};  // the list is never empty
+  std::vector<std::string> dropped;
+  for (const std::string_view word : split_nonempty(listed.part.name, ',')) {
+    const std::string name(trimmed(word));
+    const state::ImageCatalog::Entry* const named = catalog_.resolve(name);
+    if (named != nullptr && named->is_on_manager() && named->image->state == ImageState::kLoaded)
+      allowed.push_back(name + "@" + named->image->digest);
+    else if (named != nullptr)
+      dropped.push_back("`edgeswarm image tag " + named->image->digest.substr(7, 12) + " " + name +
+                        "`");
+  }
+  http::ClientRequest request = load_request(true);
+  request.target = "/images/load" + query({{"quiet", "1"}, {"names", joined_with(allowed, ",")}});
+  ES_TRY(const http::Response response, upload(std::move(request)));
+  ES_CHECK(print_load_response(console_, response.body, true));
+  say("Restored " + listed.title() + "." +
+      (dropped.empty()
+           ? ""
+           : " Names that no manager had loaded are left out; if you trust the board, run " +
+                 joined_with(dropped, ", ") + "."));
+  return {};
+}
+
+Status Restorer::restore_part(const ListedPart& listed) {
+  if (!listed.error.empty()) warn(incomplete_text(listed));
+  if (!listed.error.empty() || listed.part.kind == PartKind::kState) return {};
+  Status restored;
+  if (listed.part.kind == PartKind::kImages) {
+    restored = restore_images(listed);
+  } else {
+    ES_CHECK(await_survivors());
+    restored = restore_volume(listed);
+  }
+  ES_CHECK(read_);
+  if (restored.ok()) return {};
+  const std::string failure = "cannot restore " + listed.title() + ": " + restored.error().message;
+  if (!options_.keeps_going) {
+    return Error{restored.error().code,
+                 failure + "; no task starts until you run this command again (see --keep-going)"};
+  }
+  warn(failure);
+  return {};
+}
+
+Status Restorer::finish(const Cluster& cluster) {
+  ES_CHECK(await_survivors());
+  EngineClient client = engine();
+  ES_TRY(const Json finished, client.post(kRestoreTarget + std::string("/finish")));
+  for (const Json& warning : value_at(finished, "/Warnings")) warn(text_of(warning));
+  say("Cluster restored. `edgeswarm status` shows what still needs attention.");
+  warn(
+      "nodes that were removed and join tokens that were rotated since the backup are valid "
+      "again; remove them with `edgeswarm node rm`, and run `edgeswarm join-token --rotate` for "
+      "each role; `edgeswarm swarm ca --rotate` shuts out those that `node ls` does not list");
+  if (cluster.unlock_key.empty()) return {};
+  console_.out("\n");
+  return print_unlock_key(console_, client, false);
+}
+
+}  // namespace
+
+Status check_board(const std::string& endpoint) {
+  ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
+  if (!is_board_locked) ES_CHECK(unfinished_restore(EngineClient(endpoint)));
+  return {};
+}
+
+Status restore_cluster(const Console& console, const std::string& endpoint,
+                       const RestoreOptions& options, const Contents& contents,
+                       BackupReader& reader) {
+  ES_TRY(const state::Tables tables, tables_of(contents));
+  // An interrupted restore has locked the board with the key of the backup.
+  ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
+  if (is_board_locked) {
+    const std::string& key = tables.cluster()->unlock_key;
+    if (key.empty() ||
+        !EngineClient(endpoint).post("/swarm/unlock", {{"UnlockKey", format_unlock_key(key)}}).ok())
+      return board_is_member();
+  }
+  ES_TRY(const auto unfinished, unfinished_restore(EngineClient(endpoint)));
+  Restorer restorer(console, endpoint, options, contents, tables, reader);
+  if (!unfinished) {
+    ES_TRY(const std::string state, state_with_identity(tables, contents));
+    ES_CHECK(restorer.send_state(state));
+  } else if (unfinished->backup == identity_of(contents)) {
+    console.out("Continuing the restore that has not finished.\n");
+  } else {
+    return precondition(
+        "this board has begun to restore another backup; run the command with that file, "
+        "or begin again after `edgeswarm leave --force`");
+  }
+  for (const ListedPart& listed : contents.parts) {
+    ES_TRY(const bool has_part, reader.next_part());
+    if (!has_part || reader.parts().back().part != listed.part)
+      return corrupt("the backup has changed while it was read; run this command again");
+    ES_CHECK(restorer.restore_part(listed));
+  }
+  return restorer.finish(*tables.cluster());
+}
+
+}  // namespace es::client::backup

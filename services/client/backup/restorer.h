@@ -1,0 +1,32 @@
+#pragma once
+// Restores a backup through the API of a fresh board (docs/decisions/0056-backup-and-restore.md).
+
+#include <string>
+
+#include "services/client/backup/backup_file.h"
+#include "services/client/console/console.h"
+
+namespace es::client::backup {
+
+// A node without a leader searches the LAN at least this often (node::kMaxDiscoveryBackoff).
+constexpr Duration kSurvivorTimeout = seconds(30);
+
+struct RestoreOptions {
+  std::string advertise_address;  // these three as for `init`
+  std::string listen_address;
+  std::string data_path;
+  Duration survivor_timeout = kSurvivorTimeout;
+  bool keeps_going = false;  // finishes even if an image or a volume cannot be restored
+};
+
+// Errors: kPrecondition if the board is in a cluster, unless it is locked or its restore has not
+// finished; those of a request.
+Status check_board(const std::string& endpoint);
+
+// `contents` is verified, and `reader` is at the start of the same file. After an error, the same
+// call continues the restore. Errors: those of check_board(), `reader` and the requests.
+Status restore_cluster(const Console& console, const std::string& endpoint,
+                       const RestoreOptions& options, const Contents& contents,
+                       BackupReader& reader);
+
+}  // namespace es::client::backup

@@ -1,0 +1,82 @@
+#include "services/client/backup/summary.h"
+
+#include <algorithm>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "services/client/console/human.h"
+#include "services/client/console/inspect.h"
+#include "services/client/console/table.h"
+
+namespace es::client::backup {
+
+namespace {
+
+constexpr size_t kSummaryColumn = 10;
+
+std::string name_lines(const std::string& title, std::vector<std::string> names) {
+  std::ranges::sort(names, natural_less);
+  const std::string list = names.empty() ? "none" : one_line(joined_with(names, ", "));
+  const std::vector<std::string> lines = wrap(list, kDefaultColumns - kSummaryColumn);
+  return pretty_line(0, title, joined_with(lines, "\n" + std::string(kSummaryColumn, ' ')),
+                     kSummaryColumn);
+}
+
+}  // namespace
+
+Result<state::Tables> tables_of(const Contents& contents) {
+  state::Tables tables;
+  const Status restored = tables.restore(contents.state);
+  if (!restored.ok() && restored.error().code == Errc::kUnsupported)
+    return unsupported("the backup was made by edgeswarm " + contents.parts.front().part.name +
+                       "; use that version, or a later one");
+  if (!restored.ok() || !tables.cluster()) return corrupt("the state in the backup is malformed");
+  return tables;
+}
+
+std::string summary_text(const Console& console, const Contents& contents,
+                         const state::Tables& tables) {
+  std::vector<std::string> nodes, services, secrets, configs;
+  for (const auto& [id, node] : tables.rows<Node>())
+    nodes.push_back(node->description.hostname + (node->manager ? " (manager)" : ""));
+  for (const auto& [id, service] : tables.rows<Service>()) services.push_back(service->spec.name);
+  for (const auto& [id, file] : tables.rows<StoredFile>())
+    (file->spec.kind == FileKind::kSecret ? secrets : configs).push_back(file->spec.name);
+  Table table{{{"PART"}, {"NAME", 20}, {"NODE", 8}, {"SIZE"}}, {}, {}};
+  for (const auto& [part, size_bytes, error] : contents.parts) {
+    table.rows.push_back({std::string(to_string(part.kind)),
+                          part.kind == PartKind::kState ? "" : part.name, part.hostname,
+                          error.empty() ? human_size(size_bytes) : "incomplete"});
+  }
+  const Part& first = contents.parts.front().part;
+  return name_lines("Cluster", {tables.cluster()->id.to_string()}) +
+         name_lines("Created", {json::rfc3339(first.read_at) + " (" +
+                                human_age(first.read_at, console.now()) + ")"}) +
+         name_lines("Version", {first.name}) + name_lines("Nodes", nodes) +
+         name_lines("Services", services) + name_lines("Secrets", secrets) +
+         name_lines("Configs", configs) + "\n" +
+         table.render(console.is_terminal ? static_cast<size_t>(console.columns) : 0);
+}
+
+std::string incomplete_text(const ListedPart& listed) {
+  return "the backup " +
+         std::string(listed.part.kind == PartKind::kState ? "has only part of " : "lacks ") +
+         listed.title() + ": " + listed.error;
+}
+
+std::string skipped_volume_text(const Console& console, const Part& part) {
+  if (part.name.starts_with('/'))
+    return paragraph(console, "WARNING: directory " + part.name + " of " + part.hostname +
+                                  " is not in the backup; back it up yourself");
+  return paragraph(
+      console,
+      "WARNING: " + ListedPart{part}.title() +
+          " has driver options; back up its device yourself, or for o=bind, add --bind-volumes");
+}
+
+std::string paragraph(const Console& console, const std::string& text) {
+  if (!console.is_terminal) return one_line(text) + "\n";
+  return joined_with(wrap(one_line(text), static_cast<size_t>(console.columns)), "\n") + "\n";
+}
+
+}  // namespace es::client::backup

@@ -1,0 +1,28 @@
+#pragma once
+// Describes a backup to the user.
+
+#include <string>
+
+#include "core/state/tables.h"
+#include "services/client/backup/backup_file.h"
+#include "services/client/console/console.h"
+
+namespace es::client::backup {
+
+// The result has a cluster. Errors: kCorrupt; kUnsupported for the state of a newer version.
+Result<state::Tables> tables_of(const Contents& contents);
+
+// The output of `backup inspect`. It contains no secret.
+std::string summary_text(const Console& console, const Contents& contents,
+                         const state::Tables& tables);
+
+// One sentence about a part with an error.
+std::string incomplete_text(const ListedPart& listed);
+
+// The warning about a volume that has driver options.
+std::string skipped_volume_text(const Console& console, const Part& part);
+
+// Makes untrusted text printable, and wraps it if there is a terminal. Ends with a line feed.
+std::string paragraph(const Console& console, const std::string& text);
+
+}  // namespace es::client::backup

@@ -1,0 +1,24 @@
+#pragma once
+// Hands a bundle of programs or systems to the cluster, whose leader rolls it out (docs/decisions/0057).
+
+#include <string>
+#include <vector>
+
+#include "services/client/console/console.h"
+#include "services/client/engine/engine_client.h"
+#include "services/shared/bundle/bundle_file.h"
+#include "services/shared/schema/upgrade.h"
+
+namespace es::client::bundling {
+
+// Checks that the bundle is intact, and has only programs and systems, which suit each node. Prints
+// which nodes skip its system. Returns true if a node will reboot. Errors: kInvalid, kCorrupt, kIo;
+// kPrecondition if autolock forbids the reboot; those of the daemon.
+Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
+                               const es::bundle::BundleFile& file,
+                               const std::vector<schema::UpgradeNode>& nodes);
+
+// Uploads the bundle, and returns the ID of the roll-out. Errors: those of the daemon.
+Result<std::string> start_upgrade(EngineClient& engine, const es::bundle::BundleFile& file);
+
+}  // namespace es::client::bundling

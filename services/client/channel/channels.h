@@ -1,0 +1,24 @@
+#pragma once
+// `bundle apply` for channels: URLs at which a web server has the newest bundle of a series
+// (docs/decisions/0071).
+
+#include <string>
+
+#include "services/client/bundles/installer.h"
+#include "services/shared/config/settings.h"
+
+namespace es::client::channel {
+
+struct ChannelOptions {
+  config::Settings settings;  // its bundle_urls are the channels to check
+  std::string config_error;   // of the first line of its file that could not be read
+  bool is_scheduled = false;  // a run of the timer: only on a manager, and only inside the window
+  bundling::InstallOptions install;
+};
+
+// Checks each channel, and applies its bundle if that is new: on a manager for the whole cluster,
+// and elsewhere like a file. Prints the error of each channel, and returns the exit code. Errors:
+// kUnavailable if another check runs on this node; kIo.
+Result<int> apply_channels(const Console& console, const ChannelOptions& options);
+
+}  // namespace es::client::channel

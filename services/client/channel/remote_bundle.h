@@ -1,0 +1,77 @@
+#pragma once
+// RemoteBundle: a bundle on a web server. Its signed header comes first, so a node can refuse the
+// bundle, or see that it is not new, before it stores a byte. All functions block.
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "core/base/result.h"
+#include "services/shared/bundle/bundle_file.h"
+#include "services/shared/registry/web_client.h"
+
+namespace es::client::channel {
+
+// ChannelCache: what a node remembers of a channel from one check to the next. It is a file in the
+// run directory, so a check writes nothing to the card, and a reboot only costs one more header.
+
+struct ChannelCache {
+  std::string url_digest;  // the URL itself may be secret
+  // These describe the file that the server has sent last.
+  std::string etag;
+  std::string modified;
+  uint64_t size_bytes = 0;  // 0: unknown
+  std::string header;       // its first three lines
+  bool is_damaged = false;  // a complete download did not match the header
+
+  uint64_t failure_count = 0;  // of the timer's runs, in a row
+  std::string awaited_claim;   // of another manager
+  uint64_t wait_count = 0;     // the timer's runs that have found this claim
+
+  // Returns an empty cache if the file is missing or belongs to another URL.
+  static ChannelCache load(const std::string& path, const std::string& url);
+  // Errors: kIo.
+  Status save(const std::string& path) const;
+};
+
+class RemoteBundle {
+ public:
+  // `settings`, `keys` and `cache` must outlive this object. `path`: where a download is kept.
+  RemoteBundle(registry::Url url, const registry::Settings& settings,
+               const std::vector<std::string>& keys, ChannelCache& cache, std::string path);
+
+  // "the file at https://HOST". The rest of the URL may be secret.
+  std::string title() const { return "the file at " + url_.origin(); }
+
+  // Brings the cache up to date with the server. Errors: those of WebClient; kUnavailable for any
+  // other status than success.
+  Status check();
+  // Verifies the cached header, and the size of the file. Errors: those of parse_header(); kCorrupt
+  // also if the file is known to be damaged.
+  Result<bundle::Header> header() const;
+
+  // These two need a valid header(). Errors: kIo if the rest of the bundle would fill the disk.
+  Status check_space() const;
+  // Continues an earlier download of this bundle, and verifies the result. If the server's file is
+  // damaged, header() fails afterwards. Errors: those of check() and check_space(); kCorrupt, kIo.
+  Result<bundle::BundleFile> download();
+  // Removes the download, if there is one.
+  void discard() const;
+
+ private:
+  Result<std::unique_ptr<registry::Download>> request(std::vector<std::string> headers);
+  Error server_error(const Error& error) const;
+  uint64_t total_bytes() const;
+  uint64_t stored_bytes() const;
+  Status append(uint64_t offset_bytes);
+  Status complete();
+
+  const registry::Url url_;
+  const std::vector<std::string>& keys_;
+  ChannelCache& cache_;
+  const std::string path_;
+  const os::Cancellation never_;
+  registry::WebClient client_;
+};
+
+}  // namespace es::client::channel

@@ -1,0 +1,1 @@
+es_module(cli DEPS identity membership model json http version images config schema status bundle upgrade console engine spec progress compose stack backup bundles channel doctor dashboard linux board)

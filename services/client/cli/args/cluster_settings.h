@@ -1,0 +1,16 @@
+#pragma once
+// What `init` and the `swarm` commands have in common.
+
+#include <functional>
+#include <string>
+
+#include "services/client/cli/args/common_flags.h"
+#include "services/client/engine/change.h"
+#include "services/client/engine/unlock_key.h"
+
+namespace es::cli {
+
+// Declares the flags for cluster settings. They fill `changes` with a partial Swarm specification.
+void declare_cluster_settings(Syntax& syntax, Json& changes);
+
+}  // namespace es::cli

@@ -1,0 +1,37 @@
+#include "services/client/cli/args/settings_flags.h"
+
+#include "core/base/printable.h"
+#include "platform/linux/os/file.h"
+#include "services/shared/config/config_file.h"
+
+namespace es::cli {
+
+std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
+  Syntax syntax(call, {"daemon", "daemon --data-dir /mnt/usb/edgeswarm --hostname pi-kitchen",
+                       "daemon --config /etc/edgeswarm.conf"});
+  // Values are applied in the order of these declarations, so the other flags override the file.
+  syntax.value("config", "FILE",
+               "Read settings from FILE, one KEY = VALUE per line; each flag is also a key",
+               [&](const std::string& path) -> Status {
+                 ES_TRY(const auto problems, config::apply_config_file(path, to));
+                 for (const config::ConfigError& problem : problems) {
+                   if (problem.is_fatal) return invalid(problem.message);
+                 }
+                 for (const config::ConfigError& problem : problems)
+                   call.console.err("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");
+                 return {};
+               });
+  for (const config::Setting& flag : config::daemon_flags()) {
+    syntax.value(flag.key, flag.metavar, flag.help,
+                 [&flag, &to](const std::string& text) { return flag.apply(text, to); });
+  }
+  to.registries.proxies = registry::Proxies::from_environment();
+  return syntax.parse();
+}
+
+void declare_config(Syntax& syntax, std::string& path) {
+  if (os::exists(config::kDefaultConfigFile)) path = config::kDefaultConfigFile;
+  syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
+}
+
+}  // namespace es::cli

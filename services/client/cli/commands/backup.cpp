@@ -1,0 +1,269 @@
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "core/base/amount.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/client/backup/backup_source.h"
+#include "services/client/backup/restorer.h"
+#include "services/client/backup/summary.h"
+#include "services/client/backup/volume_restore.h"
+#include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/passphrase.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/console/output_file.h"
+#include "services/client/engine/archive_upload.h"
+#include "services/client/engine/engine_client.h"
+
+namespace es::cli {
+
+namespace {
+
+// Returns the number of parts that are incomplete.
+size_t warn_of_incomplete_parts(const Console& console,
+                                const std::vector<backup::ListedPart>& parts) {
+  size_t count = 0;
+  for (const backup::ListedPart& listed : parts) {
+    if (listed.error.empty()) continue;
+    console.err(backup::paragraph(console, "WARNING: " + backup::incomplete_text(listed)));
+    ++count;
+  }
+  return count;
+}
+
+// Returns the file, or standard input for "-". Errors: kInvalid, kNotFound, kIo.
+Result<os::FileHandle> open_backup(const std::string& path, const std::string& key_file) {
+  if (path != "-") return os::open_file(path, O_RDONLY);
+  if (key_file.empty()) return invalid("standard input has the backup, so --key-file is needed");
+  return os::FileHandle(dup(STDIN_FILENO));
+}
+
+// A restore reads the file twice. The copy of a pipe is still encrypted.
+Result<os::FileHandle> make_seekable(os::FileHandle file) {
+  if (lseek(file.get(), 0, SEEK_CUR) == 0) return file;
+  layers::FilePart pipe(std::move(file));
+  return copy_to_temporary_file(pipe);
+}
+
+Result<backup::Contents> verify_backup(os::FileHandle file, const crypto::Secret& passphrase) {
+  layers::FilePart source(std::move(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  return backup::verify(backup::BackupReader(std::move(records)));
+}
+
+os::FileHandle from_start(const os::FileHandle& file) {
+  lseek(file.get(), 0, SEEK_SET);
+  return os::FileHandle(dup(file.get()));
+}
+
+// Verifies the backup words[0], and calls `use` with a reader at the start of its volume words[1].
+Status with_volume_of_backup(const Call& call, const std::vector<std::string>& words,
+                             const std::string& key_file, const std::string& node,
+                             const std::function<Status(backup::BackupReader&)>& use) {
+  ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
+  std::vector<backup::ListedPart>& copies = contents.parts;
+  std::erase_if(copies, [&](const backup::ListedPart& one) {
+    return one.part.kind != backup::PartKind::kVolume || one.part.name != words[1] ||
+           !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
+  });
+  if (copies.empty())
+    return not_found("the backup has no such volume" + (node.empty() ? "" : " from " + node) +
+                     "; see `edgeswarm backup inspect`");
+  if (copies.size() > 1)
+    return invalid("the backup has several copies of it; choose one with --node");
+  if (!copies[0].error.empty()) return unavailable(backup::incomplete_text(copies[0]));
+
+  layers::FilePart source(from_start(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  backup::BackupReader reader(std::move(records));
+  do {
+    ES_TRY(const bool has_part, reader.next_part());
+    if (!has_part) return corrupt("the backup has changed while it was read");
+  } while (reader.parts().back().part != copies[0].part);
+  return use(reader);
+}
+
+// The archive is complete before anything is imported.
+Status restore_from_volume(const Call& call, const std::vector<std::string>& words,
+                           const std::string& node) {
+  if (!node.empty()) ES_CHECK(backup::check_volume_on_node(call.endpoint, words[1], node));
+  ES_TRY(const os::FileHandle file, open_temporary_file());
+  bool is_written = true;
+  http::ClientRequest request;
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(words[0]) + "/export";
+  request.on_body = [&](std::string_view chunk) {
+    return is_written = os::write_all(file.get(), chunk);
+  };
+  const auto response = EngineClient(call.endpoint).request(std::move(request));
+  if (!is_written) return Error{Errc::kIo, "cannot write a temporary file (see TMPDIR)"};
+  ES_CHECK(response);
+  layers::FilePart archive(from_start(file));
+  return backup::restore_volume(call.console, call.endpoint, words[1], node, {}, archive);
+}
+
+}  // namespace
+
+Result<int> backup_create(Call& call) {
+  std::string key_file;
+  std::string directory;
+  backup::Selection selection;
+  Syntax syntax(call, {"backup create /media/usb/site.backup",
+                       "backup create -k site.key - | ssh nas 'cat > site.backup'",
+                       "backup create --data-dir /mnt/var/lib/edgeswarm rescued.backup"});
+  declare_key_file(syntax, key_file);
+  declare_backup_contents(syntax, selection.has_images, selection.has_volumes,
+                          selection.has_bind_volumes);
+  syntax.text(directory, "data-dir", "DIR",
+              "Read the data directory of a manager whose daemon does not start");
+  auto& paths = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (selection.has_bind_volumes && (!selection.has_volumes || !directory.empty()))
+    return syntax.usage_error("--bind-volumes works neither with --no-volumes nor with --data-dir");
+  const bool is_standard_output = paths[0] == "-";
+  if (is_standard_output && call.console.is_terminal)
+    return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
+  // The earlier file may have the only copy of what this one lacks.
+  struct stat earlier{};
+  const bool replaces =
+      !is_standard_output && lstat(paths[0].c_str(), &earlier) == 0 && S_ISREG(earlier.st_mode);
+  if (replaces && !directory.empty())
+    return conflict(paths[0] + " exists, and --data-dir saves only one board; name a new file");
+
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, true));
+  std::vector<backup::ListedPart> parts;
+  uint64_t size_bytes = 0;
+  const auto write = [&](int file) -> Status {
+    const auto sink = [&](std::string_view bytes) {
+      size_bytes += bytes.size();
+      return os::write_all(file, bytes) ? Status() : os::os_error("cannot write the backup");
+    };
+    ES_TRY(auto records, backup::SealedWriter::open(sink, passphrase.view()));
+    backup::BackupWriter out(std::move(records));
+    ES_CHECK(directory.empty() ? copy_cluster(call.console, call.endpoint, selection, out)
+                               : copy_data_directory(call.console, directory, selection, out));
+    parts = out.parts();
+    return out.finish();
+  };
+  const std::string path = replaces ? paths[0] + ".incomplete" : paths[0];
+  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(path, write));
+
+  const auto named = [&](const std::string& file) {
+    return (is_standard_output ? "the backup" : file) + " (" + human_size(size_bytes) + ")";
+  };
+  if (warn_of_incomplete_parts(call.console, parts) > 0)
+    return unavailable("wrote " + named(path) + ", but it is incomplete");
+  if (replaces)
+    ES_CHECK(os::rename_durably(path, path.starts_with('/') ? paths[0] : "./" + paths[0]));
+  const char* const scope = selection.has_volumes  ? selection.has_images ? "" : ", without images"
+                            : selection.has_images ? ", without volumes"
+                                                   : ", without images and volumes";
+  call.console.err(backup::paragraph(call.console, "Wrote " + named(paths[0]) + scope + "."));
+  if (!directory.empty()) call.console.err("It has no images or volumes of other boards.\n");
+  return kExitSuccess;
+}
+
+Result<int> backup_inspect(Call& call) {
+  std::string key_file;
+  Syntax syntax(call, {"backup inspect /media/usb/site.backup"});
+  declare_key_file(syntax, key_file);
+  auto& paths = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(const backup::Contents contents, verify_backup(std::move(file), passphrase));
+  ES_TRY(const state::Tables tables, backup::tables_of(contents));
+  call.console.out(backup::summary_text(call.console, contents, tables));
+  if (warn_of_incomplete_parts(call.console, contents.parts) == 0) return kExitSuccess;
+  return unavailable("the backup is intact and can be restored, but is incomplete");
+}
+
+Result<int> backup_extract(Call& call) {
+  std::string key_file;
+  std::string node;
+  Syntax syntax(call, {"backup extract site.backup shop_db shop_db.tar",
+                       "backup extract -k site.key site.backup shop_db | tar -t"});
+  declare_key_file(syntax, key_file);
+  syntax.text(node, "node", "NODE", "The node whose copy to extract, if there are several");
+  auto& words = syntax.arguments(2, 3);
+  if (const auto code = syntax.parse()) return *code;
+  const bool is_standard_output = words.size() == 2 || words[2] == "-";
+  if (is_standard_output && call.console.is_terminal)
+    return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
+
+  const auto extract = [&](backup::BackupReader& reader) {
+    const auto write = [&](int output) -> Status {
+      for (;;) {
+        ES_TRY(const std::string_view chunk, reader.next());
+        if (chunk.empty()) return {};
+        if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
+      }
+    };
+    return is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write);
+  };
+  ES_CHECK(with_volume_of_backup(call, words, key_file, node, extract));
+  return kExitSuccess;
+}
+
+Result<int> volume_restore(Call& call) {
+  std::string key_file;
+  std::string node;
+  bool is_from_volume = false;
+  Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db",
+                       "volume restore --from-volume shop_db.mirror-4fjq8c1x shop_db"});
+  declare_key_file(syntax, key_file);
+  syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
+  syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
+  auto& words = syntax.arguments(2, 2);
+  if (const auto code = syntax.parse()) return *code;
+  if (is_from_volume && !key_file.empty())
+    return syntax.usage_error("--from-volume reads no backup; leave out --key-file");
+  const auto restore = [&](backup::BackupReader& reader) {
+    return backup::restore_volume(call.console, call.endpoint, words[1], node,
+                                  reader.parts().back().part.labels, reader);
+  };
+  ES_CHECK(is_from_volume ? restore_from_volume(call, words, node)
+                          : with_volume_of_backup(call, words, key_file, node, restore));
+  call.console.out(words[1] + "\n");
+  return kExitSuccess;
+}
+
+Result<int> backup_restore(Call& call) {
+  std::string key_file;
+  backup::RestoreOptions options;
+  Syntax syntax(
+      call, {"restore /media/usb/site.backup", "-H ssh://pi-4 restore -k site.key site.backup"});
+  declare_key_file(syntax, key_file);
+  declare_node_addresses(syntax, options.advertise_address, options.listen_address);
+  syntax.text(options.data_path, "data-path-addr", "IP",
+              "Address or interface for overlay traffic (default: the advertise address)");
+  syntax.value("wait", "DURATION",
+               "How long to wait for surviving boards before volumes are restored (default 30s)",
+               [&options](const std::string& text) -> Status {
+                 ES_TRY(options.survivor_timeout, parse_duration(text));
+                 return options.survivor_timeout.ns < 0 ? invalid("must not be negative")
+                                                        : Status();
+               });
+  syntax.flag(options.keeps_going, "keep-going",
+              "Finish even if an image or a volume cannot be restored");
+  auto& paths = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(os::FileHandle given, open_backup(paths[0], key_file));
+  ES_CHECK(backup::check_board(call.endpoint));  // before the time that a large file takes
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  ES_TRY(const backup::Contents contents, verify_backup(from_start(file), passphrase));
+  layers::FilePart source(from_start(file));
+  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
+  backup::BackupReader reader(std::move(records));
+  ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, contents, reader));
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

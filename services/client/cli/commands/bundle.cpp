@@ -1,0 +1,305 @@
+#include <algorithm>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/model/stack.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/runtime/oci_runtime.h"
+#include "services/client/bundles/delta.h"
+#include "services/client/bundles/installer.h"
+#include "services/client/bundles/packing.h"
+#include "services/client/channel/channels.h"
+#include "services/client/cli/args/cluster_settings.h"
+#include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/settings_flags.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/remote/run_on_board.h"
+#include "services/client/console/human.h"
+#include "services/client/console/inspect.h"
+#include "services/client/console/table.h"
+#include "services/client/engine/contexts.h"
+#include "services/client/engine/endpoint.h"
+#include "services/client/engine/signing_key.h"
+#include "services/client/stack/bind_sources.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/upgrade/programs.h"
+
+namespace es::cli {
+
+namespace {
+
+// Invalid lines cause only a warning: the bundle may contain the version that knows their keys.
+Result<config::Settings> settings_in(const Console& console, const std::string& path) {
+  config::Settings settings;
+  if (path.empty()) return settings;
+  ES_TRY(const auto problems, config::apply_config_file(path, settings));
+  for (const config::ConfigError& problem : problems)
+    console.err("WARNING: " + one_line(path + ": " + problem.message) + "\n");
+  return settings;
+}
+
+// A release has its crun beside edgeswarm.
+Status add_programs(const std::vector<std::string>& programs, const std::vector<std::string>& cruns,
+                    std::vector<bundling::Content>& contents) {
+  for (const std::string& path : programs) {
+    ES_TRY(contents.emplace_back(), bundling::pack_program(path));
+    if (!cruns.empty()) continue;
+    auto crun = bundling::pack_crun(
+        runtime::crun_path_for(path.find('/') == path.npos ? "./" + path : path), contents);
+    if (crun.ok()) contents.push_back(std::move(*crun));
+  }
+  for (const std::string& path : cruns) {
+    ES_TRY(bundling::Content crun, bundling::pack_crun(path, contents));
+    contents.push_back(std::move(crun));
+  }
+  return {};
+}
+
+Status add_systems(const std::vector<std::string>& paths,
+                   std::vector<bundling::Content>& contents) {
+  for (const std::string& path : paths) {
+    ES_TRY(bundling::Content system, bundling::pack_system(path));
+    for (const bundling::Content& other : contents) {
+      if (other.part.kind == system.part.kind && other.part.platforms == system.part.platforms)
+        return invalid(path + " is for the same processor as " + other.part.name +
+                       "; give only one of them");
+    }
+    contents.push_back(std::move(system));
+  }
+  return {};
+}
+
+std::string bundle_text(const bundle::Header& header, size_t columns) {
+  Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
+  for (const bundle::Part& part : header.manifest.parts) {
+    std::vector<std::string> platforms;
+    for (const Platform& platform : part.platforms) platforms.push_back(platform_text(platform));
+    table.rows.push_back({std::string(to_string(part.kind)),
+                          part.version.empty() ? part.name : part.version,
+                          human_size(part.size_bytes), joined_with(platforms, ", ")});
+  }
+  constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
+  return pretty_line(
+             0, "Name",
+             header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
+             kColumn) +
+         (header.manifest.is_delta()
+              ? pretty_line(0, "Base", one_line(header.manifest.base), kColumn)
+              : "") +
+         pretty_line(0, "Digest", header.digest, kColumn) +
+         pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
+}
+
+bool is_url(const std::string& source) { return source.find("://") != source.npos; }
+
+// `source`: a file, a URL, or empty for the channels of the board.
+Result<int> apply_over_ssh(const Call& call, std::string flags, const std::string& config,
+                           const std::string& source) {
+  if (is_url(source)) {
+    ES_TRY(const registry::Url url, registry::Url::parse(source));
+    if (!url.user_info.empty())
+      return invalid(
+          "the board's log of sudo would show the password; put the URL into "
+          "bundle-url on the board, and leave it out here");
+    return run_on_board(call, flags + " " + shell_quoted(source), config);
+  }
+  // Before a long copy; the board checks the key.
+  if (!source.empty()) ES_CHECK(bundle::BundleFile::open(source));
+  return run_on_board(call, flags, config, source);
+}
+
+// The timer runs on every board, so it does not warn of wrong lines each time.
+Status read_apply_settings(const Console& console, const std::string& path,
+                           channel::ChannelOptions& to) {
+  if (!to.is_scheduled || path.empty()) {
+    ES_TRY(to.settings, settings_in(console, path));
+  } else {
+    ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
+    if (!problems.empty()) to.config_error = path + ": " + problems[0].message;
+  }
+  to.settings.registries.proxies = registry::Proxies::from_environment();
+  return {};
+}
+
+Result<int> apply_file(Call& call, const std::string& path, const std::string& name,
+                       const channel::ChannelOptions& options) {
+  ES_TRY(const auto file, bundle::BundleFile::open(path, &options.settings.bundle_keys));
+  const bundle::Manifest& manifest = file.header().manifest;
+  if (!name.empty() && name != manifest.name) return bundling::other_series(path, manifest, name);
+  EngineClient engine(call.endpoint);
+  const bool may_roll_out = !options.install.is_local && check_is_upgrade(manifest).ok();
+  const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
+  if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
+    Call roll_out{call.command, {"--", path}, call.console, call.endpoint};
+    return upgrade_cluster(roll_out);
+  }
+  ES_CHECK(bundling::install(call.console, engine, file, options.install));
+  return kExitSuccess;
+}
+
+}  // namespace
+
+Result<int> bundle_key(Call& call) {
+  Syntax syntax(call, {"bundle key >> /media/boot/edgeswarm.conf"});
+  auto& paths = syntax.arguments(0, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (paths.empty() && user_config_directory().empty())
+    return syntax.usage_error("missing FILE, and $HOME is not set");
+  if (paths.empty()) paths.push_back(default_key_file());
+
+  if (!os::exists(paths[0]) &&
+      std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
+    return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
+  ES_TRY(const std::string line, bundling::key_setting(call.console, paths[0]));
+  // The file to which this is appended may lack its last line feed.
+  call.console.out((call.console.is_terminal ? "" : "\n") + line + "\n");
+  return kExitSuccess;
+}
+
+Result<int> bundle_create(Call& call) {
+  bundle::Manifest manifest{
+      "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
+  std::string key_file;
+  std::string base_file;
+  std::vector<std::string> archives;
+  std::vector<std::string> programs, cruns, systems;
+  bundling::StackOptions stacks;
+  Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
+                       "bundle create -p build/aarch64/edgeswarm b.bundle"});
+  syntax.text(key_file, "k,key", "FILE",
+              "Sign with this key (default ~/.config/edgeswarm/bundle.key)");
+  syntax.texts(archives, "i,images", "FILE",
+               "Add an archive from `docker save` or in OCI format; can be repeated");
+  syntax.texts(programs, "p,program", "FILE",
+               "Add an edgeswarm executable; repeat for each architecture");
+  syntax.texts(cruns, "crun", "FILE",
+               "Add this crun, instead of those beside the executables; can be repeated");
+  syntax.texts(systems, "system", "FILE",
+               "Add a system for the card image; repeat for each architecture");
+  declare_stacks(syntax, stacks);
+  syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+  syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
+  syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
+               [&manifest](const std::string& text) {
+                 manifest.name = text;
+                 return bundle::check_bundle_name(text);
+               });
+  syntax.value("sequence", "N",
+               "Sequence number in the series; nodes reject older bundles (default: Unix time)",
+               [&manifest](const std::string& text) -> Status {
+                 ES_TRY(manifest.sequence, parse_count(text));
+                 return {};
+               });
+  auto& paths = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (key_file.empty() && !os::exists(key_file = default_key_file()))
+    return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
+  if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty())
+    return syntax.usage_error(
+        "the bundle would be empty; use --images, --stack, --program or --system");
+  if (!base_file.empty() && archives.empty() && stacks.files.empty())
+    return syntax.usage_error("--base applies only to images; use --images, or leave it out");
+
+  ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
+  ES_TRY(auto contents, bundling::pack_stacks(call.console, stacks, key_file));
+  ES_CHECK(add_programs(programs, cruns, contents));
+  ES_CHECK(add_systems(systems, contents));
+  for (const std::string& path : archives) {
+    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
+  }
+  ES_CHECK(bundling::check_images_of_stacks(call.console, contents));
+  if (!base_file.empty()) {
+    ES_TRY(const auto base, bundle::BundleFile::open(base_file));
+    ES_CHECK(bundling::make_deltas(base, contents));
+    manifest.base = base.header().manifest.title();
+  }
+  ES_CHECK(bundling::write_bundle(paths[0], std::move(manifest), contents, key));
+  ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
+  call.console.out(written.header().digest + "\n");
+  return kExitSuccess;
+}
+
+Result<int> bundle_inspect(Call& call) {
+  std::string config;
+  Syntax syntax(call, {"bundle inspect /mnt/a.bundle"});
+  declare_config(syntax, config);
+  auto& paths = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  ES_TRY(const auto file, bundle::BundleFile::open(paths[0]));
+  ES_CHECK(file.verify());
+  call.console.out(bundle_text(
+      file.header(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
+  if (const auto settings = settings_in(call.console, config);
+      !config.empty() && settings.ok() &&
+      std::ranges::count(settings->bundle_keys, file.header().signer) == 0)
+    call.console.err("WARNING: " + one_line(config) + " does not trust this key\n");
+  return kExitSuccess;
+}
+
+Result<int> bundle_apply(Call& call) {
+  std::string config;
+  std::string name;
+  channel::ChannelOptions options;
+  bundling::InstallOptions& install = options.install;
+  Syntax syntax(call, {"bundle apply /mnt/a.bundle",
+                       "bundle apply --name shop https://example.com/shop.bundle", "bundle apply"});
+  syntax.flag(install.reapply, "again",
+              "Apply the last bundle again, after it has failed or its stacks were removed");
+  syntax.value("name", "NAME", "Accept only bundles of this name (default for a URL: \"default\")",
+               [&name](const std::string& text) { return bundle::check_bundle_name(name = text); });
+  syntax.flag(install.is_local, "local", "Give only this node the bundle's edgeswarm or system");
+  syntax.flag(options.is_scheduled, "scheduled",
+              "For the timer: check each bundle-url, only on a manager and inside bundle-window");
+  declare_config(syntax, config);
+  auto& sources = syntax.arguments(0, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (options.is_scheduled && (!sources.empty() || install.reapply || install.is_local))
+    return syntax.usage_error("--scheduled takes no bundle, --again or --local");
+  const std::string source = sources.empty() ? "" : sources[0];
+  if (is_ssh_endpoint(call.endpoint))
+    return apply_over_ssh(
+        call,
+        std::string(install.reapply ? " --again" : "") + (install.is_local ? " --local" : "") +
+            (options.is_scheduled ? " --scheduled" : "") + (name.empty() ? "" : " --name " + name),
+        config, source);
+
+  ES_CHECK(read_apply_settings(call.console, config, options));
+  // A daemon at a socket that the user has chosen may not be the one that systemd runs.
+  install.is_system_daemon = call.endpoint == kDefaultSocket;
+  install.data_directory = options.settings.data_dir;
+  call.endpoint = configured_endpoint(call.endpoint, options.settings);
+  install.endpoint = call.endpoint;
+  if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);
+  auto& urls = options.settings.bundle_urls;
+  if (!sources.empty()) urls = {{name.empty() ? "default" : name, source}};
+  std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });
+  if (!urls.empty()) return channel::apply_channels(call.console, options);
+  if (options.is_scheduled) return kExitSuccess;
+  return syntax.usage_error("missing FILE or URL, and edgeswarm.conf has no bundle-url" +
+                            (name.empty() ? "" : " for the name " + name));
+}
+
+Result<int> bundle_dismiss(Call& call) {
+  Syntax syntax(call, {"bundle dismiss default"});
+  auto& names = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  const auto dismiss = [&names](Json& cluster) -> Status {
+    Json& labels = cluster["Spec"]["Labels"];
+    const Json before = labels;
+    for (const auto& [label, value] : before.items()) {
+      if (label.starts_with(kBundleLabelPrefix + names[0] + ".")) labels.erase(label);
+    }
+    if (labels.size() != before.size()) return {};
+    return not_found("bundles of the name " + names[0] +
+                     " have no problem; see `edgeswarm status`");
+  };
+  ES_CHECK(update_cluster(engine, dismiss, ""));
+  call.console.out(one_line(names[0]) + "\n");
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

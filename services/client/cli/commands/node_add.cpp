@@ -1,0 +1,226 @@
+// `edgeswarm node add`: see decision 0050. Each step first looks at what is there, so that the
+// command can be repeated after any failure.
+
+#include <algorithm>
+
+#include "core/model/manager_policy.h"
+#include "services/client/bundles/packing.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/remote/board_selection.h"
+#include "services/client/cli/remote/installation.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/change.h"
+#include "services/client/engine/contexts.h"
+#include "services/client/engine/endpoint.h"
+#include "services/client/engine/engine_client.h"
+#include "services/client/engine/published_release.h"
+#include "services/client/engine/signing_key.h"
+#include "services/shared/json/write.h"
+#include "services/shared/schema/join.h"
+#include "services/shared/version/version.h"
+
+namespace es::cli {
+
+namespace {
+
+constexpr const char* kFirstContext = "cluster";
+
+struct NodeAddOptions {
+  bool is_manager = false;
+  bool skips_key = false;
+  std::string package;
+  std::string advertise_address;
+};
+
+class NodeAddition {
+ public:
+  NodeAddition(Call& call, SshUrl url, NodeAddOptions options)
+      : call_(call), url_(std::move(url)), board_(url_.to_string()), options_(std::move(options)) {}
+
+  Status run();
+
+ private:
+  enum class Membership { kNone, kWorker, kCandidate, kManager };
+
+  Status find_cluster();
+  Status find_local_cluster(const Contexts& contexts);
+  Result<Membership> check_membership(const Json& info) const;
+  Status enter_cluster(Membership membership, const std::string& node_id);
+  Status add_to_context() const;
+  void say(const std::string& text) const { call_.console.out(url_.host + " " + text + ".\n"); }
+
+  Call& call_;
+  const SshUrl url_;
+  const std::string board_;  // its endpoint
+  const NodeAddOptions options_;
+  std::string manager_;       // an endpoint; empty: the board is the first
+  std::string context_;       // that gets the board; empty: none
+  size_t manager_count_ = 0;  // of the cluster before this command
+};
+
+// Without a context, the command may be running on a node of the cluster.
+Status NodeAddition::find_local_cluster(const Contexts& contexts) {
+  const Json info = EngineClient(call_.endpoint).get("/info").value_or({});
+  if (!text_at(info, "/Swarm/NodeID").empty()) {
+    manager_ = call_.endpoint;
+    return {};
+  }
+  context_ = kFirstContext;
+  if (contexts.endpoints.empty()) return {};
+  return invalid(
+      "no context is selected; use --context with the name of an existing one, "
+      "or with a new name to create another cluster");
+}
+
+Status NodeAddition::find_cluster() {
+  if (!call_.context) {
+    if (call_.endpoint != board_) manager_ = call_.endpoint;
+    return {};
+  }
+  ES_TRY(const Contexts contexts, Contexts::load());
+  context_ = call_.context->empty() ? contexts.selected() : *call_.context;
+  if (context_ == kDefaultContext) {
+    context_.clear();
+    return find_local_cluster(contexts);
+  }
+  ES_CHECK(check_context_name(context_));
+  const std::vector<std::string> endpoints = contexts.endpoints_of(context_).value_or({});
+  if (endpoints.empty() || endpoints == std::vector{board_}) return {};
+  ES_TRY(const SelectedBoard found, find_manager(context_));
+  if (!found.refusal.empty()) return unavailable(found.refusal + "; nothing was changed");
+  manager_ = found.endpoint;
+  return {};
+}
+
+// Fails if the board belongs to another cluster.
+Result<NodeAddition::Membership> NodeAddition::check_membership(const Json& info) const {
+  if (text_at(info, "/Swarm/LocalNodeState") == "locked")
+    return invalid(url_.host + " is locked; run `edgeswarm -H " + board_ + " unlock`");
+  const std::string id = text_at(info, "/Swarm/NodeID");
+  if (id.empty()) return Membership::kNone;
+  if (manager_.empty()) {
+    if (flag_at(info, "/Swarm/ControlAvailable")) return Membership::kManager;
+  } else {
+    const auto node = EngineClient(manager_).get("/nodes/" + path_escape(id));
+    if (node.ok()) {
+      if (text_at(*node, "/Spec/Role") == "manager") return Membership::kManager;
+      const std::string mark = "/Spec/Labels/" + std::string(kManagerCandidateLabel);
+      return text_at(*node, mark.c_str()) == "true" ? Membership::kCandidate : Membership::kWorker;
+    }
+    if (node.error().code != Errc::kNotFound) return node.error();
+  }
+  return conflict(url_.host + " is in another cluster; run `edgeswarm -H " + board_ +
+                  " leave` first");
+}
+
+// The token travels in the bodies of requests, so it is in no process list and no file.
+Status NodeAddition::enter_cluster(Membership membership, const std::string& node_id) {
+  const std::string role = options_.is_manager ? "manager" : "worker";
+  Json body;
+  if (membership == Membership::kWorker && options_.is_manager) {
+    EngineClient manager(manager_);
+    ES_CHECK(update_object(manager, "/nodes/" + path_escape(node_id), [&](Json& node) {
+      node["Spec"]["Role"] = role;
+      return Status();
+    }));
+    say("was a worker, and is now a manager");
+  } else if (membership == Membership::kCandidate) {
+    say("is already a candidate");
+  } else if (membership != Membership::kNone) {
+    say(membership == Membership::kManager ? "is already a manager" : "is already a worker");
+  } else if (manager_.empty()) {
+    body["AdvertiseAddr"] = options_.advertise_address;
+    ES_CHECK(EngineClient(board_).post("/swarm/init", body));
+    say("is the first manager of a new cluster");
+  } else {
+    ES_TRY(const Json cluster, EngineClient(manager_).get("/swarm"));
+    schema::JoinRequest request;
+    request.token =
+        text_at(cluster, options_.is_manager ? "/JoinTokens/Manager" : "/JoinTokens/Worker");
+    request.advertise_address = options_.advertise_address;
+    ES_TRY(const auto joined, read_as<schema::JoinResponse>(EngineClient(board_).post(
+                                  "/edgeswarm/v1/join", json::write(request))));
+    if (options_.is_manager && !joined.is_manager)
+      say("joined as a candidate: the cluster promotes it when it needs a manager");
+    else
+      say("joined the cluster as a " + role);
+  }
+  return {};
+}
+
+Status NodeAddition::add_to_context() const {
+  if (context_.empty()) return {};
+  // Again, because the installation takes long, and others may have added boards meanwhile.
+  ES_TRY(Contexts contexts, Contexts::load());
+  std::vector<std::string>& endpoints = contexts.endpoints[context_];
+  ES_TRY(const Json info, EngineClient(board_).get("/info"));
+  ClusterPin& pin = contexts.pins[context_];
+  if (manager_.empty()) pin = {};  // the board is the whole cluster
+  pin.nodes[board_] = text_at(info, "/Swarm/NodeID");
+  if (std::ranges::count(endpoints, board_) > 0) return contexts.save();
+  const bool is_new = endpoints.empty();
+  // Managers come first, so that a command seldom has to ask a worker.
+  const size_t position =
+      options_.is_manager ? std::min(manager_count_, endpoints.size()) : endpoints.size();
+  endpoints.insert(endpoints.begin() + static_cast<ptrdiff_t>(position), board_);
+  if (is_new) contexts.current = context_;
+  ES_CHECK(contexts.save());
+  if (is_new) call_.console.out("Commands now go to the new context \"" + context_ + "\".\n");
+  return {};
+}
+
+Status NodeAddition::run() {
+  // Before anything changes on the board: the cluster can take it, and it belongs to no other.
+  ES_CHECK(find_cluster());
+  Installation wanted{options_.package, version::kVersion, {}};
+  if (!manager_.empty()) {
+    EngineClient manager(manager_);
+    ES_CHECK(manager.get("/swarm"));
+    ES_TRY(const Json info, manager.get("/info"));
+    manager_count_ = static_cast<size_t>(number_at(info, "/Swarm/Managers"));
+    // After an upgrade, the cluster may refuse a board with the version of this client.
+    wanted.version = std::max(wanted.version, text_at(info, "/ServerVersion"), is_older_version);
+  }
+  ES_TRY(const BoardSystem system, inspect_board(url_));
+  ES_TRY(const Membership before,
+         check_membership(system.has_edgeswarm ? EngineClient(board_).get("/info").value_or({})
+                                               : Json()));
+  if (!options_.skips_key && !user_config_directory().empty()) {
+    ES_TRY(wanted.key_setting, bundling::key_setting(call_.console, default_key_file()));
+  }
+  wanted.is_member = before != Membership::kNone;
+  ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
+  ES_TRY(const Json info, EngineClient(board_).get("/info"));
+  ES_TRY(const Membership membership, check_membership(info));
+  ES_CHECK(enter_cluster(membership, text_at(info, "/Swarm/NodeID")));
+  ES_CHECK(add_to_context());
+  if (!context_.empty()) static_cast<void>(find_manager(context_).ok());  // learns the board's role
+  if (!is_healthy)
+    call_.console.err("WARNING: " + url_.host + " still has the problems marked WRONG above\n");
+  return {};
+}
+
+}  // namespace
+
+Result<int> node_add(Call& call) {
+  NodeAddOptions options;
+  Syntax syntax(call, {"node add pi@pi-1", "node add --manager pi@pi-2",
+                       "node add --package ~/Downloads root@192.168.1.14:2222"});
+  syntax.flag(options.is_manager, "manager", "Add it as a manager; the first board is always one");
+  syntax.text(options.package, "package", "PATH",
+              "Debian package to install or upgrade to, or a directory with one for each "
+              "architecture (default: download that of the release)");
+  syntax.flag(options.skips_key, "no-key", "Do not make the board trust your key for bundles");
+  syntax.text(options.advertise_address, "advertise-addr", "IP[:PORT]",
+              "Address at which other nodes reach the board (default: detected)");
+  auto& boards = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+  auto url = SshUrl::parse((is_ssh_endpoint(boards[0]) ? "" : std::string(kSshScheme)) + boards[0]);
+  if (!url.ok()) return syntax.usage_error("\"" + boards[0] + "\": " + url.error().message);
+
+  ES_CHECK(NodeAddition(call, std::move(*url), std::move(options)).run());
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,25 @@
+// `edgeswarm shutdown`: see decision 0032.
+
+#include "services/client/cli/shutdown.h"
+
+#include "services/client/cli/args/settings_flags.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/remote/run_on_board.h"
+#include "services/client/engine/endpoint.h"
+
+namespace es::cli {
+
+Result<int> shutdown_node(Call& call) {
+  bool cancels = false;
+  std::string config_path;
+  Syntax syntax(call, {"shutdown", "shutdown --cancel"});
+  syntax.flag(cancels, "cancel", "The node stays on: start its tasks again");
+  declare_config(syntax, config_path);
+  if (const auto code = syntax.parse()) return *code;
+  if (is_ssh_endpoint(call.endpoint))
+    return run_on_board(call, cancels ? "--cancel" : "", config_path);
+  return shut_down_this_board(call, config_path, cancels);
+}
+
+}  // namespace es::cli

@@ -1,0 +1,218 @@
+// site apply: the first board of a site applies its bundle, once (docs/decisions/0074). The line
+// site-bundle says that this is still to do, so the command goes on after any power cut.
+
+#include <sched.h>
+#include <sys/mount.h>
+
+#include <algorithm>
+#include <climits>
+#include <cstdlib>
+#include <string>
+
+#include "core/base/backoff.h"
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "core/membership/founding.h"
+#include "platform/linux/os/cancellation.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/os_error.h"
+#include "services/client/bundles/installer.h"
+#include "services/client/channel/series_labels.h"
+#include "services/client/cli/args/settings_flags.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/console/document.h"
+#include "services/client/progress/wait.h"
+#include "services/shared/bundle/bundle_file.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/config/settings.h"
+#include "services/shared/json/write.h"
+
+namespace es::cli {
+namespace {
+
+// BundleFinder: looks for the bundle of a site beside edgeswarm.conf, and then on USB sticks. It
+// mounts those read-only, in a mount namespace that it gives this process. So the process must have
+// only one thread, and whatever ends it leaves no mount behind.
+class BundleFinder {
+ public:
+  // `settings` must outlive this object.
+  explicit BundleFinder(const config::Settings& settings) : settings_(settings) {}
+
+  // The file can be read until the next call. Errors: kNotFound, with the remedy; those of
+  // BundleFile::open() for a file with the right name; kIo.
+  Result<bundle::BundleFile> find();
+
+ private:
+  Status prepare_mount_point(const std::string& path);
+
+  const config::Settings& settings_;
+  bool has_namespace_ = false;
+};
+
+// On the card image, /etc/edgeswarm.conf is a link into the boot partition.
+std::string real_directory_of(const std::string& file) {
+  char resolved[PATH_MAX];
+  const std::string path = realpath(file.c_str(), resolved) != nullptr ? resolved : file;
+  return path.substr(0, path.rfind('/'));
+}
+
+bool mount_stick(const std::string& device, const std::string& target) {
+  constexpr auto kFlags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_SILENT;
+  for (const char* type : {"vfat", "exfat", "ext4"}) {
+    if (mount(device.c_str(), target.c_str(), type, kFlags, nullptr) == 0) return true;
+  }
+  return false;
+}
+
+// As a slave, the namespace keeps nothing mounted that the daemon unmounts.
+Status BundleFinder::prepare_mount_point(const std::string& path) {
+  if (!has_namespace_ &&
+      (unshare(CLONE_NEWNS) != 0 || mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0))
+    return os::os_error("cannot look for a USB stick");
+  has_namespace_ = true;
+  umount2(path.c_str(), MNT_DETACH);  // it fails unless an earlier stick is there
+  return os::make_directories(path, 0700);
+}
+
+Result<bundle::BundleFile> BundleFinder::find() {
+  const std::string& name = settings_.site.bundle;
+  const auto open_in = [&](const std::string& directory) {
+    return bundle::BundleFile::open(directory + "/" + name, &settings_.bundle_keys);
+  };
+  auto found = open_in(real_directory_of(settings_.config_file));
+  const std::string target = settings_.run_dir + "/usb-stick";
+  os::DirectoryReader devices("/dev");
+  for (const dirent* device; !found.ok() && devices && (device = devices.next()) != nullptr;) {
+    if (!std::string_view(device->d_name).starts_with("sd")) continue;
+    ES_CHECK(prepare_mount_point(target));
+    if (!mount_stick(std::string("/dev/") + device->d_name, target)) continue;
+    auto on_stick = open_in(target);
+    if (on_stick.ok() || on_stick.error().code != Errc::kNotFound) found = std::move(on_stick);
+  }
+  if (found.ok()) return found;
+  if (has_namespace_) ES_CHECK(prepare_mount_point(target));
+  if (found.error().code != Errc::kNotFound) return found;
+  return not_found(name + " is not on the card; plug in a USB stick that has it");
+}
+
+constexpr Duration kSitePollInterval = seconds(2);
+// After a deploy has failed. Each attempt reads the whole bundle, and loads its images.
+constexpr Duration kMinFirstDeployBackoff = seconds(5);
+constexpr Duration kMaxFirstDeployBackoff = hours(1);
+constexpr size_t kMaxSiteCauseBytes = 400;  // a label is in every snapshot
+
+class FirstDeploy {
+ public:
+  FirstDeploy(const Console& console, const config::Settings& settings)
+      : console_(console),
+        settings_(settings),
+        endpoint_(config::socket_in(settings.run_dir)),
+        finder_(settings) {}
+
+  // Returns when there is nothing left to do, which may be never.
+  void run();
+
+ private:
+  Status attempt();
+  Status check_boards(EngineClient& engine);
+  Status deploy(EngineClient& engine);
+
+  const Console& console_;
+  const config::Settings& settings_;
+  const std::string endpoint_;
+  BundleFinder finder_;
+  std::optional<Instant> wait_end_;  // for the last boards
+  Backoff backoff_{kMinFirstDeployBackoff, kMaxFirstDeployBackoff};
+  Duration pause_;  // until the next attempt
+};
+
+// A volume stays where its task first runs, so an early deploy would put all data on a few boards.
+Status FirstDeploy::check_boards(EngineClient& engine) {
+  const std::vector<std::string>& boards = settings_.site.boards;
+  std::vector<std::string> missing = boards;
+  ES_CHECK(engine.for_each("/nodes", [&missing](const Json& node) {
+    if (text_at(node, "/Status/State") == "ready")
+      std::erase(missing, text_at(node, "/Description/Hostname"));
+    return Status();
+  }));
+  if (!wait_end_) wait_end_ = os::steady_now() + settings_.site.wait_timeout;
+  const bool has_most =
+      boards.size() - missing.size() >= membership::majority_of_boards(boards.size());
+  if (missing.empty() || (has_most && os::steady_now() >= *wait_end_)) return {};
+  return unavailable("waiting for " + joined_with(missing, ", "));
+}
+
+// The bundle comes first, so that whoever is at the site hears of a missing stick at once.
+Status FirstDeploy::deploy(EngineClient& engine) {
+  ES_TRY(const auto file, finder_.find());
+  if (file.header().manifest.name != config::kSiteSeries)
+    return invalid(file.path() + " must be a bundle of the name " + config::kSiteSeries);
+  ES_CHECK(check_boards(engine));
+  pause_ = backoff_.next();
+  return bundling::install(console_, engine, file,
+                           {false, false, true, endpoint_, settings_.data_dir});
+}
+
+// Only `swarm update` can refuse such an address, because the laptop did not see the site's network.
+Status check_site_address(const Json& floating) {
+  if (floating.is_null() || flag_at(floating, "/OnLAN")) return {};
+  return invalid("it is not in the network of the floating address " + text_at(floating, "/Addr") +
+                 "; choose another one with `edgeswarm swarm update --floating-addr`");
+}
+
+// A first card that was flashed again must not bring back its old stacks and images. It has joined
+// as a worker, or else finds that the cluster has had a bundle.
+Status FirstDeploy::attempt() {
+  EngineClient engine(endpoint_);
+  ES_TRY(const Json info, engine.get("/info"));
+  if (text_at(info, "/Swarm/LocalNodeState") != "active")
+    return unavailable("waiting for the cluster");
+  if (!flag_at(info, "/Swarm/ControlAvailable")) {
+    console_.out("This board has joined a cluster that exists, so it applies no bundle.\n");
+    return {};
+  }
+  channel::SeriesLabels labels(engine, config::kSiteSeries);
+  ES_CHECK(labels.read());
+  if (labels.claim()) return unavailable("a manager is applying a bundle from bundle-url");
+  Status done = labels.at("").empty() ? deploy(engine) : Status();
+  if (done.ok()) done = check_site_address(value_at(info, "/Swarm/FloatingAddr"));
+  std::string report;
+  if (!done.ok())
+    report = json::print(json::write(schema::BundleReport{
+        config::kSiteSeries, schema::BundleFault::kPending,
+        shortened(one_line(done.error().message), kMaxSiteCauseBytes), text_at(info, "/Name")}));
+  ES_CHECK(labels.read());  // a deploy has changed them
+  ES_CHECK(labels.write({{text_at(info, "/Swarm/NodeID"), report}}));
+  return done;
+}
+
+void FirstDeploy::run() {
+  for (std::string last_cause;; sleep_for(pause_)) {
+    pause_ = kSitePollInterval;
+    const Status done = attempt();
+    if (done.ok()) return;
+    if (std::exchange(last_cause, done.error().message) != done.error().message)
+      console_.err("edgeswarm: " + one_line(last_cause) + "\n");
+  }
+}
+
+}  // namespace
+
+// The daemon and `provision` report the wrong lines of the file.
+Result<int> site_apply(Call& call) {
+  std::string path;
+  Syntax syntax(call, {"site apply"});
+  declare_config(syntax, path);
+  if (const auto code = syntax.parse()) return *code;
+
+  config::Settings settings;
+  if (!path.empty()) ES_CHECK(config::apply_config_file(path, settings));
+  if (settings.site.bundle.empty()) return kExitSuccess;
+  FirstDeploy(call.console, settings).run();
+  ES_CHECK(config::erase_setting(path, config::kSiteBundleKey));
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

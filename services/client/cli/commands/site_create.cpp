@@ -1,0 +1,250 @@
+// site create: the files for a stack of cards (docs/decisions/0074).
+
+#include <sys/stat.h>
+
+#include <cstdlib>
+
+#include "core/base/amount.h"
+#include "core/base/printable.h"
+#include "core/model/floating_address.h"
+#include "platform/linux/crypto/ca.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+#include "services/client/bundles/packing.h"
+#include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/site/cards.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/contexts.h"
+#include "services/client/engine/signing_key.h"
+#include "services/client/spec/values.h"
+#include "services/shared/config/config_file.h"
+#include "services/shared/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+// Must stay below the free space in the boot partition of the card image (toolchains/image).
+constexpr uint64_t kMaxCardBundleBytes = 48 << 20;
+// Leaves room for the lines of a card within the limit of edgeswarm.conf.
+constexpr size_t kMaxSharedSettingsBytes = 16 << 10;
+
+struct SiteRequest {
+  std::string name;
+  std::string directory;
+  std::string key_file;
+  std::string settings_file;
+  std::vector<std::string> ssh_key_files;
+  std::vector<std::string> archives;
+  bundling::StackOptions stacks;
+  site::SitePlan plan;
+};
+
+void declare_site_flags(Syntax& syntax, SiteRequest& to) {
+  syntax.value("managers", "N",
+               "The first 1, 3, 5 or 7 boards are managers (default 3; 1 with fewer boards)",
+               [&to](const std::string& text) -> Status {
+                 ES_TRY(to.plan.manager_count, config::parse_manager_count(text));
+                 return {};
+               });
+  syntax.value("floating-addr", "CIDR", "Address at which the stacks serve",
+               [&to](const std::string& text) -> Status {
+                 ES_CHECK(parse_floating_address(to.plan.floating_address = text));
+                 return {};
+               });
+  declare_stacks(syntax, to.stacks);
+  syntax.texts(to.archives, "i,images", "FILE",
+               "Add an archive from `docker save` or in OCI format; can be repeated");
+  syntax.text(to.settings_file, "settings", "FILE",
+              "Lines of edgeswarm.conf for all cards, such as those for Wi-Fi");
+  syntax.texts(to.ssh_key_files, "ssh-key", "FILE",
+               "Public key that can log in as root; can be repeated (default: ~/.ssh/id_*.pub)");
+  syntax.text(to.key_file, "k,key", "FILE",
+              "Key that signs the site's bundles; made if it is missing "
+              "(default ~/.config/edgeswarm/SITE.key)");
+  syntax.text(to.directory, "o,output", "DIR",
+              "New directory for the files (default ~/.config/edgeswarm/SITE-cards)");
+}
+
+Status read_ssh_keys(SiteRequest& request) {
+  std::vector<std::string> paths = request.ssh_key_files;
+  const char* const home = std::getenv("HOME");
+  for (const char* type : {"ed25519", "ecdsa", "rsa"}) {
+    if (home == nullptr || !request.ssh_key_files.empty()) break;
+    const std::string path = std::string(home) + "/.ssh/id_" + type + ".pub";
+    if (os::exists(path)) paths.push_back(path);
+  }
+  for (const std::string& path : paths) {
+    ES_TRY(const std::string text, os::read_file(path, kMaxSharedSettingsBytes));
+    const std::string key(trimmed(text));
+    config::Settings settings;
+    if (key.find('\n') != key.npos ||
+        !config::apply_config("ssh-key = \"" + key + "\"", settings).empty())
+      return invalid(path + " must have one public key, as ~/.ssh/id_ed25519.pub has");
+    request.plan.ssh_keys.push_back(key);
+  }
+  return {};
+}
+
+void warn_of_external_objects(const Console& console, const bundling::Content& stack) {
+  for (const Json& object : json::parse(stack.bytes).value_or({})) {
+    const std::string kind = text_at(object, "/Kind");
+    const bool is_predefined = kind == "network" && text_at(object, "/Name") == "host";
+    if (!value_at(object, "/Spec").is_null() || is_predefined) continue;
+    console.err(one_line("WARNING: stack " + stack.part.name + " waits until you create the " +
+                         kind + " " + text_at(object, "/Name") + " with `edgeswarm " + kind +
+                         " create`") +
+                "\n");
+  }
+}
+
+// An archive for several platforms may have one image for all of them, or one for each.
+void warn_of_other_processors(const Console& console, const bundling::Content& content) {
+  std::vector<std::string> others;
+  for (const Platform& one : content.images.platforms) {
+    if (!one.architecture.empty() && !one.architecture.starts_with("arm"))
+      others.push_back(platform_text(one));
+  }
+  const bool has_arm = others.size() < content.images.platforms.size();
+  if (others.empty() || (has_arm && content.images.names.size() < 2)) return;
+  console.err(one_line("WARNING: " + content.part.name + " (" +
+                       joined_with(content.images.names, ", ") + ") has an image for " +
+                       joined_with(others, ", ") +
+                       ", which no card can run; build for linux/arm64 or linux/arm/v7") +
+              "\n");
+}
+
+Result<std::vector<bundling::Content>> pack_site(const Console& console,
+                                                 const SiteRequest& request) {
+  ES_TRY(auto contents, bundling::pack_stacks(console, request.stacks, request.key_file));
+  for (const std::string& path : request.archives) {
+    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
+  }
+  for (const bundling::Content& content : contents) {
+    if (content.part.kind == bundle::PartKind::kStack) warn_of_external_objects(console, content);
+    warn_of_other_processors(console, content);
+  }
+  ES_CHECK(bundling::check_images_of_stacks(console, contents));
+  return contents;
+}
+
+// Returns what the user must do with the files.
+Result<std::string> write_site_files(const Console& console, const SiteRequest& request,
+                                     const std::vector<std::string>& settings,
+                                     const std::vector<bundling::Content>& contents,
+                                     const crypto::PrivateKey& key) {
+  const site::SitePlan& plan = request.plan;
+  std::string text =
+      "Flash the cards. Copy the files of each directory to one card's EDGESWARM:\n\n";
+  for (size_t i = 0; i < plan.boards.size(); ++i) {
+    const std::string directory = request.directory + "/" + plan.boards[i].name;
+    ES_CHECK(os::make_directories(directory, 0700));
+    ES_CHECK(os::write_file_atomically(directory + "/edgeswarm.conf", settings[i], 0600));
+    text += "    " + one_line(directory) +
+            (i == 0                   ? " (first board)\n"
+             : i < plan.manager_count ? " (manager)\n"
+                                      : " (worker)\n");
+  }
+  if (contents.empty()) return text;
+  uint64_t size_bytes = 0;
+  for (const bundling::Content& content : contents) size_bytes += content.part.size_bytes;
+  const bool fits = size_bytes <= kMaxCardBundleBytes;
+  const std::string path =
+      request.directory + "/" + (fits ? plan.boards[0].name + "/" : "") + plan.bundle_file;
+  const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
+  ES_CHECK(bundling::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
+  if (fits) return text;
+  return text + "\nThe bundle has " + human_size(size_bytes) +
+         ", and does not fit on a card. Copy it to the top of\na USB stick, and plug that into " +
+         plan.boards[0].name + ":\n\n    " + one_line(path) + "\n";
+}
+
+Status add_site_context(const SiteRequest& request, const config::SiteSecret& secret) {
+  ES_TRY(Contexts contexts, Contexts::load());
+  for (const site::PlannedBoard& board : request.plan.boards)
+    contexts.endpoints[request.name].push_back(board.url());
+  contexts.pins[request.name].has_new_boards = true;
+  contexts.pins[request.name].proof = layers::digest_of(crypto::manager_proof(secret.ca_key));
+  contexts.current = request.name;
+  return contexts.save();
+}
+
+// Each run makes another CA, so the cards of two runs would never form one cluster.
+Status check_site_is_new(const SiteRequest& request) {
+  ES_TRY(const Contexts contexts, Contexts::load());
+  if (contexts.endpoints.contains(request.name))
+    return invalid("the context " + request.name +
+                   " exists, and new cards could not join its boards; choose another name, or run "
+                   "`edgeswarm context rm " +
+                   request.name + "` and write all cards again");
+  if (!os::exists(request.directory)) return {};
+  return invalid(request.directory +
+                 " exists; choose another --output, or remove it and write all cards again");
+}
+
+// Writes nothing until all input has proved to be valid.
+Status create_site(const Console& console, SiteRequest& request) {
+  site::SitePlan& plan = request.plan;
+  const std::string own_directory = user_config_directory();
+  if (own_directory.empty()) return invalid("cannot store the context, because $HOME is not set");
+  if (request.directory.empty()) request.directory = own_directory + "/" + request.name + "-cards";
+  if (request.key_file.empty()) request.key_file = own_directory + "/" + request.name + ".key";
+  ES_CHECK(check_site_is_new(request));
+  if (!request.settings_file.empty()) {
+    ES_TRY(plan.shared_settings, os::read_file(request.settings_file, kMaxSharedSettingsBytes));
+  }
+  ES_CHECK(read_ssh_keys(request));
+  // A key that exists is never replaced, because boards may trust it.
+  ES_TRY(const crypto::PrivateKey key, os::exists(request.key_file)
+                                           ? read_signing_key(request.key_file)
+                                           : crypto::PrivateKey::generate());
+  plan.bundle_key = bundle::signer_of(key);
+  const config::SiteSecret secret = config::SiteSecret::generate(console.now());
+  if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
+  ES_TRY(const auto settings, site::card_settings(plan, secret));
+  ES_TRY(const auto contents, pack_site(console, request));
+
+  ES_CHECK(os::make_directories(own_directory, 0700));
+  if (!os::exists(request.key_file)) ES_CHECK(write_signing_key(request.key_file, key));
+  if (mkdir(request.directory.c_str(), 0700) != 0)
+    return os::os_error("cannot create " + request.directory);
+  ES_TRY(const std::string advice, write_site_files(console, request, settings, contents, key));
+  ES_CHECK(add_site_context(request, secret));
+  console.out(advice + "\nSwitch the boards on in any order. The current context is now " +
+              request.name + ".\nWhen the site runs, delete " + one_line(request.directory) +
+              ": it has the key of the CA.\nKeep " + one_line(request.key_file) +
+              ", which signs the site's updates.\n");
+  return {};
+}
+
+}  // namespace
+
+Result<int> site_create(Call& call) {
+  SiteRequest request;
+  request.plan.manager_count = 0;
+  Syntax syntax(call, {"site create -s shop=compose.yaml -i app.tar shop pi-1 pi-2 pi-3",
+                       "site create --settings wifi.conf barn a=10.0.0.2/24 b=10.0.0.3/24"});
+  declare_site_flags(syntax, request);
+  auto& words = syntax.arguments(2, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+  request.name = words.front();
+  if (const Status valid = check_context_name(request.name); !valid.ok())
+    return syntax.usage_error("\"" + request.name + "\": " + valid.error().message);
+  site::SitePlan& plan = request.plan;
+  for (size_t i = 1; i < words.size(); ++i) {
+    const auto board = site::PlannedBoard::parse(words[i]);
+    if (!board.ok()) return syntax.usage_error("\"" + words[i] + "\": " + board.error().message);
+    plan.boards.push_back(*board);
+  }
+  if (request.stacks.files.empty() && !request.archives.empty())
+    return syntax.usage_error("--images needs a stack; use --stack NAME=FILE");
+  if (plan.manager_count == 0) plan.manager_count = plan.boards.size() < 3 ? 1 : 3;
+  ES_CHECK(create_site(call.console, request));
+  return kExitSuccess;
+}
+
+}  // namespace es::cli

@@ -1,0 +1,321 @@
+// The commands for stacks.
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/model/task_settings.h"
+#include "platform/linux/os/file.h"
+#include "services/client/cli/args/common_flags.h"
+#include "services/client/cli/args/syntax.h"
+#include "services/client/cli/commands/all.h"
+#include "services/client/cli/for_each_name.h"
+#include "services/client/cli/format/object_list.h"
+#include "services/client/cli/format/task_listing.h"
+#include "services/client/cli/remote/reading_client.h"
+#include "services/client/compose/profiles.h"
+#include "services/client/console/document.h"
+#include "services/client/console/listing.h"
+#include "services/client/engine/engine_client.h"
+#include "services/client/engine/registry_auth.h"
+#include "services/client/progress/release_watch.h"
+#include "services/client/progress/wait.h"
+#include "services/client/stack/adoption.h"
+#include "services/client/stack/bind_sources.h"
+#include "services/client/stack/deployment.h"
+#include "services/client/stack/in_place.h"
+#include "services/client/stack/local_engine.h"
+#include "services/client/stack/stack_objects.h"
+#include "services/shared/json/json.h"
+
+namespace es::cli {
+
+namespace {
+
+using compose::StackObject;
+
+constexpr const char* kNoComposeFile =
+    "missing compose file: there is no compose.yaml here; use -c FILE";
+
+// Without -c, takes the files that Docker Compose would. Returns false if there is none.
+bool add_default_file(std::vector<std::string>& files) {
+  for (const std::string stem : {"compose", "docker-compose"}) {
+    for (const char* extension : {".yaml", ".yml"}) {
+      if (!files.empty() || !os::exists(stem + extension)) continue;
+      files.push_back(stem + extension);
+      if (const std::string more = stem + ".override" + extension; os::exists(more))
+        files.push_back(more);
+    }
+  }
+  return !files.empty();
+}
+
+struct ProjectOptions {
+  std::vector<std::string> files;
+  std::vector<std::string> profiles;
+  std::vector<std::string> env_files;
+
+  void declare(Syntax& syntax) {
+    syntax.texts(files, "c,compose-file", "FILE",
+                 "Compose file, or \"-\" for standard input; later files override earlier ones "
+                 "(default: compose.yaml)");
+    syntax.texts(profiles, "profile", "NAME", "Enable the services of a profile");
+    syntax.texts(env_files, "env-file", "FILE",
+                 "Read the variables of the compose files from this file (default .env)");
+  }
+
+  Result<compose::Project> load(const std::string& name) const {
+    ES_TRY(compose::Project project, compose::load_project(files, name, env_files));
+    if (!profiles.empty())
+      project.variables[compose::kProfilesVariable] = joined_with(profiles, ",");
+    return project;
+  }
+};
+
+Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
+  Labels logins;
+  for (const StackObject& one : objects) {
+    const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
+    if (!image.empty())
+      logins[std::string(cut_at(image, '@').first)] = login_to_send(console, image);
+  }
+  return logins;
+}
+
+void print_decisions(const Console& console, const compose::Project& project, bool is_dry_run) {
+  for (const compose::Value& service : project.document["services"].children) {
+    if (is_dry_run)
+      console.out(one_line("Service " + project.name + "_" + service.key + " follows " +
+                           (project.follows_swarm(service) ? "Swarm" : "Compose")) +
+                  "\n");
+  }
+  for (const std::string& note : project.notes) console.out(one_line(note) + "\n");
+}
+
+struct DeployOptions {
+  schema::ReleaseRequest request;
+  ShipOptions ship;
+  BindOptions binds;
+  bool with_registry_auth = false;
+  bool is_in_place = false;
+  bool adopts = false;
+
+  void declare(Syntax& syntax) {
+    syntax.flag(
+        ship.builds, "build",
+        "Have this machine's Docker or Podman build the images for the nodes, and send them");
+    syntax.flag(ship.sends_images, "send-images",
+                "Send the other images from there, too, so that the nodes need no registry");
+    syntax.flag(adopts, "adopt",
+                "Take a stopped project over from this board's Docker Compose; implies --in-place");
+    syntax.flag(
+        is_in_place, "in-place",
+        "Bind the relative paths on this board, instead of copying them; the stack remembers this");
+    syntax.flag(binds.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
+    syntax.flag(request.prunes, "prune", "Remove services that are no longer in the compose files");
+    syntax.flag(with_registry_auth, "with-registry-auth",
+                "Send registry credentials to the nodes that run the tasks");
+  }
+};
+
+// `adopted` gets the volumes that were copied from Docker.
+Result<Submission> submit_project(const Call& call, EngineClient& engine, compose::Project& project,
+                                  const DeployOptions& options, StackObjects& adopted) {
+  const bool is_on_board = call.endpoint.starts_with('/');
+  const bool wants_place = options.is_in_place || options.adopts;
+
+  EngineClient early(call.endpoint);  // it may be idle for too long during a build
+  const Result<Json> known = is_on_board ? deployed_specs(early, project.name) : Json::object();
+  const Json deployed = known.ok() ? *known : Json::object();
+  if (options.adopts && !deployed.empty())
+    return precondition("stack " + project.name +
+                        " exists; leave out --adopt, or run `edgeswarm stack rm " + project.name +
+                        "` first");
+
+  ES_CHECK(choose_place(early, deployed, wants_place, project));
+  if (options.binds.replaces_files && !project.in_place_node.empty())
+    return invalid(
+        "a stack that runs in place has no copies to replace; leave out --replace-files");
+
+  schema::ReleaseRequest request = options.request;
+  std::vector<StackObject>& objects = request.stacks[project.name];
+  ES_TRY(objects, plan_with_warnings(call.console, project, options.binds));
+  if (!known.ok()) return known.error();  // after the faults of the files
+  for (StackObject& one : objects) {
+    for (const Json& mount :
+         value_at(json::member(deployed, one.name.c_str()), "/TaskTemplate/ContainerSpec/Mounts")) {
+      if (one.kind == "service" &&
+          text_at(mount, "/Source").starts_with(one.name + kAdoptedVolumeInfix))
+        mount_adopted_volume(mount, one.spec);
+    }
+  }
+  const auto binds_directory = [](const StackObject& one) {
+    return value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels").contains(kCreateHostPathsLabel);
+  };
+  if (wants_place ||
+      (is_on_board && !request.is_dry_run && std::ranges::any_of(objects, binds_directory)))
+    ES_CHECK(check_compose_stopped(project));
+  if (is_on_board && objects.back().kind == kBindKind)
+    project.notes.emplace_back(
+        "The stack gets copies of the relative paths; --in-place would bind them here");
+  print_decisions(call.console, project, request.is_dry_run);
+  request.origin = origin_of(project.directory);
+  if (options.with_registry_auth) request.logins = logins_for(call.console, objects);
+  const bool ships = options.ship.builds || options.ship.sends_images;
+  if (ships && request.is_dry_run) {
+    call.console.err(
+        "A dry run builds and sends no image, so it shows no change that a new one would make.\n");
+  } else if (ships) {
+    ES_TRY(request.pins, ship_images(call.console, call.endpoint, project, objects, options.ship));
+  }
+  if (options.adopts)
+    ES_CHECK(adopt_project(call.console, call.endpoint, project, request, adopted));
+  return submit_release(call.console, engine, call.endpoint, std::move(request));
+}
+
+Error empty_stack(const std::string& name) { return not_found("nothing found in stack: " + name); }
+
+Status wait_for_tasks_to_stop(EngineClient& engine, const StackObjects& services) {
+  for (bool runs = true; std::exchange(runs, false); sleep_for(milliseconds(150))) {
+    ES_CHECK(engine.for_each("/tasks", [&](const Json& task) {
+      for (const auto& [name, id] : services)
+        runs = runs ||
+               (text_at(task, "/ServiceID") == id && text_at(task, "/Status/State") == "running");
+      return Status();
+    }));
+  }
+  return {};
+}
+
+Status remove_stack(const Console& console, EngineClient& engine, const std::string& stack,
+                    bool waits) {
+  ES_TRY(const StackObjects services, objects_in_stack(engine, "service", stack));
+  Status status = remove_objects(console, engine, "service", services);
+  size_t count = services.size();
+  for (const char* kind : {"secret", "config", "network"}) {
+    ES_TRY(const StackObjects objects, objects_in_stack(engine, kind, stack));
+    count += objects.size();
+    if (Status removed = remove_objects(console, engine, kind, objects); status.ok())
+      status = std::move(removed);
+  }
+  if (count == 0) console.err(one_line(empty_stack(stack).message) + "\n");
+  return status.ok() && waits ? wait_for_tasks_to_stop(engine, services) : status;
+}
+
+}  // namespace
+
+Result<int> stack_deploy(Call& call) {
+  ProjectOptions source;
+  DeployOptions options;
+  schema::ReleaseRequest& request = options.request;
+  std::string resolve = "always";
+
+  ReleaseWatch wait;
+  bool detaches = false;
+
+  Syntax syntax(call,
+                {"stack deploy -c compose.yaml shop", "stack deploy --build -c compose.yaml shop",
+                 "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
+  source.declare(syntax);
+  options.declare(syntax);
+  syntax.text(resolve, "resolve-image", "WHEN",
+              "When to resolve image digests: always, changed or never (default always)");
+  syntax.flag(detaches, "d,detach", "Do not wait for the release");
+  syntax.value("wait-timeout", "DURATION",
+               "Stop waiting if no service makes progress for this long (default 10m)",
+               [&](const std::string& text) -> Status {
+                 ES_TRY(wait.timeout, parse_duration(text));
+                 return wait.timeout.ns > 0 ? Status() : invalid("must be more than 0s");
+               });
+  syntax.flag(request.is_dry_run, "dry-run", "Show what would change, and change nothing");
+  syntax.flag(wait.quiet, "q,quiet", "Do not show progress");
+  auto& names = syntax.arguments(0, 1);
+  if (const auto code = syntax.parse()) return *code;
+  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
+  if (!from_string(resolve, request.resolve) || request.resolve == schema::ResolveImage::kLoaded)
+    return syntax.usage_error("--resolve-image: must be always, changed or never");
+
+  ES_TRY(compose::Project project, source.load(names.empty() ? "" : names[0]));
+  if (project.name.empty() && options.adopts && !project.compose_names().empty()) {
+    ES_TRY(project, source.load(project.compose_names().back()));
+  }
+  if (project.name.empty())
+    return syntax.usage_error("missing STACK, and the compose file has no key name");
+  if ((options.is_in_place || options.adopts) && !call.endpoint.starts_with('/'))
+    return syntax.usage_error(
+        "--in-place and --adopt work only on the board that has the project, which must be a "
+        "manager");
+  EngineClient engine(call.endpoint);
+  StackObjects adopted;
+  Result<Submission> submitted = submit_project(call, engine, project, options, adopted);
+  // The release may have begun if the connection has failed.
+  if (!submitted.ok() && submitted.error().code != Errc::kUnavailable)
+    static_cast<void>(remove_objects(call.console, engine, "volume", adopted));
+  if (!submitted.ok()) return submitted.error();
+  wait.stack = project.name;
+  if (detaches || request.is_dry_run) return kExitSuccess;
+  wait.request_id = submitted->request_id;
+  ES_CHECK(watch_release(call.console, engine, wait));
+  for (Merge& merge : submitted->merges) describe_merge(call.console, engine, merge);
+  return kExitSuccess;
+}
+
+Result<int> stack_config(Call& call) {
+  ProjectOptions source;
+  Syntax syntax(call, {"stack config -c base.yaml -c field.yaml"});
+  source.declare(syntax);
+  if (const auto code = syntax.parse()) return *code;
+  if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
+
+  ES_TRY(compose::Project project, source.load("stack"));
+  ES_CHECK(plan_with_warnings(call.console, project));
+  call.console.out(compose::write_yaml(project.document));
+  return kExitSuccess;
+}
+
+Result<int> stack_ls(Call& call) {
+  std::string format;
+  Syntax syntax(call, {"stack ls"});
+  declare_format(syntax, format);
+  if (const auto code = syntax.parse()) return *code;
+
+  std::map<std::string, int64_t> counts;
+  ES_CHECK(reading_client(call).for_each("/services", [&](const Json& service) {
+    ++counts[text_at(service, "/Spec/Labels/com.docker.stack.namespace")];
+    return Status();
+  }));
+  counts.erase("");
+  Listing listing;
+  listing.columns = {{"Name", "NAME"}, {"Services", "SERVICES"}};
+  for (const auto& [name, count] : counts) listing.rows.push_back({name, std::to_string(count)});
+  ES_CHECK(listing.print(call.console, format));
+  return kExitSuccess;
+}
+
+Result<int> stack_ps(Call& call) {
+  ListOptions options;
+  Syntax syntax(call, {"stack ps shop", "stack ps --filter desired-state=running shop"});
+  options.declare_for_tasks(syntax);
+  auto& names = syntax.arguments(1, 1);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine = reading_client(call);
+  ES_TRY(const StackObjects services, objects_in_stack(engine, "service", names[0]));
+  if (services.empty()) return empty_stack(names[0]);
+  options.filters.push_back(stack_filter(names[0]));
+  ES_CHECK(print_tasks(call.console, engine, options));
+  return kExitSuccess;
+}
+
+Result<int> stack_rm(Call& call) {
+  bool detach = true;
+  Syntax syntax(call, {"stack rm shop"});
+  syntax.flag(detach, "d,detach", "With --detach=false, wait until no task of the stack runs");
+  auto& names = syntax.arguments(1, SIZE_MAX);
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  return for_each_name(call.console, names, [&](const std::string& name) {
+    return remove_stack(call.console, engine, name, !detach);
+  });
+}
+
+}  // namespace es::cli

@@ -1,0 +1,91 @@
+#include "services/client/cli/remote/board_selection.h"
+
+#include <algorithm>
+
+#include "core/base/printable.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "services/client/engine/contexts.h"
+
+namespace es::cli {
+
+namespace {
+
+enum class CommandScope {
+  kCluster,       // any manager gives the same result
+  kStatus,        // the same, but it sends nothing, and another board is better than none
+  kReadsBoard,    // the result depends on the board, so the user is told which it is
+  kChangesBoard,  // the user must say which board
+  kLocal,         // contexts do not apply
+  kEachBoard,     // the command visits the boards of the context itself
+  kOwn,           // needs no daemon, or selects one itself
+};
+
+CommandScope scope_of(const Command& command) {
+  constexpr std::pair<CommandScope, std::string_view> kScopes[] = {
+      {CommandScope::kChangesBoard,
+       "init,join,leave,restore,shutdown,swarm unlock,bundle apply,volume create,volume "
+       "prune,"
+       "volume rm,volume unfence,image pull,image tag,image prune,image rm"},
+      {CommandScope::kReadsBoard,
+       "info,version,system df,container ls,image ls,image inspect,image history,image save,"
+       "volume ls,volume inspect"},
+      {CommandScope::kStatus, "status"},
+      {CommandScope::kEachBoard, "doctor"},
+      // Whoever runs it over ssh has chosen this board.
+      {CommandScope::kLocal, "system dial-stdio"},
+      {CommandScope::kOwn, "node add,completion,logout,stack config"}};
+  for (const auto& [scope, names] : kScopes) {
+    if (std::ranges::count(split_nonempty(names, ','), command.name) > 0) return scope;
+  }
+  return CommandScope::kCluster;
+}
+
+Status select_for_scope(Call& call, CommandScope scope) {
+  if (!call.context) return {};
+  std::string name = *std::exchange(call.context, std::nullopt);
+  if (name.empty() && scope == CommandScope::kLocal) return {};
+  ES_TRY(const Contexts contexts, Contexts::load());
+  if (name.empty()) name = contexts.selected();
+  ES_TRY(const std::vector<std::string> endpoints, contexts.endpoints_of(name));
+  call.endpoint = endpoints.front();
+  // Without a known cluster, a context of one board means that board, also if it is a worker.
+  const bool is_one = endpoints.size() == 1;
+  if (name == kDefaultContext ||
+      (is_one && scope != CommandScope::kCluster && scope != CommandScope::kStatus))
+    return {};
+  if (scope == CommandScope::kEachBoard) {
+    call.context = name;
+    return {};
+  }
+  if (scope == CommandScope::kChangesBoard) {
+    return invalid("`" + std::string(call.command.name) + "` acts on one board, but the context " +
+                   name + " has " + std::to_string(endpoints.size()) +
+                   "; select one, for example with -H " + endpoint_url(call.endpoint));
+  }
+  ES_TRY(const SelectedBoard board, find_manager(name));
+  if (is_one && (!contexts.pins.contains(name) || contexts.pins.at(name).cluster.empty()))
+    return {};
+  call.endpoint = board.endpoint;
+  if (!is_one && board.refusal.empty()) call.failover_context = name;
+  const std::string url = one_line(endpoint_url(board.endpoint));
+  if (scope == CommandScope::kReadsBoard)
+    call.console.err("Showing " + url + "; -H selects another board.\n");
+  else if (!board.refusal.empty() && scope != CommandScope::kStatus)
+    return unavailable(board.refusal);
+  else if (!board.refusal.empty())
+    call.console.err("WARNING: no manager of the context " + name + " answers; using " + url +
+                     "\n");
+  return {};
+}
+
+}  // namespace
+
+Status apply_context(Call& call) {
+  const CommandScope scope = scope_of(call.command);
+  return scope == CommandScope::kOwn ? Status() : select_for_scope(call, scope);
+}
+
+Status select_manager(Call& call) { return select_for_scope(call, CommandScope::kCluster); }
+
+}  // namespace es::cli

@@ -1,0 +1,112 @@
+#include "services/client/cli/site/cards.h"
+
+#include <algorithm>
+
+#include "core/base/ascii.h"
+#include "core/base/text.h"
+#include "core/identity/node_validation.h"
+#include "core/model/floating_address.h"
+#include "services/shared/config/config_file.h"
+
+namespace es::cli::site {
+
+namespace {
+
+std::string ip_in(const std::string& address) { return std::string(cut_at(address, '/').first); }
+
+std::string setting_line(std::string_view key, const std::string& value) {
+  if (value.empty()) return {};
+  const char* const quote = value.find('#') == value.npos ? "" : "\"";
+  return std::string(key) + " = " + quote + value + quote + "\n";
+}
+
+Status check_planned_boards(const SitePlan& plan) {
+  if (plan.boards.size() > config::kMaxSiteBoards)
+    return invalid("a site can begin with at most " + std::to_string(config::kMaxSiteBoards) +
+                   " boards; add the others with a join token");
+  if (plan.manager_count > plan.boards.size())
+    return invalid("there are fewer boards than managers; name more boards, or lower --managers");
+  const auto floating = parse_floating_address(plan.floating_address);
+  std::vector<std::string> taken{ip_in(plan.floating_address)};
+  bool is_floating_on_lan = !floating.ok();
+  for (const PlannedBoard& board : plan.boards) {
+    const std::string ip = ip_in(board.address);
+    for (const std::string& word : {board.name, ip}) {
+      if (!word.empty() && std::ranges::count(taken, word) > 0)
+        return invalid(word + " is used twice; each name and each address must be unique");
+      taken.push_back(word);
+    }
+    is_floating_on_lan =
+        is_floating_on_lan || ip.empty() || floating->subnet.contains(parse_ipv4(ip).value_or(0));
+  }
+  if (is_floating_on_lan) return {};
+  return invalid("no board is in the network of the floating address " + plan.floating_address);
+}
+
+Status check_shared_settings(const SitePlan& plan) {
+  config::Settings shared;
+  config::apply_config(plan.shared_settings, shared);  // its errors show with the complete files
+  const config::SiteSettings& site = shared.site;
+  if (!shared.hostname.empty() || !shared.board.address.empty() || !shared.join_token.empty() ||
+      shared.is_first_board || !site.boards.empty() || site.manager_count != 1 ||
+      !site.floating_address.empty() || !site.bundle.empty())
+    return invalid(
+        "the settings are for all cards; remove hostname, address, join-token, first-board, and "
+        "each site- key except site-wait");
+  if (!plan.ssh_keys.empty() || !shared.board.ssh_keys.empty()) return {};
+  return invalid("nobody could log in to the boards; make a key with ssh-keygen, or use --ssh-key");
+}
+
+std::string first_board_lines(const SitePlan& plan, const config::SiteSecret& secret) {
+  std::vector<std::string> names;
+  for (const PlannedBoard& board : plan.boards) names.push_back(board.name);
+  return setting_line("site-boards", joined_with(names, " ")) +
+         setting_line("site-managers", std::to_string(plan.manager_count)) +
+         setting_line("site-floating-addr", plan.floating_address) +
+         setting_line(config::kSiteBundleKey, plan.bundle_file) +
+         setting_line(config::kSiteSecretKey, secret.to_string());
+}
+
+}  // namespace
+
+// The name is also that of a directory, and of the board in multicast DNS; both may ignore case.
+Result<PlannedBoard> PlannedBoard::parse(const std::string& text) {
+  const KeyValue parts = split_key_value(text);
+  if (!identity::check_hostname(parts.key).ok() ||
+      std::ranges::any_of(parts.key, [](char c) { return c == '.' || c != lower(c); }))
+    return invalid("the name of a board must have only lower-case letters, digits and '-'");
+  config::Settings settings;
+  const auto errors = config::apply_config("address = " + parts.value, settings);
+  if (parts.has_value && (!errors.empty() || settings.board.address != parts.value))
+    return invalid("the address of a board must be like 192.168.1.11/24");
+  return PlannedBoard{parts.key, parts.value};
+}
+
+std::string PlannedBoard::url() const {
+  return "ssh://root@" + (address.empty() ? name + ".local" : ip_in(address));
+}
+
+Result<std::vector<std::string>> card_settings(const SitePlan& plan,
+                                               const config::SiteSecret& secret) {
+  ES_CHECK(check_planned_boards(plan));
+  ES_CHECK(check_shared_settings(plan));
+  std::vector<std::string> texts;
+  for (const PlannedBoard& board : plan.boards) {
+    std::string text = plan.shared_settings + "\n# From `edgeswarm site create`.\n" +
+                       setting_line("hostname", board.name) +
+                       setting_line("address", board.address) +
+                       setting_line("bundle-key", plan.bundle_key);
+    for (const std::string& key : plan.ssh_keys) text += setting_line("ssh-key", key);
+    const NodeRole role =
+        texts.size() < plan.manager_count ? NodeRole::kManager : NodeRole::kWorker;
+    text += texts.empty() ? first_board_lines(plan, secret)
+                          : setting_line(config::kJoinTokenKey, secret.token(role).to_string());
+    config::Settings settings;
+    if (const auto errors = config::apply_config(text, settings); !errors.empty())
+      return invalid("the settings for " + board.name + ": " + errors.front().message);
+    texts.push_back(std::move(text));
+  }
+  return texts;
+}
+
+}  // namespace es::cli::site

@@ -1,0 +1,225 @@
+// ServiceBuilder: ports, networks, secrets, configs and volumes.
+
+#include <cstdio>
+#include <cstdlib>
+
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "core/model/static_address.h"
+#include "core/model/task_settings.h"
+#include "platform/linux/os/file.h"
+#include "services/client/compose/keys.h"
+#include "services/client/compose/service_builder.h"
+#include "services/client/console/document.h"
+#include "services/shared/json/lenient.h"
+
+namespace es::client::compose {
+
+namespace {
+
+// Returns a comma and the quoted field name=text, to append to a flag's value; "" if `text` is
+// empty.
+std::string csv_field(std::string_view name, std::string_view text) {
+  if (text.empty()) return {};
+  std::string field = ",\"" + std::string(name) + "=";
+  for (const char c : text) field.append(c == '"' ? 2 : 1, c);
+  return field + '"';
+}
+
+// In YAML, 0400, 0o400 and 256 are the same number.
+std::string octal(const Value& mode) {
+  const std::string& text = mode.text;
+  if (text.starts_with("0o")) return text.substr(2);
+  if (text.empty() || text[0] == '0' || text.find_first_not_of("0123456789") != text.npos)
+    return text;
+  char digits[24];
+  std::snprintf(digits, sizeof digits, "%lo", std::strtoul(text.c_str(), nullptr, 10));
+  return digits;
+}
+
+// Converts the options of the short syntax, such as "ro,nocopy" in "data:/data:ro,nocopy".
+Result<std::string> short_options(const Value& volume, std::string_view options) {
+  std::string fields;
+  for (const std::string_view option : split_nonempty(options, ',')) {
+    // The last five are for SELinux and Docker Desktop, and Swarm ignores them.
+    if (std::ranges::count(split_nonempty("rw z Z cached delegated consistent", ' '), option) > 0)
+      continue;
+    if (option == "ro" || option == "nocopy")
+      fields += option == "ro" ? ",readonly" : ",volume-nocopy";
+    else if (option.ends_with("private") || option.ends_with("shared") || option.ends_with("slave"))
+      fields += csv_field("bind-propagation", option);
+    else
+      return volume.make_error("unknown option " + shortened(option) + "; use ro, rw or nocopy");
+  }
+  return fields;
+}
+
+Result<std::string> long_options(const Value& volume, std::vector<std::string>& warnings) {
+  ES_CHECK(check_section(volume, "services.volumes", warnings));
+  for (const std::string type : {"bind", "volume", "tmpfs"})
+    ES_CHECK(check_section(volume[type], "services.volumes." + type, warnings));
+  ES_TRY(const bool is_read_only, bool_of(volume["read_only"]));
+  ES_TRY(const bool has_no_copy, bool_of(volume["volume.nocopy"]));
+  return csv_field("bind-propagation", volume["bind.propagation"].text) +
+         csv_field("tmpfs-size", volume["tmpfs.size"].text) +
+         csv_field("tmpfs-mode", octal(volume["tmpfs.mode"])) + (is_read_only ? ",readonly" : "") +
+         (has_no_copy ? ",volume-nocopy" : "");
+}
+
+}  // namespace
+
+Status ServiceBuilder::read_port(const Value& value, const char* flag) {
+  // A port without an address is published at all addresses of both families.
+  if (value.text.starts_with("[::]:")) return set(flag, value.text.substr(5), value);
+  if (value.kind != Value::Kind::kMapping) return read_text(value, flag);
+  ES_CHECK(check_section(value, "services.ports", project_.warnings));
+  std::string fields = "protocol=tcp" + csv_field("address", value["host_ip"].text) +
+                       csv_field("source", value["x-edgeswarm.source"].text);
+  for (const char* key : {"target", "published", "protocol", "mode"})
+    fields += csv_field(key, lowered(value[key].text));
+  return set(flag, fields, value);
+}
+
+Status ServiceBuilder::read_network(const Value& value, const char* flag) {
+  ES_CHECK(check_section(value, "services.networks", project_.warnings));
+  const auto definition = project_.find("networks", value.key, value);
+  if (!definition.ok() && value.key != "default") return definition.error();
+  const std::string name =
+      definition.ok() ? project_.name_of(**definition) : project_.name + "_default";
+  if (value["aliases"] && value["aliases"].kind != Value::Kind::kSequence)
+    return value["aliases"].make_error("must be a list");
+  if (const Value& address = value["ipv4_address"]; !address.text.empty()) {
+    if (!parse_ipv4(address.text)) return address.make_error("must be an IPv4 address");
+    Json& addresses = spec_["Labels"][kAddressesLabel];
+    addresses = addresses.is_null() ? address.text : json::text_of(addresses) + "," + address.text;
+  }
+  std::string fields = "name=" + csv_field("name", name);
+  for (const Value& alias : value["aliases"].children) fields += csv_field("alias", alias.text);
+  if (name != "host" && name != "none" && name != "bridge") {
+    fields += csv_field("alias", service_.key);
+    for (const std::string& alias : other_names()) fields += csv_field("alias", alias);
+  }
+  return set(flag, fields, value);
+}
+
+Status ServiceBuilder::read_file_reference(const Value& value, const char* flag) {
+  const bool is_short = value.kind == Value::Kind::kScalar;
+  if (!is_short)
+    ES_CHECK(check_section(value, "services." + (flag + std::string("s")), project_.warnings));
+  const std::string& source = is_short ? value.text : value["source"].text;
+  ES_TRY(const Value* const definition,
+         project_.find((flag + std::string("s")).c_str(), source, value));
+  std::string fields = "mode=0444" + csv_field("source", project_.name_of(*definition)) +
+                       csv_field("target", source) + csv_field("mode", octal(value["mode"]));
+  for (const char* key : {"target", "uid", "gid"}) fields += csv_field(key, value[key].text);
+  return set(flag, fields, value);
+}
+
+// "/run:size=1m,mode=755"
+Status ServiceBuilder::read_tmpfs(const Value& value, const char* flag) {
+  const auto [target, options] = cut_at(value.text, ':');
+  std::string fields = "type=tmpfs" + csv_field("target", target);
+  std::string flags = "o=nosuid,nodev";
+  bool has_exec = false;
+  bool has_owner = false;
+  for (const std::string_view option : split_nonempty(options, ',')) {
+    const std::string_view name = cut_at(option, '=').first;
+    if (name == "exec" || name == "noexec") {
+      has_exec = name == "exec";
+    } else if (name == "size" || name == "mode") {
+      fields.append(",tmpfs-").append(option);
+      flags.append(",").append(option);
+    } else if (name == "uid" || name == "gid") {
+      has_owner = true;
+      flags.append(",").append(option);
+    } else if (name != "rw" && name != "nosuid" && name != "nodev" && name != "relatime") {
+      project_.warnings.push_back(
+          value.diagnostic("stacks ignore the option " + shortened(option)));
+    }
+  }
+  // A tmpfs mount has neither setting, but an anonymous volume of that type has. Images with
+  // s6-overlay run programs in /run.
+  if (has_exec || has_owner) {
+    fields = "type=volume,volume-nocopy,volume-opt=type=tmpfs,volume-opt=device=tmpfs" +
+             csv_field("volume-opt", has_exec ? flags : flags + ",noexec") +
+             csv_field("target", target);
+  }
+  return set(flag, fields, value);
+}
+
+Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
+  const bool is_short = value.kind == Value::Kind::kScalar;
+  const auto [first, rest] = cut_at(value.text, ':');
+  const std::string source(!is_short ? value["source"].text : rest.empty() ? "" : first);
+  const std::string target(!is_short      ? value["target"].text
+                           : rest.empty() ? first
+                                          : cut_at(rest, ':').first);
+  const std::string type = value["type"]                      ? value["type"].text
+                           : source.find_first_of("./~") == 0 ? "bind"
+                                                              : "volume";
+  ES_TRY(const std::string options, is_short ? short_options(value, cut_at(rest, ':').second)
+                                             : long_options(value, project_.warnings));
+  ES_TRY(const std::string from, source_fields(type, source, value));
+  ES_CHECK(set(
+      flag, "type=volume" + csv_field("type", type) + csv_field("target", target) + from + options,
+      value));
+  if (type != "bind") return {};
+  const bool is_relative = source.find_first_of("/~") != 0;
+  ES_TRY(const bool is_created, bool_of(value["bind.create_host_path"]));
+  const bool must_exist = value["bind.create_host_path"] && !is_created;
+  if (is_relative && must_exist && !os::exists(project_.absolute(source)))
+    return value.make_error(source + " does not exist; create it, or remove create_host_path");
+  if ((is_relative || !project_.follows_swarm(service_)) && !project_.in_place_node.empty())
+    ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, value));
+  for (Json& mount : container()["Mounts"]) {
+    if (mount["Target"] != target) continue;
+    if (!is_relative || !project_.in_place_node.empty())
+      return !must_exist && (is_created || is_relative || !project_.follows_swarm(service_))
+                 ? allow_creation(value, mount)
+                 : Status();
+    const std::string propagation = json::text_at(mount, "/BindOptions/Propagation");
+    if (!propagation.empty() && !propagation.ends_with("private"))
+      return value.make_error("mount propagation needs an absolute path of the node");
+    mount[kRelativeMember] = true;
+  }
+  return {};
+}
+
+// An empty directory in the place of a file, or of a part of the system, would only hide the fault.
+Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
+  constexpr std::string_view kSystem =
+      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /run/* /sbin/* /sys /sys/* "
+      "/usr/bin* /usr/lib* /var/lib/docker/volumes* /var/run*";
+  constexpr std::string_view kFiles =
+      "*/timezone */localtime */TZ */machine-id */hostname */hosts */passwd */os-release "
+      "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py "
+      "*.sock *.sql *.sqlite *.toml *.txt *.xml *.yaml *.yml";
+  const std::string path = normalized_path(text_at(mount, "/Source"));
+  if (path.empty() || path.find(',') != path.npos ||
+      (os::matches_any(kSystem, path) && !path.starts_with("/dev/shm/")) ||
+      (os::matches_any("/etc/* *.sh", path) && flag_at(mount, "/ReadOnly")) ||
+      os::matches_any(kFiles, path) || os::matches_any(kFiles, text_at(mount, "/Target")))
+    return {};
+  return add_setting(kCreateHostPathsLabel, path, volume);
+}
+
+Result<std::string> ServiceBuilder::source_fields(const std::string& type,
+                                                  const std::string& source,
+                                                  const Value& from) const {
+  if (source.empty()) return source;
+  if (type != "volume")
+    return csv_field("source", source.starts_with('/') ? source : project_.absolute(source));
+  ES_TRY(const Value* const definition, project_.find("volumes", source, from));
+  std::string fields = csv_field("source", project_.name_of(*definition));
+  if (is_external(*definition)) return fields;
+  ES_TRY(const Json labels, labels_of(project_, *definition));
+  ES_TRY(const Json options, object_of((*definition)["driver_opts"]));
+  for (const auto& [name, pairs] :
+       {std::pair("volume-label", &labels), std::pair("volume-opt", &options)}) {
+    for (const auto& [key, text] : pairs->get_ref<const Json::object_t&>())
+      fields += csv_field(name, key + "=" + text.get<std::string>());
+  }
+  return fields + csv_field("volume-driver", (*definition)["driver"].text);
+}
+
+}  // namespace es::client::compose

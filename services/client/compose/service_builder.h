@@ -1,0 +1,101 @@
+#pragma once
+// ServiceBuilder: converts a compose service to a service specification. Most keys map to a flag of
+// `service create`, so both follow the same rules.
+
+#include <span>
+#include <string>
+
+#include "services/client/compose/project.h"
+#include "services/shared/schema/stack.h"
+
+namespace es::client::compose {
+
+using json::Json;
+
+using schema::kBuiltImagesMember, schema::kImageLabel;
+
+// Marks a bind mount whose source was a relative path. A deploy replaces such mounts
+// (services/client/stack/relative_binds.h), so the daemon never sees this member.
+constexpr const char* kRelativeMember = "Relative";
+
+// Converts a mapping of scalars to a JSON object of strings. Errors: kInvalid.
+Result<Json> object_of(const Value& map);
+// Returns the labels of a network, volume, secret or config, plus kStackLabel. Errors: kInvalid.
+Result<Json> labels_of(const Project& project, const Value& definition);
+
+class ServiceBuilder {
+ public:
+  // Both arguments must outlive the builder.
+  ServiceBuilder(Project& project, const Value& service) : project_(project), service_(service) {}
+
+  // Returns Docker's ServiceSpec, and adds to the project's warnings. Errors: kInvalid.
+  Result<Json> build();
+
+ private:
+  using B = ServiceBuilder;
+  // What a rule's reader is called with: the whole value, each item of a list, each member of a
+  // mapping, or each child of either.
+  enum Scope : uint8_t { kWhole, kEachItem, kEachMember, kEachChild };
+  struct Rule {
+    std::string_view key;
+    Status (ServiceBuilder::*read)(const Value& value, const char* flag);
+    const char* flag = "";
+    Scope scope = kWhole;
+  };
+  static const Rule kRules[];
+
+  Status check(const Value& map, const std::string& section);
+  void sort_lists();
+  Json& container();
+  Status set(std::string_view flag, const std::string& text, const Value& from);
+
+  // Each of these reads one value, or one entry, for the flag of its rule.
+  Status read_text(const Value& value, const char* flag);
+  Status read_bool(const Value& value, const char* flag);
+  Status read_pair(const Value& value, const char* flag);
+  Status read_variable(const Value& value, const char* flag);
+  Status read_path(const Value& value, const char* flag);
+  Status read_words(const Value& value, const char* member);
+  Status read_image(const Value& value, const char* flag);
+  Status read_stdin_open(const Value& value, const char* flag);
+  Status read_health_test(const Value& value, const char* flag);
+  Status read_restart(const Value& value, const char* flag);
+  Status read_host(const Value& value, const char* flag);
+  Status read_ulimit(const Value& value, const char* flag);
+  Status read_preference(const Value& value, const char* flag);
+  Status read_resource(const Value& value, const char* flag);
+  // service_translations.cpp
+  Status read_setting(const Value& value, const char* label);
+  Status read_privileged(const Value& value, const char* label);
+  Status read_shm_size(const Value& value, const char* label);
+  Status read_device(const Value& value, const char* label);
+  Status read_group(const Value& value, const char* label);
+  Status read_limit(const Value& value, const char* flag);
+  Status read_cpu_quota(const Value& value, const char* flag);
+  Status read_uts(const Value& value, const char* flag);
+  Status read_build(const Value& value, const char* flag);
+  Status read_variable_file(const Value& value, const char* flag);
+  Status read_balena_label(const Value& value, const char* flag);
+  Status add_setting(const char* label, const std::string& text, const Value& from);
+  // Returns "host" or "none" for the key network_mode; empty if the service is in other networks.
+  Result<std::string> predefined_network() const;
+  std::vector<std::string> other_names() const;  // by container_name, and by the links of others
+  void escape_templates();
+  // start_order.cpp
+  Status read_dependency(const Value& value, const char* flag);
+  // service_attachments.cpp
+  Status read_port(const Value& value, const char* flag);
+  Status read_network(const Value& value, const char* flag);
+  Status read_file_reference(const Value& value, const char* flag);
+  Status read_tmpfs(const Value& value, const char* flag);
+  Status read_volume(const Value& value, const char* flag);
+  Status allow_creation(const Value& volume, const Json& mount);
+  Result<std::string> source_fields(const std::string& type, const std::string& source,
+                                    const Value& from) const;
+
+  Project& project_;
+  const Value& service_;
+  Json spec_;
+};
+
+}  // namespace es::client::compose

@@ -1,0 +1,1 @@
+es_module(progress DEPS model json schema console engine linux)

@@ -1,0 +1,1 @@
+es_module(stack DEPS model json images config schema console engine spec progress compose linux)

@@ -1,0 +1,54 @@
+#pragma once
+// Reads the files and directories that a stack binds by a relative path (docs/decisions/0064). This
+// needs no cluster, so a bundle can carry the result. resolve_binds() completes it in a deploy.
+
+#include <string>
+#include <vector>
+
+#include "services/client/compose/stack.h"
+
+namespace es::client {
+
+// The kind of a StackObject that describes one such path. Its name is the path from the project's
+// directory, such as "./conf". Its specification has these members:
+//   Path     absolute, as in the mounts of the services
+//   Use      kBindAsFile or kBindAsDirectory, which are read-only; kBindAsVolume or kBindAsFileVolume
+//   Missing  true if the path does not exist
+//   Emptied  the paths in it that are volumes of their own, such as "/a/b"
+//   Files    base64: a layers::FileList
+//   Data     base64: an archive (core/model/config_archive.h), or with Owner a plain file
+//   Owner    UID, GID and Mode of a plain file
+//   Archive  with Owner: base64 of the archive of that file
+//   Image    instead of Data, if it is large: the name of its image (file_image.h)
+//   Replaces true with kReplaceFilesFlag
+//   Error    instead of Data: why it cannot travel, with the remedy
+constexpr const char* kBindKind = "bind";
+constexpr const char* kBindAsFile = "file";
+constexpr const char* kBindAsDirectory = "directory";
+constexpr const char* kBindAsVolume = "volume";
+constexpr const char* kBindAsFileVolume = "file-volume";
+
+constexpr const char* kReplaceFilesFlag = "--replace-files";
+constexpr const char* kReplaceFilesHelp =
+    "Replace the relative bind mounts as a whole, and set what containers have written aside";
+
+// Must stay below the daemon's limit for a config.
+constexpr size_t kBindPartBytes = 1'000'000;
+
+// Returns the rest of `path` after `directory`, such as "/a/b"; empty if it is not below it.
+std::string path_below(const std::string& directory, const std::string& path);
+
+struct BindOptions {
+  bool replaces_files = false;
+  std::string signing_key = {};  // the text of one that may lack kSigningKeyMark
+};
+
+// Appends an object of kBindKind for each source of the mounts with compose::kRelativeMember. A
+// source with one of our own keys gets an Error. Adds to the warnings of the project.
+void add_bind_sources(compose::Project& project, std::vector<compose::StackObject>& objects,
+                      const BindOptions& options);
+
+// Returns true for a key that signs bundles, and for the settings of a card that grant membership.
+bool is_own_secret(const std::string& text, const BindOptions& options);
+
+}  // namespace es::client

@@ -1,0 +1,23 @@
+#pragma once
+// A large file or directory of a stack travels as an image with one layer, so that it stays out of
+// the cluster's state, and only what has changed is sent (docs/decisions/0064).
+
+#include <memory>
+#include <string>
+
+#include "platform/linux/layers/packed_tree.h"
+#include "services/shared/json/json_fwd.h"
+
+namespace es::client {
+
+// Returns the name without a tag of all images of a bind source such as "./data".
+std::string file_image_repository(const std::string& stack, const std::string& relative_path);
+
+// `source` is the specification of an object of kBindKind (bind_sources.h).
+layers::SortedWalk walk_of(const json::Json& source);
+
+// Returns an archive for `image load`, with the name in the member Image. It reads the files once
+// at once, and again while it is read. Errors: kLimit, kNotFound, kIo.
+Result<std::unique_ptr<layers::ByteSource>> open_file_image(const json::Json& source);
+
+}  // namespace es::client

@@ -1,0 +1,441 @@
+#include "services/client/stack/relative_binds.h"
+
+#include <algorithm>
+#include <set>
+
+#include "core/base/ascii.h"
+#include "core/base/base64.h"
+#include "core/base/printable.h"
+#include "core/model/config_archive.h"
+#include "core/model/mount.h"
+#include "core/model/volume.h"
+#include "platform/linux/layers/layer_store.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/archive_upload.h"
+#include "services/client/engine/archives.h"
+#include "services/client/engine/loaded_images.h"
+#include "services/client/spec/flag.h"
+#include "services/client/stack/bind_sources.h"
+#include "services/client/stack/file_image.h"
+#include "services/client/stack/in_place.h"
+#include "services/client/stack/merge_preview.h"
+#include "services/client/stack/stack_objects.h"
+
+namespace es::client {
+
+namespace {
+
+using compose::StackObject;
+
+constexpr const char* kServiceMounts = "/TaskTemplate/ContainerSpec/Mounts";
+constexpr size_t kMaxBindTextBytes = 48;  // the name of a config has at most 64
+
+// Names the volume of a path, and its configs: "home_mosquitto-data-5f1c09ab". The hash separates
+// paths that look alike.
+std::string bind_object_name(const std::string& stack, const std::string& relative_path) {
+  constexpr size_t kHashDigits = 8;
+  std::string text = stack + "_";
+  for (const char c : relative_path) {
+    if (is_alphanumeric(c))
+      text += c;
+    else if (is_alphanumeric(text.back()))
+      text += '-';
+  }
+  text.resize(std::min(text.size(), kMaxBindTextBytes));
+  if (is_alphanumeric(text.back())) text += '-';
+  const std::string digest = layers::digest_of(stack + "/" + relative_path);
+  return text + digest.substr(digest.size() - kHashDigits);
+}
+
+bool has_mount_of(const Json& spec, const std::string& source) {
+  return std::ranges::any_of(value_at(spec, kServiceMounts), [&](const Json& mount) {
+    return text_at(mount, "/Source") == source;
+  });
+}
+
+// How the content of a path reaches the nodes: in configs, or in an image.
+struct Delivery {
+  ArchiveUse use = ArchiveUse::kMount;
+  size_t part_count = 0;
+  std::string image = {};  // its name, and once it is loaded, its digest
+  uint64_t serial = 0;     // see ArchiveTarget
+  // Of the deployed parts. After a rollback, their names belong to later versions.
+  std::vector<std::string> config_ids = {};
+};
+
+struct RelativeBind {
+  StackObject source;
+  std::string path;         // absolute
+  std::string object_name;  // with a suffix, the name of its configs and of a file's volume
+  bool is_file = false;
+  bool is_volume = false;
+  bool is_kept = false;                             // it stays a bind mount
+  bool is_opened = false;                           // a container has had the volume
+  std::vector<schema::VolumeOverview> copies = {};  // see copies_with_data()
+  std::optional<Delivery> deployed = {};            // as a volume
+  Delivery delivery = {};
+  bool is_shared = false;  // several services see it, so they need one node from the start
+
+  std::string part_name(size_t part) const { return object_name + "." + std::to_string(part); }
+  std::string volume_name() const { return is_file ? object_name + "-file" : object_name; }
+  bool is_plain() const { return !is_volume && source.spec.contains("Owner"); }
+  std::string data() const {
+    const bool takes_archive = is_volume && source.spec.contains("Archive");
+    return from_base64(text_at(source.spec, takes_archive ? "/Archive" : "/Data")).value_or("");
+  }
+};
+
+class BindResolver {
+ public:
+  BindResolver(const Console& console, EngineClient& engine, const std::string& stack,
+               std::vector<Merge>& merges)
+      : console_(console), engine_(engine), stack_(stack), merges_(merges) {}
+
+  Status run(const std::string& endpoint, bool prunes, std::vector<StackObject>& objects) {
+    for (const StackObject& one : objects) {
+      if (one.kind != kBindKind) continue;
+      const std::string use = text_at(one.spec, "/Use");
+      binds_.push_back({one, text_at(one.spec, "/Path"), bind_object_name(stack_, one.name),
+                        use == kBindAsFile || use == kBindAsFileVolume,
+                        use == kBindAsVolume || use == kBindAsFileVolume});
+    }
+    if (binds_.empty()) return {};
+    ES_CHECK(read_cluster());
+    std::vector<StackObject> resolved;
+    for (RelativeBind& bind : binds_) {  // a directory comes before all that is in it
+      ES_CHECK(decide(bind, objects));
+      console_.out(one_line("Mounting " + bind.source.name + " " + choice_text(bind)) + "\n");
+      if (!bind.is_kept) ES_CHECK(plan_delivery(bind, resolved));
+      if (!prunes) ES_CHECK(check_orphans(bind, objects));
+    }
+    for (RelativeBind& bind : binds_) {
+      if (const Status loaded = load_image(endpoint, bind); !loaded.ok())
+        return prefixed(bind.source.location + bind.source.name + ": ", loaded.error());
+    }
+    for (StackObject& one : objects) {
+      if (one.kind == "service") ES_CHECK(rewrite(one));
+      if (one.kind != kBindKind) resolved.push_back(std::move(one));
+    }
+    objects = std::move(resolved);
+    return {};
+  }
+
+ private:
+  Status read_cluster() {
+    ES_TRY(copies_, copies_with_data(engine_, stack_.substr(0, kMaxBindTextBytes)));
+    const std::string filter = query({{"filters", filters_document({stack_filter(stack_)})}});
+    ES_TRY(deployed_, deployed_specs(engine_, stack_));
+    return engine_.for_each("/tasks" + filter, [&](const Json& task) {
+      if (text_at(task, "/Status/ContainerStatus/ContainerID").empty()) return Status();
+      for (const Json& mount : value_at(task, "/Spec/ContainerSpec/Mounts"))
+        writers_[text_at(mount, "/Source")] +=
+            text_at(task, "/Status/State") == "running" && !flag_at(mount, "/ReadOnly");
+      return Status();
+    });
+  }
+
+  const Json& deployed_spec(const std::string& service) const {
+    return json::member(deployed_, service.c_str());
+  }
+
+  // A service that has data in the directory keeps it there, and others must see the same data.
+  bool is_bound_already(const RelativeBind& bind, const std::vector<StackObject>& objects) const {
+    for (const StackObject& one : objects) {
+      if (!has_mount_of(deployed_spec(one.name), bind.path)) continue;
+      for (const Json& mount : value_at(one.spec, kServiceMounts)) {
+        if (mount.contains(compose::kRelativeMember) && text_at(mount, "/Source") == bind.path)
+          return true;
+      }
+    }
+    return false;
+  }
+
+  // Returns what a deployed service merges into the volume; nothing if none mounts that.
+  std::optional<Delivery> find_delivery(const RelativeBind& bind) const {
+    for (const Json& spec : deployed_) {
+      if (!has_mount_of(spec, bind.volume_name())) continue;
+      Delivery found{ArchiveUse::kFill};
+      for (const Json& config : value_at(spec, "/TaskTemplate/ContainerSpec/Configs")) {
+        if (text_at(config, "/ConfigName") != bind.part_name(found.part_count)) continue;
+        const ArchiveTarget target = parse_archive_target(text_at(config, "/File/Name"))
+                                         .value_or(ArchiveTarget{found.use, {}});
+        found.use = target.use;
+        found.serial = target.serial;
+        found.config_ids.push_back(text_at(config, "/ConfigID"));
+        ++found.part_count;
+      }
+      for (const Json& label : value_at(spec, "/TaskTemplate/ContainerSpec/Labels")) {
+        const std::optional<FileImage> image = parse_file_image(text_of(label));
+        if (image && image->reference.starts_with(file_image_repository(stack_, bind.source.name)))
+          found = {image->target.use, 0, image->reference, image->target.serial};
+      }
+      return found;
+    }
+    return std::nullopt;
+  }
+
+  Status decide(RelativeBind& bind, const std::vector<StackObject>& objects) {
+    // A fresh checkout may lack a file that was deployed before.
+    if (flag_at(bind.source.spec, "/Missing")) {
+      bind.is_file = true;
+      bind.is_file = find_delivery(bind).has_value();
+    }
+    bind.deployed = find_delivery(bind);
+    std::ranges::copy_if(copies_, std::back_inserter(bind.copies),
+                         [&](const auto& copy) { return copy.name == bind.volume_name(); });
+    // Its data must not vanish when the last service that writes is removed, or gets `:ro`.
+    const bool is_deployed = bind.deployed.has_value();
+    bind.is_volume = bind.is_volume || is_deployed || !bind.copies.empty();
+    bind.is_shared = std::ranges::count_if(objects,
+                                           [&](const StackObject& one) {
+                                             return has_mount_of(one.spec, bind.path);
+                                           }) > 1 ||
+                     std::ranges::any_of(binds_, [&](const RelativeBind& outer) {
+                       return !path_below(outer.path, bind.path).empty();
+                     });
+    bind.is_opened = is_deployed && writers_.contains(bind.volume_name());
+    bind.is_kept = !is_deployed && is_bound_already(bind, objects);
+    for (const RelativeBind& outer : binds_) {
+      if (is_deployed || bind.is_kept || !bind.is_volume || bind.is_file ||
+          path_below(outer.path, bind.path).empty())
+        continue;
+      bind.is_kept = outer.is_kept;
+      if (!outer.is_opened) continue;
+      return precondition(bind.source.location + bind.source.name + " is in " + outer.source.name +
+                          ", whose data is in volume " + outer.object_name +
+                          "; a volume of its own would hide a part of that, so mount " +
+                          outer.source.name + " instead");
+    }
+    return {};
+  }
+
+  // Returns the archive in the configs of the deployed service; empty if there is none.
+  Result<std::string> deployed_data(const RelativeBind& bind) {
+    if (!bind.deployed || bind.deployed->config_ids.empty()) return std::string();
+    if (!configs_.contains(bind.deployed->config_ids[0])) {
+      std::vector<std::string> ids;
+      for (const RelativeBind& one : binds_) {
+        for (const std::string& id : find_delivery(one).value_or(Delivery()).config_ids)
+          ids.push_back("id=" + id);
+      }
+      ES_CHECK(engine_.for_each(
+          "/configs" + query({{"filters", filters_document(ids)}}), [&](const Json& one) {
+            configs_[text_at(one, "/ID")] = from_base64(text_at(one, "/Spec/Data")).value_or("");
+            return Status();
+          }));
+    }
+    std::string data;
+    for (const std::string& id : bind.deployed->config_ids) data += configs_[id];
+    return data;
+  }
+
+  Status plan_delivery(RelativeBind& bind, std::vector<StackObject>& objects) {
+    const Json& spec = bind.source.spec;
+    const bool replaces = flag_at(spec, "/Replaces");
+    ES_TRY(const std::string old_data, deployed_data(bind));
+    if (bind.deployed && flag_at(spec, "/Missing")) {
+      bind.delivery = *bind.deployed;
+      add_configs(bind, old_data, objects);
+      return {};
+    }
+    if (spec.contains("Error")) return invalid(bind.source.location + text_at(spec, "/Error"));
+    bind.delivery.image = text_at(spec, "/Image");
+    if (bind.is_volume && !replaces && bind.deployed &&
+        (bind.delivery.image.empty()
+             ? old_data == bind.data()
+             : bind.deployed->image.starts_with(bind.delivery.image + "@"))) {
+      bind.delivery.use = bind.deployed->use;
+      bind.delivery.serial = bind.deployed->serial;
+    } else if (bind.is_volume) {
+      if (replaces && writers_[bind.volume_name()] > 1)
+        return precondition(
+            bind.source.location + "several tasks write to " + bind.source.name +
+            ", and one would go on while it is replaced; run `edgeswarm stack stop " + stack_ +
+            "` first");
+      bind.delivery.use = replaces ? ArchiveUse::kReplace : ArchiveUse::kFill;
+      // The time keeps the number rising after a rollback, and after `stack rm`.
+      bind.delivery.serial =
+          std::max(bind.deployed.value_or(Delivery()).serial + 1,
+                   static_cast<uint64_t>(console_.now().ns / milliseconds(1).ns));
+      if (!replaces)
+        describe_merge(console_, engine_, merges_.emplace_back(bind.source, bind.copies));
+      else if (!bind.copies.empty())
+        console_.out("  the old data becomes volume " + bind.volume_name() + ".replaced-" +
+                     std::to_string(bind.delivery.serial) +
+                     "; `volume restore --from-volume` brings it back\n");
+    }
+    add_configs(bind, bind.data(), objects);
+    return {};
+  }
+
+  // At its next start, a service that the deploy does not update would bring the old files back.
+  Status check_orphans(const RelativeBind& bind, const std::vector<StackObject>& objects) const {
+    if (!bind.deployed || bind.deployed->serial == bind.delivery.serial) return {};
+    for (const auto& [name, spec] : deployed_.items()) {
+      if (has_mount_of(spec, bind.volume_name()) &&
+          std::ranges::count(objects, name, &StackObject::name) == 0 &&
+          !value_at(spec, "/TaskTemplate/ContainerSpec/Labels").contains(kOneOffLabel))
+        return precondition(bind.source.location + "service " + name + " binds " +
+                            bind.source.name +
+                            ", too, but is not in this deploy; enable its profile, or add --prune");
+    }
+    return {};
+  }
+
+  // A dry run has no endpoint, and gets a digest that no image has.
+  Status load_image(const std::string& endpoint, RelativeBind& bind) {
+    std::string& image = bind.delivery.image;
+    if (image.empty() || image.find('@') != image.npos) return {};
+    ES_TRY(auto loaded, list_loaded_images(engine_, {image}));
+    if (loaded.empty() && !endpoint.empty()) {
+      console_.out(one_line("Sending " + bind.source.name) + "\n");
+      ES_TRY(const auto archive, open_file_image(bind.source.spec));
+      ES_TRY(const http::Response response, upload_archive(endpoint, *archive, load_request(true)));
+      ES_CHECK(print_load_response(console_, response.body, true));
+      ES_TRY(loaded, list_loaded_images(engine_, {image}));
+      if (loaded.empty()) return not_found("its image " + image + " is gone; try again");
+    }
+    image += "@" + (loaded.empty() ? layers::digest_of(image) : loaded[0].digest);
+    return {};
+  }
+
+  void add_configs(RelativeBind& bind, const std::string& data,
+                   std::vector<StackObject>& objects) const {
+    const StackObject& source = bind.source;
+    for (size_t& part = bind.delivery.part_count = 0; part * kBindPartBytes < data.size(); ++part) {
+      const std::string name = bind.part_name(part);
+      Json spec;
+      spec["Name"] = name;
+      spec["Labels"][kStackLabel] = stack_;
+      spec["Data"] = base64(data.substr(part * kBindPartBytes, kBindPartBytes));
+      objects.push_back({"config", name, source.location + source.name + ": ", std::move(spec)});
+    }
+  }
+
+  Json volume_mount(const std::string& name, const std::string& target, bool is_read_only) const {
+    Json mount;
+    mount["Type"] = "volume";
+    mount["Source"] = name;
+    mount["Target"] = target;
+    mount["ReadOnly"] = is_read_only;
+    mount["VolumeOptions"]["NoCopy"] = true;  // a bind mount hides the files of the image, too
+    mount["VolumeOptions"]["Labels"][kStackLabel] = stack_;
+    return mount;
+  }
+
+  // `mount`: the bind mount that it replaces.
+  void attach(const RelativeBind& bind, Json mount, Json& spec) const {
+    const std::string target = normalized_path(text_at(mount, "/Target"));
+    if (bind.is_kept) return container(spec)["Mounts"].push_back(std::move(mount));
+    if (bind.is_volume) {
+      Json volume = volume_mount(bind.volume_name(), target, flag_at(mount, "/ReadOnly"));
+      if (bind.is_file)
+        volume["VolumeOptions"]["Labels"][kSingleFileLabel] = "true";
+      else if (!bind.is_shared && (bind.delivery.part_count > 0 || !bind.delivery.image.empty()) &&
+               !text_at(bind.source.spec, "/Files").empty())
+        volume["VolumeOptions"]["Labels"][kProjectFilesLabel] = "true";
+      container(spec)["Mounts"].push_back(std::move(volume));
+    }
+    const ArchiveTarget archive{bind.delivery.use, target, bind.delivery.serial};
+    if (!bind.delivery.image.empty()) {
+      Json& labels = container(spec)["Labels"];
+      size_t index = 0;
+      while (labels.contains(kFileImageLabelPrefix + std::to_string(index))) ++index;
+      labels[kFileImageLabelPrefix + std::to_string(index)] =
+          bind.delivery.image + " " + config_target_of(archive, 0);
+    }
+    const Json& owner = value_at(bind.source.spec, "/Owner");
+    const bool is_plain = bind.is_plain();
+    for (size_t part = 0; part < bind.delivery.part_count; ++part) {
+      Json& config = container(spec)["Configs"].emplace_back();
+      config["ConfigName"] = bind.part_name(part);
+      config["File"] = is_plain ? owner : Json{{"UID", "0"}, {"GID", "0"}, {"Mode", 0444}};
+      config["File"]["Name"] = is_plain ? target : config_target_of(archive, part);
+    }
+  }
+
+  // A directory below a bound one may be a volume of its own, which must appear in both places.
+  void attach_inner(const RelativeBind& outer, const Json& outer_mount,
+                    std::set<std::string>& targets, StackObject& service) const {
+    const std::string outer_target = normalized_path(text_at(outer_mount, "/Target"));
+    for (const RelativeBind& inner : binds_) {
+      const std::string rest = path_below(outer.path, inner.path);
+      // A mount point would keep a program from replacing the file in its directory.
+      if (rest.empty() || !inner.is_volume || (inner.is_file && outer.is_volume) ||
+          (inner.is_kept && outer.is_kept) || !targets.insert(outer_target + rest).second)
+        continue;
+      Json mount = outer_mount;
+      mount["Source"] = inner.path;
+      mount["Target"] = outer_target + rest;
+      attach(inner, std::move(mount), service.spec);
+    }
+    // It stays there when no service binds it any more.
+    for (const Json& old : value_at(deployed_spec(service.name), kServiceMounts)) {
+      const std::string rest = path_below(outer_target, text_at(old, "/Target"));
+      const std::string name = text_at(old, "/Source");
+      if (outer.is_volume && !rest.empty() &&
+          name == bind_object_name(stack_, outer.source.name + rest) &&
+          targets.insert(outer_target + rest).second)
+        container(service.spec)["Mounts"].push_back(
+            volume_mount(name, outer_target + rest, flag_at(outer_mount, "/ReadOnly")));
+    }
+  }
+
+  Status rewrite(StackObject& service) const {
+    const Json mounts = value_at(service.spec, kServiceMounts);
+    std::set<std::string> targets;
+    for (const Json& mount : mounts) targets.insert(normalized_path(text_at(mount, "/Target")));
+    container(service.spec).erase("Mounts");
+    for (Json mount : mounts) {
+      const auto bind = std::ranges::find(binds_, text_at(mount, "/Source"), &RelativeBind::path);
+      if (mount.erase(compose::kRelativeMember) == 0 || bind == binds_.end()) {
+        container(service.spec)["Mounts"].push_back(std::move(mount));
+        continue;
+      }
+      attach(*bind, mount, service.spec);
+      attach_inner(*bind, mount, targets, service);
+    }
+    if (!value_at(service.spec, "/TaskTemplate/ContainerSpec/Labels")
+             .contains(kFileImageLabelPrefix + std::to_string(kMaxFileImages)))
+      return {};
+    return invalid(service.location + "it binds more than " + std::to_string(kMaxFileImages) +
+                   " paths with over 1 MiB each; bind a directory that has several of them");
+  }
+
+  static std::string choice_text(const RelativeBind& bind) {
+    const bool is_missing = flag_at(bind.source.spec, "/Missing");
+    if (bind.is_kept)
+      return "as a bind mount of " + bind.path + " on the node, which a deployed service keeps";
+    if (!bind.is_volume)
+      return "as a read-only " + text_at(bind.source.spec, "/Use") +
+             " that travels with the stack" +
+             (is_missing ? "; it does not exist, so it is empty" : "");
+    return "as volume " + bind.volume_name() +
+           (!bind.copies.empty() && !flag_at(bind.source.spec, "/Replaces")
+                ? ", which keeps its data"
+            : bind.is_file ? ", which stays on its node once it is written to"
+            : is_missing   ? ", which starts empty"
+                           : ", which starts with the files of the directory");
+  }
+
+  const Console& console_;
+  EngineClient& engine_;
+  const std::string& stack_;
+  std::vector<Merge>& merges_;
+  std::vector<RelativeBind> binds_;  // by path
+  Json deployed_ = Json::object();   // the specifications of the stack's services, by name
+  std::vector<schema::VolumeOverview> copies_;  // of the stack's volumes
+  Labels configs_;  // the content of its configs, by ID; read when it is needed
+  // The sources that its containers have mounted, with the number of those that can write now.
+  std::map<std::string, size_t> writers_;
+};
+
+}  // namespace
+
+Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
+                     const std::string& stack, bool prunes, std::vector<StackObject>& objects,
+                     std::vector<Merge>& merges) {
+  return BindResolver(console, engine, stack, merges).run(endpoint, prunes, objects);
+}
+
+}  // namespace es::client

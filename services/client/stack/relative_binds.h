@@ -1,0 +1,22 @@
+#pragma once
+// Turns the relative bind mounts of a stack into configs, images and volumes (docs/decisions/0064).
+
+#include <string>
+#include <vector>
+
+#include "services/client/console/console.h"
+#include "services/client/engine/engine_client.h"
+#include "services/client/stack/merge_preview.h"
+
+namespace es::client {
+
+// Replaces the objects of kBindKind (bind_sources.h) by configs, and the mounts that refer to them.
+// Prints what each path has become. It changes nothing in the cluster, but loads the images of large
+// paths at `endpoint`, unless that is empty. Appends to `merges`.
+// Errors: kInvalid if a path is needed and cannot travel;
+// kPrecondition if a new volume would hide data; those of the daemon.
+Status resolve_binds(const Console& console, EngineClient& engine, const std::string& endpoint,
+                     const std::string& stack, bool prunes,
+                     std::vector<compose::StackObject>& objects, std::vector<Merge>& merges);
+
+}  // namespace es::client

@@ -1,0 +1,159 @@
+#include "services/daemon/api/documents/network_request.h"
+
+#include <array>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "core/model/ipv6.h"
+#include "services/daemon/api/documents/shapes.h"
+
+namespace es::api {
+
+namespace {
+
+struct RangeForm {
+  std::string subnet;
+  std::string gateway;
+  std::string ip_range;
+  static constexpr auto kFields =
+      field_list(field(1, "Subnet", &RangeForm::subnet), field(2, "Gateway", &RangeForm::gateway),
+                 field(3, "IPRange", &RangeForm::ip_range));
+};
+
+struct IpamForm {
+  std::string driver;
+  std::vector<RangeForm> config;
+  static constexpr auto kFields =
+      field_list(field(1, "Driver", &IpamForm::driver), field(2, "Config", &IpamForm::config));
+};
+
+struct NetworkForm {
+  std::string name;
+  std::string driver;
+  std::string scope;
+  Labels labels;
+  bool attachable = false;
+  bool internal = false;
+  IpamForm ipam;
+  Labels options;
+  bool ipv6 = false;
+  std::optional<bool> ipv4;
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &NetworkForm::name), field(2, "Driver", &NetworkForm::driver),
+      field(3, "Scope", &NetworkForm::scope), field(4, "Labels", &NetworkForm::labels),
+      field(5, "Attachable", &NetworkForm::attachable), field(6, "IPAM", &NetworkForm::ipam),
+      field(7, "Internal", &NetworkForm::internal), field(8, "Options", &NetworkForm::options),
+      field(9, "EnableIPv6", &NetworkForm::ipv6), field(10, "EnableIPv4", &NetworkForm::ipv4));
+};
+
+}  // namespace
+
+}  // namespace es::api
+
+namespace es::json {
+
+template <>
+inline constexpr auto kRefused<api::RangeForm> =
+    std::array{Refused{"AuxiliaryAddresses", "reserved addresses are not supported yet"}};
+
+template <>
+inline constexpr auto kRefused<api::IpamForm> =
+    std::array{Refused{"Options", "IPAM options are not supported"}};
+
+template <>
+inline constexpr auto kIgnored<api::NetworkForm> = std::array{"CheckDuplicate"};
+template <>
+inline constexpr auto kRefused<api::NetworkForm> =
+    std::array{Refused{"Ingress", "the ingress network exists already"},
+               Refused{"ConfigOnly", "config-only networks are not supported"},
+               Refused{"ConfigFrom", "config-only networks are not supported"}};
+
+}  // namespace es::json
+
+namespace es::api {
+
+namespace {
+
+Result<std::optional<Subnet>> read_range(const std::string& text) {
+  const auto range = parse_subnet(text);
+  if (range || text.empty()) return range;
+  return invalid("\"" + shortened(text) + "\" is not an IPv4 range such as 10.0.1.0/24");
+}
+
+Status read_ipv6(const RangeForm& form, NetworkSpec& spec) {
+  if (spec.ipv6_prefix != 0) return invalid("a network can have only one IPv6 subnet");
+  const auto prefix = parse_ipv6_range(form.subnet);
+  if (!prefix)
+    return invalid("\"" + shortened(form.subnet) +
+                   "\" is not an IPv6 range for a network; it must be a /64 such as fd00:1::/64");
+  spec.ipv6_prefix = *prefix;
+  if (!form.ip_range.empty())
+    return unsupported("tasks cannot get addresses from a part of an IPv6 subnet");
+  // No task gets it: their last 32 bits are those of their IPv4 addresses.
+  const auto gateway = parse_ipv6(form.gateway);
+  if (form.gateway.empty() || (gateway && *gateway == ipv6_bytes(*prefix, 1))) return {};
+  return invalid("the gateway of an IPv6 subnet must be its first address, not \"" +
+                 shortened(form.gateway) + "\"");
+}
+
+Status read_addresses(const RangeForm& form, NetworkSpec& spec) {
+  if (form.subnet.find(':') != std::string::npos) return read_ipv6(form, spec);
+  if (spec.subnet) return invalid("a network can have only one IPv4 subnet");
+  ES_TRY(spec.subnet, read_range(form.subnet));
+  ES_TRY(spec.ip_range, read_range(form.ip_range));
+  if (form.gateway.empty()) return {};
+  const auto gateway = parse_ipv4(form.gateway);
+  if (!gateway) return invalid("\"" + shortened(form.gateway) + "\" is not an IPv4 address");
+  spec.gateway = *gateway;
+  return {};
+}
+
+Status read_options(const Labels& options, NetworkSpec& spec) {
+  for (const auto& [name, value] : options) {
+    if (name == kEncryptedOption) {  // Docker ignores the value, too
+      spec.encrypted = true;
+      continue;
+    }
+    if (name != kMtuOption)
+      return unsupported("option " + shortened(name) + " of networks is not supported");
+    spec.mtu = whole_number<decltype(spec.mtu)>(value).value_or(0);
+    if (spec.mtu == 0)
+      return invalid(name + " must be a number of bytes, not \"" + shortened(value) + "\"");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& unknown) {
+  NetworkForm form;
+  ES_CHECK(json::read(in, form, json::Path(unknown)));
+  if (!form.driver.empty() && form.driver != "overlay") {
+    const bool is_on_lan = form.driver == "macvlan" || form.driver == "ipvlan";
+    return unsupported("network driver " + shortened(form.driver) + " is not supported; " +
+                       (is_on_lan
+                            ? "to put a task on the LAN, use the host's network (network_mode: "
+                              "host, or --network host)"
+                            : "use --driver overlay"));
+  }
+  if (!form.scope.empty() && form.scope != "swarm")
+    return unsupported("networks always have the scope swarm");
+  if (!form.ipam.driver.empty() && form.ipam.driver != "default")
+    return unsupported("the only IPAM driver is \"default\"");
+  if (!form.ipv4.value_or(true))
+    return unsupported("networks without IPv4 addresses are not supported");
+  NetworkSpec spec;
+  spec.name = std::move(form.name);
+  spec.labels = std::move(form.labels);
+  spec.attachable = form.attachable;
+  spec.internal = form.internal;
+  spec.ipv6 = form.ipv6;
+  for (const RangeForm& range : form.ipam.config) ES_CHECK(read_addresses(range, spec));
+  ES_CHECK(read_options(form.options, spec));
+  return spec;
+}
+
+}  // namespace es::api

@@ -1,0 +1,166 @@
+#include "services/daemon/api/documents/release_documents.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/image_pulls.h"
+#include "core/orchestrator/releases/release_view.h"
+#include "core/orchestrator/updater.h"
+#include "core/state/volume_bindings.h"
+#include "services/daemon/api/views.h"
+
+namespace es::api {
+
+namespace {
+
+using orchestrator::ReleaseView;
+
+// A task in a crash loop runs for a moment, too.
+bool has_just_restarted(const state::Draft& draft, const Service& service, WallTime now) {
+  return std::ranges::any_of(draft.tasks_of_service(service.id), [&](const state::Ref<Task>& task) {
+    return is_serving(task->status) && task->status.restarts.failure_streak > 0 &&
+           now >= task->meta.updated_at &&
+           now - task->meta.updated_at < orchestrator::kDefaultMonitorPeriod;
+  });
+}
+
+schema::ServiceLine service_line(const state::Draft& draft, const ReleaseView::Member& one,
+                                 bool has_outage, WallTime now) {
+  using enum ServiceState;
+  const orchestrator::ServiceProgress& progress = one.progress;
+  schema::ServiceLine line{progress.state, progress.detail};
+  if (!one.service || (progress.total == 0 && !line.text.empty())) return line;
+  const bool completes = one.plan.is_step || progress.state == kComplete;
+  if (line.state == kRunning && progress.unplaced > 0 && !has_outage) line.state = kWaiting;
+  if (line.state == kRunning && has_just_restarted(draft, *one.service, now))
+    line = {kFailing, "restarted after a failure"};
+  if (line.state == kRunning && line.text.empty())
+    line.text = one.is_open ? "verifying" : "converged";
+  const bool is_update = one.is_open && !progress.is_up() && one.service->previous_spec;
+  line.text = std::to_string(progress.ready) + "/" + std::to_string(progress.total) +
+              (completes && progress.total > 0 ? " complete"
+               : is_update                     ? " updated"
+                                               : " running") +
+              (line.text.empty() ? "" : "; " + line.text);
+  if (!one.service->rollout) return line;
+  if (one.service->rollout->lacks_room)
+    line.notes.push_back("Service " + one.spec.name +
+                         " stopped first, because its node has no room for two tasks");
+  for (const state::Ref<Task>& task : draft.tasks_of_service(one.service->id)) {
+    if (task->spec_version != one.service->spec_version) continue;
+    for (const std::string_view path : split_nonempty(*task->created_paths, ','))
+      line.notes.push_back("Created directory " + std::string(path) + " on " +
+                           state::hostname_of(draft, task->node_id));
+  }
+  return line;
+}
+
+// Returns why the release has failed, was replaced, or waits.
+std::string release_cause(const state::Draft& draft, const state::Liveness& liveness,
+                          const StackRelease& release) {
+  if (release.phase != ReleasePhase::kPulling && release.phase != ReleasePhase::kUpdating)
+    return release.cause;
+  if (orchestrator::is_stack_stopped(draft, release.stack)) return "the stack is stopped";
+  return ReleaseView(draft, liveness, release).wait_reason();
+}
+
+void add_service_lines(const Backends& backends, const state::Liveness& liveness,
+                       const StackRelease& release, schema::ReleaseProgress& out) {
+  const state::Draft draft(*backends.cluster.tables());
+  const ReleaseView view(draft, liveness, release);
+  const Labels pulls = orchestrator::pull_progress(draft, liveness, release).messages;
+  const bool has_outage = std::ranges::any_of(
+      draft.nodes(), [&](const auto& node) { return liveness.of(node->id) != NodeState::kReady; });
+  for (size_t i = 0; i < view.members().size(); ++i) {
+    const ReleaseView::Member& one = view.members()[i];
+    if (one.plan.is_orphan) continue;
+    schema::ServiceLine& line = out.services[one.spec.name];
+    if (!one.is_pending)
+      line = service_line(draft, one, has_outage, backends.system.now());
+    else if (release.phase == ReleasePhase::kPulling)
+      line.text = pulls.contains(one.spec.name) ? "fetching its image; " + pulls.at(one.spec.name)
+                                                : "waiting for the images";
+    else if ((line.text = view.obstacle(i)).empty())
+      line.text = "waiting until other services have stopped";
+  }
+}
+
+}  // namespace
+
+Result<schema::ReleaseProgress> release_progress(const Backends& backends,
+                                                 const std::string& request_id,
+                                                 const std::string& stack) {
+  const state::Draft draft(*backends.cluster.tables());
+  const state::Liveness liveness = liveness_of(backends.cluster);
+  schema::ReleaseProgress out;
+  if (request_id.empty()) {
+    StackRelease present;
+    for (const auto& service : orchestrator::services_of(draft, stack)) {
+      if (!is_one_off(*service->spec.task)) present.services.push_back(service->spec);
+    }
+    present.plans.resize(present.services.size());
+    add_service_lines(backends, liveness, present, out);
+    out.title = "stack " + stack;
+    return out;
+  }
+  const auto append = [](std::string& text, const std::string& more) {
+    text += (text.empty() ? "" : " and ") + more;
+  };
+  for (const auto& [name, newest] : orchestrator::newest_releases(draft)) {
+    if (!stack.empty() && name != stack) continue;
+    state::Ref<StackRelease> release;
+    for (const auto& one : orchestrator::releases_of(draft, name)) {
+      if (one->origin.request_id == request_id) release = one;
+    }
+    if (!release) continue;
+    append(out.title,
+           "release " + std::to_string(release->number) + " of stack " + name +
+               (release->restored_number == 0
+                    ? ""
+                    : " (a rollback to " + std::to_string(release->restored_number) + ")"));
+    if (release->phase == ReleasePhase::kFailed)
+      append(out.aftermath, orchestrator::aftermath_of(draft, *release));
+    if (release == newest) add_service_lines(backends, liveness, *release, out);
+    // The stacks of a request have one phase, unless a newer release has replaced one of them.
+    if (out.phase == ReleasePhase::kReplaced ||
+        (!out.cause.empty() && release->phase != ReleasePhase::kReplaced))
+      continue;
+    out.phase = release->phase;
+    out.cause = release_cause(draft, liveness, *release);
+    out.failed_task = release->failed_task;
+  }
+  if (out.title.empty()) return not_found("the release no longer exists; was its stack removed?");
+  return out;
+}
+
+std::vector<schema::Release> release_history(const Backends& backends, const std::string& stack) {
+  const state::Draft draft(*backends.cluster.tables());
+  const Releases releases = orchestrator::releases_of(draft, stack);
+  std::vector<schema::Release> list;
+  for (const state::Ref<StackRelease>& one : releases) {
+    list.push_back({one->number, one->meta.created_at, one->phase, was_rolled_back(releases, *one),
+                    one->restored_number, one->origin, one->cause,
+                    orchestrator::missing_parts(draft, *one)});
+    for (const ServiceSpec& spec : one->services)
+      list.back().images[spec.name] = spec.task->container.image;
+  }
+  return list;
+}
+
+std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
+  const state::Draft draft(*backends.cluster.tables());
+  std::vector<schema::StackOverview> stacks;
+  for (const auto& [name, release] : orchestrator::newest_releases(draft)) {
+    stacks.push_back({name, release->number, release->phase, release->meta.created_at,
+                      release->origin, orchestrator::is_stack_stopped(draft, name),
+                      is_under_way(release->phase)
+                          ? release_cause(draft, liveness_of(backends.cluster), *release)
+                          : release->cause});
+    if (release->phase == ReleasePhase::kFailed)
+      stacks.back().kept = orchestrator::kept_services(draft, *release);
+  }
+  return stacks;
+}
+
+}  // namespace es::api

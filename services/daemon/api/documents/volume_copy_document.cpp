@@ -1,0 +1,71 @@
+#include "services/daemon/api/documents/volume_copy_document.h"
+
+#include "core/state/volume_bindings.h"
+
+namespace es::api {
+
+namespace {
+
+std::optional<std::string> unless_empty(const std::string& text) {
+  return text.empty() ? std::nullopt : std::optional(text);
+}
+
+void add_failover(const state::Tables& tables, const VolumeCopy& copy,
+                  schema::VolumeOverview& out) {
+  if (copy.wants_failover()) {
+    out.is_failover_armed = copy.failover.state == FailoverState::kArmed;
+    out.failover_obstacle = unless_empty(copy.failover.obstacle);
+    if (copy.failover.state == FailoverState::kArming)
+      out.failover_obstacle = "its mirror is too old, or its two nodes do not reach each other";
+  }
+  const std::string name = copy.is_set_aside() ? original_volume_name(copy.name) : copy.name;
+  for (const auto& other : tables.copies_named(name)) {
+    const std::optional<PastFailover>& past =
+        copy.is_set_aside() ? other->failed_over : copy.failed_over;
+    if (!past || past->old_copy != (copy.is_set_aside() ? copy.name : set_aside_name(*other)))
+      continue;
+    out.failed_over_from = past->hostname;
+    if (past->fault != DiskFault::kNone && !copy.is_absent) out.fault = past->fault;
+    out.lost_span_s = past->lost_span.ns / seconds(1).ns + 1;
+  }
+}
+
+}  // namespace
+
+schema::VolumeOverview volume_overview(const state::Tables& tables, const VolumeCopy& copy) {
+  const state::Draft draft(tables);
+  schema::VolumeOverview out;
+  out.name = copy.name;
+  out.node_id = copy.node_id;
+  out.node = state::hostname_of(draft, copy);
+  out.state = copy.state;
+  out.exists = copy.exists;
+  out.is_former_mirror = copy.is_former_mirror();
+  out.is_set_aside = copy.is_set_aside();
+  out.is_absent = copy.is_absent;
+  if (copy.fault != DiskFault::kNone) out.fault = copy.fault;
+  if (copy.is_old_copy()) out.damage = unless_empty(copy.damage);
+  out.is_being_restored = !copy.replacement.empty();
+  if (copy.is_mirrored()) {
+    out.requested_comparisons = copy.mirror->requested_comparisons;
+    out.max_age_s = copy.mirror->max_age.ns / seconds(1).ns;
+    out.freeze_timeout_s = static_cast<double>(copy.mirror->freeze_timeout.ns) / 1e9;
+    for (const VolumeMirror& one : copy.mirrors) {
+      if (one.is_discarded) continue;
+      out.mirrors.push_back({one.id, one.node_id, state::hostname_of(draft, one.node_id),
+                             one.is_complete, unless_empty(one.findings.full_read_reason),
+                             one.findings.comparison, unless_empty(one.findings.difference),
+                             one.findings.is_of_owner});
+    }
+  }
+  add_failover(tables, copy, out);
+  if (copy.move) {
+    out.moving_to = state::hostname_of(draft, copy.move->to);
+    out.move_phase = copy.move->phase;
+  } else if (!copy.move_error.empty()) {
+    out.move_error = copy.move_error;
+  }
+  return out;
+}
+
+}  // namespace es::api

@@ -1,0 +1,321 @@
+#include "services/daemon/api/releases/release_plan.h"
+
+#include <algorithm>
+
+#include "core/base/text.h"
+#include "core/orchestrator/releases/history.h"
+#include "core/state/volume_bindings.h"
+#include "platform/linux/layers/byte_source.h"
+#include "services/daemon/api/documents/changes.h"
+#include "services/daemon/api/documents/network_request.h"
+#include "services/daemon/api/lookup.h"
+#include "services/daemon/api/routes/files.h"
+#include "services/daemon/api/routes/networks.h"
+#include "services/daemon/api/routes/registries.h"
+#include "services/daemon/api/routes/services.h"
+#include "services/daemon/api/views.h"
+#include "services/shared/json/lenient.h"
+
+namespace es::api {
+
+namespace {
+
+using schema::StackObject;
+using state::Ref;
+
+// Returns the keys of a compose file in which `network` is not as `wanted`. Any subnet satisfies a
+// request without one.
+std::vector<std::string> network_differences(const Network& network, const NetworkSpec& wanted) {
+  const NetworkSpec& spec = network.spec;
+  const auto gateway_of = [&](const NetworkSpec& one) {
+    return one.gateway != 0 ? one.gateway : network.subnet.address + 1;
+  };
+  const std::pair<const char*, bool> keys[] = {
+      {"labels", wanted.labels != spec.labels},
+      {"attachable", wanted.attachable != spec.attachable},
+      {"internal", wanted.internal != spec.internal},
+      {"enable_ipv6", wanted.ipv6 != spec.ipv6},
+      {"driver_opts", wanted.encrypted != spec.encrypted || wanted.mtu != spec.mtu},
+      {"ipam", wanted.subnet.value_or(network.subnet) != network.subnet ||
+                   wanted.ip_range != spec.ip_range || gateway_of(wanted) != gateway_of(spec) ||
+                   (wanted.ipv6_prefix != 0 && wanted.ipv6_prefix != network.ipv6_prefix)}};
+  std::vector<std::string> differences;
+  for (const auto& [key, differs] : keys) {
+    if (differs) differences.emplace_back(key);
+  }
+  return differences;
+}
+
+// A reference to a file differs in its ID if the file has a new version.
+std::vector<std::string> service_changes(const ServiceSpec& before, const ServiceSpec& after) {
+  std::vector<std::string> changes;
+  const std::vector<FileUse> old_files = files_of(before.task->container);
+  for (const FileUse& use : files_of(after.task->container)) {
+    if (std::ranges::count(old_files, use.id, &FileUse::id) == 0)
+      changes.push_back(file_title(use.kind, use.name));
+  }
+  const auto document_of = [has_new_files = !changes.empty()](const ServiceSpec& spec) {
+    Service service;
+    service.spec = spec;
+    Json document = service_document(service)["Spec"];
+    document["TaskTemplate"].erase("ForceUpdate");
+    for (const char* list : {"Secrets", "Configs"}) {
+      if (has_new_files) document["TaskTemplate"]["ContainerSpec"].erase(list);
+    }
+    return document;
+  };
+  std::ranges::move(changes_between(document_of(before), document_of(after)),
+                    std::back_inserter(changes));
+  return changes;
+}
+
+class ReleasePlanner {
+ public:
+  ReleasePlanner(const Call& call, const ReleaseInputs& inputs)
+      : call_(call), inputs_(inputs), draft_(*call.cluster.tables()) {
+    plan_.response = inputs.response;
+    plan_.release.prunes = inputs.request.prunes;
+  }
+
+  Result<ReleasePlan> run() && {
+    for (const auto& [stack, objects] : inputs_.request.stacks) {
+      StackRelease& release = plan_.release.releases.emplace_back();
+      release.stack = stack;
+      release.origin = inputs_.request.origin;
+      for (const StackObject& one : objects) {
+        const Status added = one.kind == "service"   ? add_service(one, release)
+                             : one.kind == "network" ? add_network(one, stack)
+                             : one.kind == "volume"  ? check_volume_origin(one)
+                                                     : add_file(one);
+        if (!added.ok()) return prefixed(one.location, added.error());
+      }
+    }
+    ES_CHECK(try_command(plan_.release));
+    for (const StackRelease& requested : plan_.release.releases)
+      describe(*orchestrator::releases_of(draft_, requested.stack).back());
+    return std::move(plan_);
+  }
+
+ private:
+  Status try_command(const orchestrator::Command& command) {
+    size_t state_bytes = 0;  // only the leader checks the size of the tables
+    ES_CHECK(orchestrator::execute(command, draft_,
+                                   {liveness_, call_.system.now(), prng_, state_bytes}));
+    return {};
+  }
+
+  Status prepare(orchestrator::Command command) {
+    ES_CHECK(try_command(command));
+    plan_.preparations.push_back(std::move(command));
+    return {};
+  }
+
+  // `verb`: "create", "update" or "remove". Only a dry run lists the changes.
+  void tell(std::vector<std::string>& lines, const std::string& verb, const std::string& subject,
+            const std::vector<std::string>& changes = {}) const {
+    if (!inputs_.request.is_dry_run)
+      return lines.push_back(static_cast<char>(verb[0] - 'a' + 'A') + verb.substr(1, 4) + "ing " +
+                             subject);
+    lines.push_back("Would " + verb + " " + subject);
+    for (const std::string& change : changes) lines.push_back("  " + change);
+  }
+
+  static Error missing_external(const StackObject& one) {
+    return invalid(one.kind + " " + one.name +
+                   " not found; it is external, so create it with `edgeswarm " + one.kind +
+                   " create`");
+  }
+
+  // A task creates a missing volume, and would start empty beside its real data.
+  Status check_volume_origin(const StackObject& one) const {
+    if (!draft_.copies_named(one.name).empty() ||
+        std::ranges::count(inputs_.volumes, one.name, &Volume::name) > 0)
+      return {};
+    for (const Json& name :
+         one.spec.is_null() ? Json::array({one.name}) : json::member(one.spec, "DockerNames")) {
+      const auto found = inputs_.docker_volumes.find(json::text_of(name));
+      if (found == inputs_.docker_volumes.end()) continue;
+      return precondition("Docker has volume " + found->first + " on " +
+                          state::hostname_of(draft_, found->second) +
+                          "; to take its data over, deploy there with --adopt; to start empty, run "
+                          "`edgeswarm volume create " +
+                          one.name + "` on the node that is to have it");
+    }
+    return one.spec.is_null() ? missing_external(one) : Status();
+  }
+
+  Status add_network(const StackObject& one, const std::string& stack) {
+    if (one.spec.is_null()) {
+      ServiceSpec user;
+      user.task.own().networks = {{one.name, {}}};
+      return resolve_networks(draft_, user).ok() ? Status() : missing_external(one);
+    }
+    json::UnknownNames unknown;
+    ES_TRY(NetworkSpec spec, read_network_spec(one.spec, unknown));
+    const std::string subject = "network " + one.name;
+    Ref<Network> existing = draft_.network_by_name(one.name);
+    // A `docker compose up` that was refused has created the networks of the project.
+    if (existing && existing->spec.labels.contains("com.docker.compose.network") &&
+        !existing->spec.labels.contains(kStackLabel) &&
+        prepare(orchestrator::RemoveNetwork{existing->id}).ok()) {
+      tell(plan_.preparation_lines, "remove", subject + ", which Docker Compose has left");
+      existing = nullptr;
+    }
+    if (!existing) {
+      tell(plan_.preparation_lines, "create", subject);
+      return prepare(orchestrator::CreateNetwork{std::move(spec)});
+    }
+    if (label_value(existing->spec.labels, kStackLabel) != stack)
+      return invalid(
+          subject + " exists, but not in this stack; mark it as external, or give it another name");
+    const std::vector<std::string> keys = network_differences(*existing, spec);
+    if (keys.empty()) return {};
+    return invalid(
+        subject + " exists, and differs in " + joined_with(keys, ", ") +
+        "; a network cannot change, so give it another name, or run `edgeswarm stack rm " + stack +
+        "` first");
+  }
+
+  // Returns false if no version of the file has this content. The digest then stands in for it.
+  bool find_content(const std::string& digest, FileSpec& spec) const {
+    spec.data = digest;
+    for (const Ref<StoredFile>& file : draft_.all<StoredFile>()) {
+      const FileSpec& known = file->spec;
+      if (known.kind == spec.kind &&
+          (known.name == spec.name || label_value(known.labels, kFormerNameLabel) == spec.name) &&
+          layers::digest_of(known.data) == digest)
+        spec.data = known.data;
+    }
+    return spec.data != digest;
+  }
+
+  Status add_file(const StackObject& one) {
+    FileKind kind{};
+    if (!from_string(one.kind, kind)) return invalid("a stack has no objects of this kind");
+    const Ref<StoredFile> existing = file_named(draft_, kind, one.name);
+    if (one.spec.is_null()) return existing ? Status() : missing_external(one);
+    ES_TRY(FileSpec spec, read_file_spec(one.spec, kind));
+    const std::string digest = json::text_at(one.spec, "/Digest");
+    const bool has_content = digest.empty() || find_content(digest, spec);
+    if (spec.data.empty()) return invalid("a " + one.kind + " cannot be empty");
+    std::vector<orchestrator::Command> commands{orchestrator::CreateFile{spec}};
+    std::vector<std::string> changes;
+    if (existing) {
+      // Several stacks may define a file with the same name and content.
+      const bool is_own =
+          label_value(existing->spec.labels, kStackLabel) == label_value(spec.labels, kStackLabel);
+      if (is_own)
+        changes = changes_between({{"Labels", existing->spec.labels}}, {{"Labels", spec.labels}});
+      ES_TRY(commands, file_update(draft_.base(), *existing, existing->meta.version, spec));
+      if (commands.size() > 1) changes.emplace_back("new content");
+      if (changes.empty()) return {};
+    }
+    if (has_content || inputs_.request.is_dry_run)
+      tell(plan_.preparation_lines, existing ? "update" : "create", one.kind + " " + one.name,
+           changes);
+    else
+      plan_.response.missing.push_back(one.kind + " " + one.name);
+    for (orchestrator::Command& command : commands)
+      ES_CHECK(has_content ? prepare(std::move(command)) : try_command(command));
+    return {};
+  }
+
+  // Returns the driver options that the volume has: on this node, or where a task has mounted it.
+  std::optional<Labels> options_of(const Mount& wanted, const std::string& stack) const {
+    const Labels& options = wanted.volume.driver.options;
+    const auto here = std::ranges::find(inputs_.volumes, wanted.source, &Volume::name);
+    const auto has_placeholder = [](const auto& one) {
+      return one.second.find("{{") != std::string::npos;
+    };
+    if (here != inputs_.volumes.end() && std::ranges::none_of(options, has_placeholder)) {
+      // A volume that the stack has not made satisfies a definition without options.
+      return options.empty() && label_value(here->labels, kStackLabel) != stack ? options
+                                                                                : here->options;
+    }
+    for (const Ref<Service>& service : orchestrator::services_of(draft_, stack)) {
+      for (const Ref<Task>& task : draft_.tasks_of_service(service->id)) {
+        if (task->status.state != TaskState::kRunning && task->status.state != TaskState::kComplete)
+          continue;
+        for (const Mount& mount : task->spec->container.mounts) {
+          if (mount.source == wanted.source && mount.volume.labels.contains(kStackLabel))
+            return mount.volume.driver.options;
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  Status add_service(const StackObject& one, StackRelease& release) {
+    const Ref<Service> existing = draft_.service_by_name(one.name);
+    json::UnknownNames unknown;
+    ES_TRY(ServiceSpec spec, read_requested_spec(call_, draft_, one.spec, existing.get(), unknown));
+    ContainerSpec& container = spec.task.own().container;
+    if (draft_.count<Node>() > 1 && label_value(container.labels, "traefik.enable") == "true" &&
+        !container.labels.contains(kAffinityLabel))
+      plan_.response.warnings.push_back(
+          one.location + "Traefik's Docker provider sees only its own node; add the label " +
+          kAffinityLabel + " with the name of Traefik's stack");
+    const std::string name(cut_at(container.image, '@').first);
+    ES_TRY(container.login,
+           decode_login(label_value(inputs_.request.logins, name.c_str()), container.image));
+    for (const Mount& mount : container.mounts) {
+      const auto options = mount.volume.labels.contains(kStackLabel)
+                               ? options_of(mount, release.stack)
+                               : std::nullopt;
+      if (!options || *options == mount.volume.driver.options) continue;
+      return invalid("volume " + mount.source + " exists with other driver_opts (" +
+                     joined_with(changes_between(*options, mount.volume.driver.options), ", ") +
+                     "); a volume cannot change, so give it another name, or remove the stack and "
+                     "run `edgeswarm volume rm " +
+                     mount.source + "` on each node that has it");
+    }
+    for (const std::string& warning :
+         warnings_of(call_, unknown, existing ? &existing->spec : nullptr, spec))
+      plan_.response.warnings.push_back(one.location + warning);
+    const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
+    release.plans.push_back({sets("/UpdateConfig/Order"), sets("/RollbackConfig/Order"),
+                             sets("/UpdateConfig/FailureAction")});
+    plan_.release.locations[spec.name] = one.location;
+    release.services.push_back(std::move(spec));
+    return {};
+  }
+
+  // `release`: the newest of its stack in the draft, which is an old one if nothing changes.
+  void describe(const StackRelease& release) {
+    const bool is_new = release.meta.version.index == 0;
+    std::vector<std::string>& lines = plan_.response.lines;
+    for (size_t i = 0; i < release.plans.size(); ++i) {
+      const ServiceSpec& spec = release.services[i];
+      const Ref<Service> service = draft_.base().service_by_name(spec.name);
+      if (release.plans[i].is_orphan) continue;
+      std::vector<std::string> changes =
+          service ? service_changes(service->spec, spec) : std::vector<std::string>();
+      if (service && service->stopped_by != StoppedBy::kNobody)
+        changes.emplace_back("it starts again");
+      if (service && service->job_status && is_new && release.plans[i].is_step)
+        changes.emplace_back("the job runs again");
+      if (!service || !changes.empty())
+        tell(lines, service ? "update" : "create", "service " + spec.name, changes);
+      else if (!inputs_.request.is_dry_run)
+        lines.push_back("Service " + spec.name + " is unchanged");
+    }
+    for (const std::string& name : release.pruned) {
+      if (is_new) tell(lines, "remove", "service " + name);
+    }
+  }
+
+  const Call& call_;
+  const ReleaseInputs& inputs_;
+  state::Draft draft_;
+  const state::Liveness liveness_ = liveness_of(call_.cluster);
+  Prng prng_{0x7e57};  // for IDs that are never stored
+  ReleasePlan plan_;
+};
+
+}  // namespace
+
+Result<ReleasePlan> plan_release(const Call& call, const ReleaseInputs& inputs) {
+  return ReleasePlanner(call, inputs).run();
+}
+
+}  // namespace es::api

@@ -1,0 +1,97 @@
+// /edgeswarm/v1/backup/schedule (docs/decisions/0069-scheduled-backups.md).
+
+#include <algorithm>
+#include <optional>
+
+#include "core/base/base64.h"
+#include "core/model/job_schedule.h"
+#include "services/daemon/api/backends.h"
+#include "services/daemon/api/routes/overview.h"
+#include "services/daemon/api/routes/routes.h"
+#include "services/daemon/api/streams/socket_stream.h"
+#include "services/shared/json/write.h"
+#include "services/shared/schema/backup.h"
+
+namespace es::api {
+
+namespace {
+
+void show_backup_schedule(const CallPtr& call) {
+  const auto overview = backup_overview(*call->cluster.tables(), call->system.now());
+  overview ? call->reply(json::write(*overview)) : call->fail(orchestrator::no_backup_schedule());
+}
+
+void set_backup_schedule(const CallPtr& call) {
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::BackupScheduleRequest>());
+  const std::optional<std::string> passphrase = from_base64(request.passphrase);
+  if (!passphrase) return call->fail(invalid("Passphrase: must be in base 64"));
+  submit_for_status(call, orchestrator::SetBackupSchedule{request.spec, *passphrase});
+}
+
+void remove_backup_schedule(const CallPtr& call) {
+  submit_for_status(call, orchestrator::SetBackupSchedule{});
+}
+
+void run_backup_schedule(const CallPtr& call) {
+  submit_for_status(call, orchestrator::RequestBackup{});
+}
+
+// For the process that makes a backup. It can name neither the node nor the directory.
+void open_destination_stream(const CallPtr& call) {
+  const state::Tables& tables = *call->cluster.tables();
+  const auto cluster = tables.cluster();
+  if (!cluster || !cluster->backup) return call->fail(orchestrator::no_backup_schedule());
+  const BackupSpec& spec = cluster->backup->spec;
+  if (!tables.node(spec.node))
+    return call->fail(unavailable("the node was removed; set the schedule again"));
+  if (call->cluster.liveness(spec.node) == NodeState::kDown)
+    return call->fail(unavailable("the node is down; if it was replaced, set the schedule again"));
+  reply_with_stream(call, spec.node, wire::BackupDestination{spec, cluster->id, call->system.now()},
+                    "cannot reach the node: ");
+}
+
+constexpr std::array kBackupScheduleRoutes{
+    Route{"GET", "/edgeswarm/v1/backup/schedule", Access::kLinearizable, show_backup_schedule},
+    Route{"POST", "/edgeswarm/v1/backup/schedule", Access::kManager, set_backup_schedule},
+    Route{"DELETE", "/edgeswarm/v1/backup/schedule", Access::kManager, remove_backup_schedule},
+    Route{"POST", "/edgeswarm/v1/backup/schedule/run", Access::kManager, run_backup_schedule},
+    Route{"POST", "/edgeswarm/v1/backup/schedule/stream", Access::kManager,
+          open_destination_stream},
+};
+
+}  // namespace
+
+std::optional<schema::BackupOverview> backup_overview(const state::Tables& tables, WallTime now) {
+  const auto cluster = tables.cluster();
+  if (!cluster || !cluster->backup) return std::nullopt;
+  const BackupSchedule& schedule = *cluster->backup;
+  const BackupSpec& spec = schedule.spec;
+  const auto node = tables.node(spec.node);
+  schema::BackupOverview out;
+  out.schedule = spec.schedule;
+  out.time_zone = spec.time_zone;
+  out.node = node ? node->description.hostname : spec.node.to_string();
+  out.directory = spec.directory;
+  out.keep = spec.keep;
+  out.has_images = spec.has_images;
+  out.has_volumes = spec.has_volumes;
+  out.has_bind_volumes = spec.has_bind_volumes;
+  if (const std::optional<BackupRun>& last = schedule.last_success) {
+    out.age_s = std::max(now - last->ended_at + last->duration, Duration()).ms() / 1'000;
+    out.file = last->file;
+    out.size_bytes = last->size_bytes;
+  }
+  if (schedule.last_run) {
+    out.error = schedule.last_run->error;
+    out.warnings = schedule.last_run->warnings;
+  }
+  out.is_requested = schedule.is_requested;
+  out.has_clock = now >= kMinScheduleTime;
+  out.next_at = schedule.next_attempt_at(now);
+  if (const auto overdue = schedule.overdue_by(now)) out.overdue_s = overdue->ms() / 1'000;
+  return out;
+}
+
+std::span<const Route> backup_schedule_routes() { return kBackupScheduleRoutes; }
+
+}  // namespace es::api

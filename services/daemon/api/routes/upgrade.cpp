@@ -1,0 +1,121 @@
+// /edgeswarm/v1/upgrade: starts and shows the roll-out of a new program (docs/formats/upgrade.md).
+
+#include "core/orchestrator/upgrade.h"
+#include "services/daemon/api/call.h"
+#include "services/daemon/api/routes/overview.h"
+#include "services/daemon/api/routes/routes.h"
+#include "services/daemon/api/streams/socket_stream.h"
+#include "services/shared/json/write.h"
+#include "services/shared/schema/upgrade.h"
+
+namespace es::api {
+
+namespace {
+
+using schema::UpgradeStep;
+
+UpgradeStep upgrade_step(const Backends& call, const Upgrade& upgrade, const Node& node) {
+  const UpgradeReport& report = node.description.upgrade;
+  const bool is_down = call.cluster.liveness(node.id) == NodeState::kDown;
+  using enum UpgradeStep;
+  if (orchestrator::is_upgraded(node, upgrade.order)) return kDone;
+  if (report.order == upgrade.order.id && report.state == UpgradeState::kFailed) return kFailed;
+  if (report.is_rebooting) return kReboot;
+  if (report.state == UpgradeState::kRunning) return is_down ? kLost : kTrial;
+  if (is_down) return kDown;
+  if (node.id != upgrade.node) return kQueued;
+  return upgrade.source.empty() ? kWaiting : kTransfer;
+}
+
+// True if the node will get a system from the roll-out, unless it has that version already.
+bool gets_system(const state::Tables& tables, const Upgrade& upgrade, const Node& node) {
+  if (node.description.system.card_layout == 0 || upgrade.state == UpgradeState::kFailed)
+    return false;
+  for (const auto& [id, holder] : tables.rows<Node>()) {
+    const UpgradeReport& report = holder->description.upgrade;
+    if (holder->manager && report.bundle == upgrade.order.bundle) return report.bundle_has_system;
+  }
+  return false;
+}
+
+std::vector<std::string> pending_reboots(const Backends& call, const Upgrade& upgrade) {
+  const state::Tables& tables = *call.cluster.tables();
+  std::vector<std::string> names;
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    if (upgrade_step(call, upgrade, *node) == UpgradeStep::kDown &&
+        gets_system(tables, upgrade, *node))
+      names.push_back(node->description.hostname);
+  }
+  return names;
+}
+
+std::string upgrade_activity(const Backends& call, const Upgrade& upgrade) {
+  const auto node = call.cluster.tables()->node(upgrade.node);
+  if (upgrade.state != UpgradeState::kRunning || !node) return {};
+  const std::string& name = node->description.hostname;
+  const UpgradeStep step = upgrade_step(call, upgrade, *node);
+  if (step == UpgradeStep::kLost)
+    return name + " went down during its trial, and the others wait for it";
+  if (step == UpgradeStep::kWaiting) return name + " waits until it and the managers are ready";
+  if (step == UpgradeStep::kReboot)
+    return name + " reboots to try a system, and the others wait for it";
+  const bool reboots = !upgrade.order.is_rollback && step == UpgradeStep::kTransfer &&
+                       gets_system(*call.cluster.tables(), upgrade, *node);
+  return "it is the turn of " + name + (reboots ? ", which will reboot" : "");
+}
+
+void show_upgrade(const CallPtr& call) {
+  const state::Tables& tables = *call->cluster.tables();
+  schema::UpgradeOverview out = upgrade_overview(*call);
+  for (const auto& [id, node] : tables.rows<Node>()) {
+    const NodeDescription& one = node->description;
+    out.nodes.push_back({one.hostname, one.engine_version, one.platform.architecture,
+                         one.platform.variant, node->manager.has_value(), one.upgrade.bundle,
+                         upgrade_step(*call, tables.cluster()->upgrade, *node), one.commit_time,
+                         one.system.version, one.system.card_layout});
+  }
+  call->reply(json::write(out));
+}
+
+void start_upgrade(const CallPtr& call) {
+  ES_REPLY_TRY(auto request, call, call->body_as<schema::UpgradeRequest>());
+  submit_then(call, orchestrator::StartUpgrade{request.bundle, request.name, request.is_rollback},
+              [call](const auto& result) { call->reply({{"ID", result.id}}); });
+}
+
+void upload_bundle(const CallPtr& call) {
+  reply_with_stream(call, call->membership.status().node, UpgradeOrder(),
+                    "this manager cannot take the bundle: ");
+}
+
+void begin_trial(const CallPtr& call) {
+  const Status begun = call->host.begin_trial();
+  begun.ok() ? call->reply_empty(202) : call->fail(begun.error());
+}
+
+constexpr std::array kUpgradeRoutes{
+    Route{"GET", "/edgeswarm/v1/upgrade", Access::kLinearizable, show_upgrade},
+    Route{"POST", "/edgeswarm/v1/upgrade", Access::kManager, start_upgrade},
+    Route{"POST", "/edgeswarm/v1/upgrade/bundle", Access::kManager, upload_bundle},
+    Route{"POST", "/edgeswarm/v1/upgrade/trial", Access::kAnyNode, begin_trial},
+};
+
+}  // namespace
+
+schema::UpgradeOverview upgrade_overview(const Backends& call) {
+  const auto cluster = call.cluster.tables()->cluster();
+  const Upgrade upgrade = cluster ? cluster->upgrade : Upgrade();
+  return {std::to_string(upgrade.order.id),
+          upgrade.name,
+          upgrade.order.is_rollback,
+          upgrade.state,
+          upgrade.error,
+          upgrade_activity(call, upgrade),
+          cluster ? cluster->feature_level : 0,
+          {},
+          pending_reboots(call, upgrade)};
+}
+
+std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }
+
+}  // namespace es::api

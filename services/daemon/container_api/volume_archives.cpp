@@ -1,0 +1,402 @@
+// `volume export`, `volume import`, and the preview of a deploy's merge. A manager passes a request for another node on to that one.
+
+#include <algorithm>
+
+#include <sys/stat.h>
+#include "core/base/amount.h"
+#include "core/base/utf8.h"
+#include "core/model/label_registry.h"
+#include "platform/linux/mirrors/comparison.h"
+#include "platform/linux/mirrors/frozen_tasks.h"
+#include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/remove_tree.h"
+#include "platform/linux/os/wall_clock.h"
+#include "services/daemon/api/access.h"
+#include "services/daemon/api/lookup.h"
+#include "services/daemon/container_api/container_api.h"
+#include "services/daemon/container_api/forwarded_request.h"
+#include "services/shared/json/read.h"
+#include "services/shared/json/write.h"
+#include "services/shared/schema/stack.h"
+
+namespace es::container_api {
+
+namespace {
+
+// What a job may know of a request.
+struct Transfer {
+  std::string volume;
+  NodeId node = {};  // empty: this one
+  std::string hostname = {};
+  std::string directory = {};  // on this node, for what is being copied; it does not exist yet
+  std::string data_path = {};
+  std::weak_ptr<volumes::Freezer> freezer = {};
+
+  // `more`: further parameters.
+  Status forward(ForwardedRequest& request, const api::Call& call, const std::string& more,
+                 layers::ByteSource* body) const {
+    return request.send(call, node, wire::VolumeAccess{volume}, body != nullptr ? "PUT" : "GET",
+                        "/edgeswarm/v1/volumes/" + volume +
+                            (body != nullptr ? "/import" : "/export") +
+                            "?node=" + node.to_string() + more,
+                        body);
+  }
+};
+
+// Removes a directory with its contents at the end of a scope.
+struct ScratchDirectory {
+  std::string path;
+  ~ScratchDirectory() { static_cast<void>(os::remove_tree(path).ok()); }
+
+  Result<layers::RootedDir> create_data() const {
+    ES_CHECK(os::make_directories(path + "/_data", 0700));
+    return layers::RootedDir::open(path + "/_data");
+  }
+};
+
+Error no_runtime() {
+  return unavailable("this node has no volumes, because it cannot run containers");
+}
+
+// The copies with the data: those that are bound, or else any that are not abandoned.
+std::vector<state::Ref<VolumeCopy>> current_copies(const api::Call& call, bool only_bound) {
+  std::vector<state::Ref<VolumeCopy>> copies;
+  if (const state::Tables* const tables = call.cluster.tables()) {
+    for (const auto& copy : tables->copies_named(call.argument(0))) {
+      if (copy->state == CopyState::kBound || (!only_bound && copy->state != CopyState::kAbandoned))
+        copies.push_back(copy);
+    }
+  }
+  return copies;
+}
+
+// Returns the ID or name of the node that a request without ?node= is for.
+Result<std::string> default_node(const api::Call& call, NodeId self, bool is_import) {
+  auto copies = current_copies(call, true);
+  if (copies.empty() && !is_import) copies = current_copies(call, false);
+  std::string names;
+  for (const auto& copy : copies) {
+    if (copy->node_id == self) return self.to_string();
+    names += (names.empty() ? "" : ", ") + copy->hostname;
+  }
+  if (copies.empty()) return self.to_string();
+  if (is_import)
+    return conflict("volume " + call.argument(0) + " is bound to " + names +
+                    "; choose another name, or a node with --node");
+  if (copies.size() == 1) return copies.front()->node_id.to_string();
+  return invalid("volume " + call.argument(0) + " is on " + names + "; choose one with --node");
+}
+
+Result<Transfer> plan_transfer(const CallPtr& call, bool is_import) {
+  ES_CHECK(check_job_limit(context_of(call)));
+  Transfer transfer{call->argument(0)};
+  ES_CHECK(check_volume_name(transfer.volume));
+  const api::LocalStatus self = call->membership.status();
+  std::string node(call->query("node"));
+  if (node.empty()) {
+    ES_TRY(node, default_node(*call, self.node, is_import));
+  }
+  if (node != self.node.to_string()) {
+    ES_CHECK(api::check_manager(self));
+    ES_TRY(const auto found, api::find_node(*call->cluster.tables(), node));
+    if (found->id != self.node)
+      return Transfer{transfer.volume, found->id, found->description.hostname};
+  }
+  runtime::ContainerRuntime* const runtime = context_of(call).runtime();
+  if (runtime == nullptr) return no_runtime();
+  transfer.directory = runtime->volumes().new_transfer_path();
+  transfer.data_path = runtime->volumes().data_path(transfer.volume);
+  transfer.freezer = runtime->freezer().weak();
+  return transfer;
+}
+
+// The runtime may be replaced while a job runs, so it is looked up for each use.
+Result<Volume> find_volume(const loop::Job& job, const CallPtr& call) {
+  return job.call<Volume>([&call](Done<Volume> done) {
+    ports::Volumes* const volumes = call->storage.volumes();
+    if (volumes == nullptr) return done(no_runtime());
+    volumes->find(call->argument(0), std::move(done));
+  });
+}
+
+Status send_tree(const loop::Job& job, const api::Call& call, const layers::RootedDir& root,
+                 const std::string& data_path, std::function<Status()> at_end) {
+  ES_TRY(mirrors::Entries entries, mirrors::scan_tree(root, {}, job.cancellation()));
+  mirrors::VolumeArchive archive(root, std::move(entries), std::move(at_end), data_path);
+  return send_archive(job, call, {}, archive);
+}
+
+// Tasks cannot stay frozen until a client has read everything, so their volume is copied first.
+Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                    std::optional<Duration> freeze_timeout) {
+  ES_TRY(const Volume volume, find_volume(job, call));
+  if (!volume.options.empty() && !volume.is_bind())
+    return unsupported(
+        "it has driver options, and only plain directories and those with o=bind are exported");
+  const auto check_same_volume = [&]() -> Status {
+    ES_TRY(const Volume now, find_volume(job, call));
+    if (now.created_at == volume.created_at) return {};
+    return conflict("it was replaced meanwhile");
+  };
+  ES_TRY(const layers::RootedDir root,
+         layers::RootedDir::open(volume.is_bind() ? volume.option("device") + "/."
+                                                  : transfer.data_path));
+  const loop::Post& post = context_of(call).post;
+  if (mirrors::FrozenTasks none(job, post, transfer.freezer, {volume.name}, {});
+      none.pause().ok()) {
+    return send_tree(job, *call, root, transfer.data_path, [&] {
+      const Status unused = none.resume();
+      return unused.ok() ? check_same_volume() : unused;
+    });
+  }
+  const ScratchDirectory scratch{transfer.directory};
+  ES_TRY(const layers::RootedDir copy, scratch.create_data());
+  const MirrorSettings settings = mirror_settings_of(volume.labels).value_or(MirrorSettings());
+  mirrors::FrozenTasks tasks(job, post, transfer.freezer, {volume.name},
+                             freeze_timeout.value_or(settings.freeze_timeout));
+  ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
+  ES_CHECK(check_same_volume());
+  return send_tree(job, *call, copy, transfer.data_path, [] { return Status(); });
+}
+
+// `volume update` changes the setting in the cluster, not the labels on the node.
+std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transfer& transfer) {
+  if (const auto ms = parse_count(call.query("freeze-ms")); ms && *ms > 0)
+    return milliseconds(static_cast<int64_t>(std::min<uint64_t>(*ms, hours(1).ms())));
+  const NodeId node = transfer.node.empty() ? call.membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(call, false)) {
+    if (copy->node_id == node && copy->mirror) return copy->mirror->freeze_timeout;
+  }
+  return std::nullopt;
+}
+
+// `since`: the mirror must have the data of this time, so a pass is due. Not set: it is taken as it is.
+Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirrorId mirror,
+                           std::optional<Instant> since) {
+  constexpr Duration kPassTimeout = minutes(2);
+  using Hold = std::shared_ptr<mirrors::LocalMirrors::Hold>;
+  for (const Instant end = os::steady_now() + kPassTimeout; os::steady_now() < end;) {
+    ES_TRY(const Hold hold, job.call<Hold>([&](const Done<Hold>& done) {
+      mirrors::LocalMirrors* const local = context_of(call).mirrors();
+      done(local != nullptr ? local->hold(mirror, call->argument(0), since) : Hold());
+    }));
+    if (!hold) {
+      ES_CHECK(job.cancellation().sleep(milliseconds(100)));
+      continue;
+    }
+    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(hold->data_path));
+    const auto check = [&]() -> Status {
+      ES_TRY(const std::string path,
+             since ? mirrors::first_difference(root, *hold->owner_index, job.cancellation())
+                   : std::string());
+      if (hold->is_broken) return conflict("its mirror was promoted or removed meanwhile");
+      return path.empty() ? Status()
+                          : corrupt("its mirror differs from the volume in " + shortened(path));
+    };
+    // Before the first byte, the owner can still stand in. The card may also fail while it is read.
+    ES_CHECK(check());
+    return send_tree(job, *call, root, hold->data_path, check);
+  }
+  return Error{Errc::kTimeout, "no pass has reached its mirror"};
+}
+
+// Returns the mirror that can stand in for the copy on the node of the transfer.
+std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transfer& transfer) {
+  const NodeId owner = transfer.node.empty() ? call.membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(call, false)) {
+    if (copy->node_id != owner || !copy->is_mirrored() || copy->move || copy->is_absent ||
+        call.cluster.liveness(owner) != NodeState::kReady)
+      continue;
+    for (const VolumeMirror& one : copy->mirrors) {
+      if (one.is_complete && !one.is_discarded && !one.is_failing && !one.has_disk_fault &&
+          call.cluster.liveness(one.node_id) == NodeState::kReady)
+        return one;
+    }
+  }
+  return std::nullopt;
+}
+
+// A mirror is still by itself, so it needs no second copy, which the owner's card would have to take.
+Status export_mirror(const loop::Job& job, const CallPtr& call, const VolumeMirror& mirror,
+                     NodeId self) {
+  const Instant since = os::steady_now();
+  ES_CHECK(job.call<orchestrator::CommandResult>([&](Done<orchestrator::CommandResult> done) {
+    call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, true}, std::move(done));
+  }));
+  if (mirror.node_id == self) return export_local_mirror(job, call, mirror.id, since);
+  ForwardedRequest request(job, "on the node of its mirror: ");
+  ES_CHECK((Transfer{call->argument(0), mirror.node_id}.forward(
+      request, *call,
+      "&mirror=" + mirror.id.to_string() +
+          "&age-ms=" + std::to_string((os::steady_now() - since).ms()),
+      nullptr)));
+  return send_archive(job, *call, {}, request);
+}
+
+void export_volume(const CallPtr& call) {
+  ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
+  const NodeId owner = transfer.node.empty() ? call->membership.status().node : transfer.node;
+  for (const auto& copy : current_copies(*call, true)) {
+    if (copy->node_id == owner && copy->fault > DiskFault::kReadOnly &&
+        call->query("mirror").empty())
+      return call->fail(
+          unavailable("the disk of " + copy->hostname + " " + disk_fault_text(copy->fault) +
+                      "; use `edgeswarm volume export --mirror` on the node of its mirror"));
+  }
+  const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer),
+                     mirror = mirror_to_export(*call, transfer),
+                     self = call->membership.status().node](const loop::Job& job) -> Status {
+    if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty()) {
+      const uint64_t age_ms =
+          std::min<uint64_t>(parse_count(call->query("age-ms")).value_or(0), 60'000);
+      if (call->query("age-ms").empty()) return export_local_mirror(job, call, *id, std::nullopt);
+      return export_local_mirror(job, call, *id,
+                                 os::steady_now() - milliseconds(static_cast<int64_t>(age_ms)));
+    }
+    if (mirror) {
+      const Status sent = export_mirror(job, call, *mirror, self);
+      if (sent.ok()) return sent;
+      ES_TRY(const bool has_begun, job.call<bool>([&](const Done<bool>& done) {
+        // A comparison repairs the mirror, and `status` then names its card.
+        call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, false, true},
+                             [](const auto&) {});
+        done(call->responder.started());
+      }));
+      if (has_begun) return sent;
+    }
+    if (!transfer.node.empty()) {
+      ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+      ES_CHECK(transfer.forward(
+          request, *call, timeout ? "&freeze-ms=" + std::to_string(timeout->ms()) : "", nullptr));
+      return send_archive(job, *call, {}, request);
+    }
+    Status sent = export_local(job, call, transfer, timeout);
+    if (sent.ok() || sent.error().code == Errc::kNotFound) return sent;
+    return Error{sent.error().code,
+                 "cannot export volume " + transfer.volume + ": " + sent.error().message};
+  };
+  loop::Jobs& jobs = context_of(call).jobs;
+  const uint64_t id = jobs.start(work, [call](const Status& sent) {
+    if (!sent.ok() && call->responder.started())
+      call->log.warn("export abandoned", {{"volume", call->argument(0)}, {"error", sent.error()}});
+    finish_archive(*call, sent);
+  });
+  call->responder.on_gone([&jobs, id] { jobs.cancel(id); });
+}
+
+Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
+                    const Labels& labels, layers::ByteSource& archive) {
+  const Result<Volume> existing = find_volume(job, call);
+  if (existing.ok())
+    return conflict("volume " + transfer.volume +
+                    " already exists; choose another name, or remove it first");
+  if (existing.error().code != Errc::kNotFound) return existing.error();
+  const ScratchDirectory scratch{transfer.directory};
+  ES_TRY(const layers::RootedDir root, scratch.create_data());
+  ES_CHECK(mirrors::unpack_volume(archive, root));
+  ES_CHECK(os::write_file_atomically(scratch.path + volumes::kSerialFile,
+                                     std::to_string(os::wall_now().ns / milliseconds(1).ns), 0600));
+  const std::string record = scratch.path + "/_data/" + mirrors::kMergeRecordMember;
+  if (struct stat info{};
+      lstat(record.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1)
+    ES_CHECK(os::rename_durably(record, scratch.path + volumes::kMergeRecordFile));
+  return job.call<void>([&](Done<void> done) {
+    runtime::ContainerRuntime* const runtime = context_of(call).runtime();
+    if (runtime == nullptr) return done(no_runtime());
+    runtime->volumes().move_in(transfer.directory, {transfer.volume, labels, {}, os::wall_now()},
+                               std::move(done));
+  });
+}
+
+Result<Labels> read_import_labels(const api::Call& call) {
+  if (call.query("labels").empty()) return Labels();
+  ES_TRY(const Json document, json::parse(call.query("labels")));
+  ES_TRY(Labels labels, json::read_known<Labels>(document));
+  ES_CHECK(check_labels(LabelPlace::kVolume, labels));
+  return labels;
+}
+
+Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
+  ES_TRY(const Labels labels, read_import_labels(*call));
+  ES_TRY(const Transfer transfer, plan_transfer(call, true));
+  const std::string more = "&labels=" + http::percent_encode(call->query("labels"));
+  const auto work = [=](const loop::Job& job, layers::ByteSource& archive) -> Status {
+    if (transfer.node.empty()) return import_local(job, call, transfer, labels, archive);
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(transfer.forward(request, *call, more, &archive));
+    return layers::skip_all(request);
+  };
+  return receive_archive(call, work,
+                         api::Call::then<void>(call, [call] { call->reply_empty(201); }));
+}
+
+Result<Json> preview_local(const std::string& directory, layers::ByteSource& body) {
+  constexpr size_t kMaxNamedFiles = 20;
+  ES_TRY(const std::string text, layers::read_all(body, layers::kMaxFileListBytes));
+  ES_TRY(const layers::FileList project, layers::parse_file_list(text));
+  schema::MergePreview out;
+  if (!os::exists(directory + "/_data")) return json::write(out);
+  ES_TRY(const volumes::VolumeMerge volume, volumes::VolumeMerge::open(directory));
+  volumes::MergePlan plan = volume.plan(project);
+  constexpr auto kDirectory = layers::TarEntry::Kind::kDirectory;
+  for (const std::string& path : plan.taken) {
+    out.changed_files += project.at(path).kind != kDirectory;
+    out.replaced_files += volume.base().contains(path);
+  }
+  for (const std::string& path : plan.obsolete)
+    out.obsolete_files += volume.base().at(path).kind != kDirectory;
+  out.left_out_count = std::ssize(plan.left_out);
+  std::ranges::stable_partition(plan.left_out,
+                                [&](const auto& path) { return !project.at(path).is_data; });
+  plan.left_out.resize(std::min(plan.left_out.size(), kMaxNamedFiles));
+  out.left_out = std::move(plan.left_out);
+  out.replaced_directory = directory + volumes::kReplacedDirectory;
+  return json::write(out);
+}
+
+// The body is a list of files, followed by one zero byte, so that it is never empty.
+Result<std::unique_ptr<http::BodySink>> preview_merge(const CallPtr& call) {
+  ES_TRY(const Transfer transfer, plan_transfer(call, false));
+  const auto response = std::make_shared<Json>();
+  const auto work = [call, response, transfer](const loop::Job& job,
+                                               layers::ByteSource& body) -> Status {
+    if (transfer.node.empty()) {
+      const std::string directory = transfer.data_path.substr(0, transfer.data_path.rfind('/'));
+      ES_TRY(*response, preview_local(directory, body));
+      return {};
+    }
+    ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
+    ES_CHECK(request.send(*call, transfer.node, wire::BackupAccess{}, "PUT",
+                          "/edgeswarm/v1/volumes/" + transfer.volume +
+                              "/merge-preview?node=" + transfer.node.to_string(),
+                          &body));
+    ES_TRY(const std::string text, layers::read_all(request, json::kMaxTextBytes));
+    ES_TRY(*response, json::parse(text));
+    return {};
+  };
+  return receive_archive(call, work,
+                         api::Call::then<void>(call, [call, response] { call->reply(*response); }));
+}
+
+void list_mirrors(const CallPtr& call) {
+  const mirrors::LocalMirrors* const local = context_of(call).mirrors();
+  call->reply(json::write(local != nullptr ? local->list() : std::vector<MirrorSummary>()));
+}
+
+constexpr std::array kVolumeArchiveRoutes{
+    api::Route{"GET", "/edgeswarm/v1/mirrors", api::Access::kAnyNode, list_mirrors},
+    api::Route{"PUT", "/edgeswarm/v1/volumes/{}/merge-preview", api::Access::kAnyNode,
+               refuse_empty_archive, preview_merge},
+    api::Route{"GET", "/edgeswarm/v1/volumes/{}/export", api::Access::kAnyNode, export_volume},
+    api::Route{"PUT", "/edgeswarm/v1/volumes/{}/import", api::Access::kAnyNode,
+               refuse_empty_archive, import_volume},
+};
+
+}  // namespace
+
+std::span<const api::Route> volume_archive_routes() { return kVolumeArchiveRoutes; }
+
+}  // namespace es::container_api

@@ -1,0 +1,73 @@
+#pragma once
+// ImageDistribution: implements ports::ImageDistribution. The Distributor of the core decides the
+// steps of a fetch, and each step is a job, so the loop never waits.
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <string>
+
+#include "services/daemon/distribution/fetch.h"
+
+namespace es::distribution {
+
+struct DistributionOptions {
+  registry::Settings registries;
+  int64_t share_bytes_per_second;
+};
+
+class ImageDistribution final : public ports::ImageDistribution, private Exchange::Worker {
+ public:
+  // Threads for the transfers of tasks, as many for their requests to registries, and as many for
+  // clients; further jobs wait.
+  static constexpr size_t kMaxThreads = Distributor::kMaxDownloads;
+
+  ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
+                    images::LocalImages& images, DistributionOptions options, Logger log);
+
+  void ensure_image(TaskId task, ports::PullRequest request, Done<void> done) override;
+  void cancel(TaskId task) override;
+  void set_listener(Listener listener) override { listener_ = std::move(listener); }
+  std::function<void()> pull(ports::PullRequest request, OnProgress on_progress,
+                             Done<std::string> done) override;
+  void resolve(ports::PullRequest request, Done<ports::RegistryEntry> done) override;
+  void check_login(RegistryLogin login, Done<void> done) override;
+
+  Exchange& exchange() { return exchange_; }
+  size_t job_count() const {
+    return for_tasks_.count() + for_registries_.count() + for_clients_.count();
+  }
+  uint64_t evictions() const { return images_.evictions(); }
+
+ private:
+  struct PendingPull {
+    ports::PullRequest request;
+    FetchId fetch = 0;
+    std::multimap<TaskId, Done<void>> tasks;
+    uint64_t transfer_job = 0;
+    uint64_t registry_job = 0;
+    std::string message = {};  // the last report
+  };
+
+  void execute(const Action& action) override;
+  void start_transfer(PendingPull& pending, const Action& action);
+  void report_progress();
+  PendingPull remove(std::list<PendingPull>::iterator pending);
+
+  void finish(std::list<PendingPull>::iterator pending, Status fetched);
+
+  images::LocalImages& images_;
+  const DistributionOptions options_;
+  Logger log_;
+  Exchange exchange_;
+  Installer installer_;
+  const Fetch::Context context_{options_.registries, exchange_, installer_};
+  std::list<PendingPull> pending_pulls_;
+  Listener listener_;
+  loop::Timer progress_timer_;
+  loop::Jobs for_tasks_;  // last: their threads use all of the above
+  loop::Jobs for_registries_;
+  loop::Jobs for_clients_;
+};
+
+}  // namespace es::distribution

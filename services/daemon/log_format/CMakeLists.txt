@@ -1,0 +1,1 @@
+es_module(log_format DEPS base model wire json http)

@@ -1,2 +1,0 @@
-add_subdirectory(page)
-es_module(dashboard DEPS identity model json http schema status console client linux LIBS tp_zstd es_embedded_dashboard)

@@ -1,1 +1,0 @@
-es_module(doctor DEPS identity model json version config schema status console client linux board)

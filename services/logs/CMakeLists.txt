@@ -1,1 +1,0 @@
-es_module(logs DEPS base model wire json http)

@@ -1,1 +1,0 @@
-es_module(progress DEPS model json schema console client linux)

@@ -1,0 +1,10 @@
+# The modules that both the client and the daemon use. The parent directory adds json.
+add_subdirectory(http)
+add_subdirectory(images)
+add_subdirectory(schema)
+add_subdirectory(status)
+add_subdirectory(registry)
+add_subdirectory(config)
+add_subdirectory(version)
+add_subdirectory(bundle)
+add_subdirectory(upgrade)

@@ -1,0 +1,1 @@
+es_module(bundle DEPS base model json linux)

@@ -1,0 +1,144 @@
+#include "services/shared/config/config_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "core/base/closest_match.h"
+#include "core/base/text.h"
+#include "core/base/utf8.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::config {
+
+namespace {
+
+constexpr size_t kMaxConfigBytes = 64 << 10;  // enough for dozens of SSH keys
+// Must not be below the longest key. Messages do not quote a longer one, as it may be a secret.
+constexpr size_t kMaxKeyBytes = 24;
+
+struct ConfigLine {
+  int number = 0;
+  std::string_view text;  // points into the file
+  std::string_view key() const { return trimmed(cut_at(text, '=').first); }
+};
+
+std::string_view without_byte_order_mark(std::string_view text) {
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  return text.substr(text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+}
+
+// Without comments and empty lines.
+std::vector<ConfigLine> config_lines(std::string_view text) {
+  text = without_byte_order_mark(text);
+  std::vector<ConfigLine> lines;
+  for (int number = 1; !text.empty(); ++number) {
+    const auto [line, rest] = cut_at(text, '\n');
+    if (const std::string_view words = trimmed(line); !words.empty() && words[0] != '#')
+      lines.push_back({number, words});
+    text = rest;
+  }
+  return lines;
+}
+
+std::string unknown_setting(std::string_view key) {
+  std::vector<std::string> keys;
+  for (const auto table : {daemon_flags(), file_keys()}) {
+    for (const Setting& setting : table) keys.emplace_back(setting.key);
+  }
+  const auto suggestion = closest_match(key, keys);
+  return "unknown key \"" + std::string(key) + "\"" +
+         (suggestion ? "; did you mean " + *suggestion + "?" : "");
+}
+
+// A comment after a value would silently become a part of it.
+Result<std::string> parse_line_value(const ConfigLine& line) {
+  const std::string_view value = trimmed(cut_at(line.text, '=').second);
+  if (std::ranges::any_of(value, [](unsigned char c) { return c < ' ' && c != '\t'; }))
+    return invalid("contains a control character");
+  if (value.size() >= 2 && value.front() == '"' && value.back() == '"')
+    return std::string(value.substr(1, value.size() - 2));
+  if (value.find(" #") != value.npos || value.find("\t#") != value.npos)
+    return invalid("put a comment on its own line, or a value with '#' in double quotes");
+  return std::string(value);
+}
+
+std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& to) {
+  const std::string_view key = line.key();
+  if (line.text.find('=') == line.text.npos || key.size() > kMaxKeyBytes ||
+      key.find(' ') != key.npos)
+    return ConfigError{"must be KEY = VALUE"};
+  if (key == "config") return ConfigError{"a configuration file cannot include another one"};
+  const auto flag = std::ranges::find(daemon_flags(), key, &Setting::key);
+  const bool is_flag = flag != daemon_flags().end();
+  const auto setting = is_flag ? flag : std::ranges::find(file_keys(), key, &Setting::key);
+  if (!is_flag && setting == file_keys().end()) return ConfigError{unknown_setting(key)};
+  const auto value = parse_line_value(line);
+  const Status status = value.ok() ? setting->apply(*value, to) : value.error();
+  if (status.ok()) return std::nullopt;
+  std::string why = status.error().message;
+  if (is_flag && value.ok() && !why.starts_with('"')) why = "\"" + shortened(*value) + "\": " + why;
+  return ConfigError{std::string(key) + ": " + why, is_flag};
+}
+
+Status overwrite(int file, const std::string& path, std::string_view bytes, ptrdiff_t offset) {
+  if (lseek(file, offset, SEEK_SET) == offset && os::write_all(file, bytes) && fsync(file) == 0)
+    return {};
+  return os::os_error("cannot write " + path);
+}
+
+}  // namespace
+
+std::vector<ConfigError> apply_config(std::string_view text, Settings& to) {
+  if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return {{"the file is in UTF-16; save it as UTF-8"}};
+  std::vector<ConfigError> problems;
+  for (const ConfigLine& line : config_lines(text)) {
+    if (const auto problem = apply_config_line(line, to))
+      problems.push_back(
+          {"line " + std::to_string(line.number) + ": " + problem->message, problem->is_fatal});
+  }
+  for (const char* message : drop_conflicting_settings(to)) problems.push_back({message, false});
+  return problems;
+}
+
+Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to) {
+  ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
+  to.config_file = path;
+  return apply_config(text, to);
+}
+
+// A line may span several sectors. After a power cut between them, it must be a comment, and not
+// half a token. So the first step changes only one byte.
+Status erase_setting(const std::string& path, std::string_view key) {
+  ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
+  for (const ConfigLine& line : config_lines(text)) {
+    if (line.key() != key) continue;
+    ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
+    ES_CHECK(overwrite(file.get(), path, "#", line.text.data() - text.data()));
+  }
+  return resume_erasing(path, key);
+}
+
+// The key with '#' for its first letter marks the line until all of its value is gone.
+Status resume_erasing(const std::string& path, std::string_view key) {
+  ES_TRY(const std::string text, os::read_file(path, kMaxConfigBytes));
+  const std::string mark = "#" + std::string(key.substr(1));
+  for (const std::string_view whole : split_nonempty(without_byte_order_mark(text), '\n')) {
+    const std::string_view line = trimmed(whole);
+    if (!line.starts_with(mark)) continue;
+    ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
+    std::string blanked = mark;
+    blanked.resize(line.size(), ' ');
+    ES_CHECK(overwrite(file.get(), path, blanked, line.data() - text.data()));
+    std::string comment = "#" + std::string(key) + " used";
+    if (comment.size() > line.size()) comment = "#used";
+    comment.resize(std::max(comment.size(), mark.size()), ' ');
+    ES_CHECK(overwrite(file.get(), path, comment, line.data() - text.data()));
+  }
+  return {};
+}
+
+}  // namespace es::config

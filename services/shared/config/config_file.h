@@ -1,0 +1,36 @@
+#pragma once
+// The file edgeswarm.conf: lines KEY = VALUE, empty lines, and comments that begin with '#'. It may
+// be edited on any system, so it may have a byte order mark and CRLF. Double quotes around a value
+// keep the blanks at its ends, and allow ' #' in it.
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "services/shared/config/settings.h"
+
+namespace es::config {
+
+constexpr const char* kDefaultConfigFile = "/etc/edgeswarm.conf";
+
+struct ConfigError {
+  std::string message;  // "line 3: …"
+  // Whether the daemon refuses to start. False for an invalid value of one of file_keys(): a typo
+  // in a Wi-Fi setting must not stop the tasks of a board.
+  bool is_fatal = true;
+};
+
+// Applies all valid lines of `text` to `to`, and returns the errors in the others.
+std::vector<ConfigError> apply_config(std::string_view text, Settings& to);
+// Reads the file at `path`, applies its valid lines to `to`, and returns the errors in the others.
+// Errors: kNotFound, kIo, kLimit.
+Result<std::vector<ConfigError>> apply_config_file(const std::string& path, Settings& to);
+
+// Turns each line with this key into a comment without its value, durably. Overwrites the bytes in
+// place: a new file would leave the old one on the card. Errors: kNotFound, kIo, kLimit.
+Status erase_setting(const std::string& path, std::string_view key);
+// Completes an erase_setting() of this key that a power cut has interrupted, and otherwise writes
+// nothing. Errors: the same.
+Status resume_erasing(const std::string& path, std::string_view key);
+
+}  // namespace es::config

@@ -1,0 +1,58 @@
+#pragma once
+// ImageSource: a registry, or other nodes. Its functions block. Nothing that they return is
+// verified yet.
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "platform/linux/layers/byte_source.h"
+#include "services/shared/images/archive_plan.h"
+
+namespace es::images {
+
+// For a manifest, index or configuration. The OCI distribution specification expects support for
+// manifests of 4 MB.
+constexpr size_t kMaxDocumentBytes = 4 << 20;
+
+struct LayerBlob {
+  std::string diff_id;
+  std::string digest;       // in the registry; `diff_id` if the image has no manifest
+  uint64_t size_bytes = 0;  // in the registry
+};
+
+class ImageSource {
+ public:
+  virtual ~ImageSource() = default;
+
+  virtual Result<std::string> manifest(const std::string& digest) = 0;  // or index
+  virtual Result<std::string> config(const std::string& digest) = 0;
+  // May be compressed. This object must outlive the result.
+  virtual std::unique_ptr<layers::ByteSource> layer(const LayerBlob& blob) = 0;
+
+  // The rest is for other nodes, which may still be fetching the image themselves.
+  virtual bool is_peer() const { return false; }
+  // Waits until the source has begun to get the layer. Call it before layer().
+  virtual Status await_layer(const LayerBlob&) { return {}; }
+  // How many bytes of the last layer() have crossed the network.
+  virtual uint64_t received_bytes() const { return 0; }
+  // From now on, layers are fetched whole. Returns true if the last one was not.
+  virtual bool disable_delta() { return false; }
+};
+
+struct RemoteImage {
+  PlannedImage planned;  // without names, size and layers
+  std::vector<LayerBlob> layers;
+};
+
+// Follows `digest`, of an index, a manifest or a configuration, to the image for `node`. Verifies
+// each document. Errors: kInvalid, kUnsupported, kLimit; those of the source.
+Result<RemoteImage> describe_image(ImageSource& source, const std::string& digest,
+                                   const Platform& node);
+
+// The platforms of the images below `digest`. Errors: kInvalid, kUnsupported, kLimit; those of the
+// source.
+Result<std::vector<Platform>> list_platforms(ImageSource& source, const std::string& digest);
+
+}  // namespace es::images

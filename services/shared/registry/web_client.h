@@ -1,0 +1,45 @@
+#pragma once
+// WebClient: applies a node's settings to requests, and follows redirects. It does not leave these
+// to libcurl, because each host has its own certificates, proxy and permission for plain HTTP.
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "platform/linux/http_client/download.h"
+#include "services/shared/registry/settings.h"
+
+namespace es::registry {
+
+using http_client::Download;
+
+struct WebRequest {
+  Url url;
+  std::vector<std::string> headers = {};  // "Name: value"
+  // Only the origin of `url` gets these two.
+  std::string authorization = {};
+  std::string form = {};  // the body of a POST; empty: GET
+};
+
+class WebClient {
+ public:
+  // Both must outlive the client, and the client its downloads.
+  WebClient(const Settings& settings, const os::Cancellation& cancellation)
+      : settings_(settings), cancellation_(cancellation) {}
+
+  // Returns the response, whatever its status is, unless it is a redirect. Errors: kUnavailable and
+  // kTimeout, which are worth another attempt; kUnauthorized, kCorrupt, kInvalid, kLimit.
+  Result<std::unique_ptr<Download>> send(WebRequest request);
+
+  // The same, but a redirect is returned like any other response.
+  Result<std::unique_ptr<Download>> send_once(const WebRequest& request);
+
+ private:
+  http_client::Endpoint endpoint_of(const Url& url) const;
+
+  const Settings& settings_;
+  const os::Cancellation& cancellation_;
+  http_client::ConnectionPool connections_;
+};
+
+}  // namespace es::registry

@@ -1,0 +1,59 @@
+#pragma once
+// Backups by schedule (docs/guide/backup.md).
+
+#include <optional>
+#include <string>
+
+#include "core/model/backup_schedule.h"
+#include "services/shared/schema/schema.h"
+
+namespace es::schema {
+
+// GET /backup/schedule. Times are judged by the clock of the manager that was asked.
+struct BackupOverview {
+  std::string schedule;  // such as "0 3 * * *"
+  std::string time_zone;
+  std::string node;  // the name of the node that has the directory; its ID if it was removed
+  std::string directory;
+  int64_t keep = 0;
+  bool has_images = false;
+  bool has_volumes = false;
+  bool has_bind_volumes = false;
+  std::optional<int64_t> age_s;  // since the last verified backup began
+  std::string file;              // of that backup
+  uint64_t size_bytes = 0;       // likewise
+  std::string error;             // why the last run has failed; empty if it has not
+  std::string warnings;          // the lines that the last run has printed
+  bool is_requested = false;     // a run that a user has asked for has not ended
+  bool has_clock = true;         // false: it shows a year before 2020
+  // When the next backup is due. While a backup runs, this time has passed.
+  std::optional<WallTime> next_at;
+  std::optional<int64_t> overdue_s;  // since a run was due that should have ended by now
+
+  static constexpr auto kFields = field_list(
+      field(1, "Schedule", &BackupOverview::schedule),
+      field(2, "TimeZone", &BackupOverview::time_zone), field(3, "Node", &BackupOverview::node),
+      field(4, "Directory", &BackupOverview::directory), field(5, "Keep", &BackupOverview::keep),
+      field(6, "Images", &BackupOverview::has_images),
+      field(7, "Volumes", &BackupOverview::has_volumes),
+      field(8, "BindVolumes", &BackupOverview::has_bind_volumes),
+      field(9, "AgeSeconds", &BackupOverview::age_s), field(10, "File", &BackupOverview::file),
+      field(11, "SizeBytes", &BackupOverview::size_bytes),
+      field(12, "Error", &BackupOverview::error), field(13, "Warnings", &BackupOverview::warnings),
+      field(14, "Requested", &BackupOverview::is_requested),
+      field(15, "HasClock", &BackupOverview::has_clock),
+      field(16, "NextRun", &BackupOverview::next_at),
+      field(17, "OverdueSeconds", &BackupOverview::overdue_s));
+};
+
+// The body of POST /backup/schedule.
+struct BackupScheduleRequest {
+  BackupSpec spec;
+  std::string passphrase;  // 12 to 1,024 bytes, in base 64
+
+  static constexpr auto kFields =
+      field_list(field(1, "Spec", &BackupScheduleRequest::spec),
+                 field(2, "Passphrase", &BackupScheduleRequest::passphrase));
+};
+
+}  // namespace es::schema

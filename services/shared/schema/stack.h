@@ -1,0 +1,162 @@
+#pragma once
+// What `stack deploy`, `stack history` and `stack rollback` ask the daemon for.
+
+#include <string>
+#include <vector>
+
+#include <map>
+#include "core/model/stack_release.h"
+#include "services/shared/json/json.h"
+#include "services/shared/schema/schema.h"
+
+namespace es::schema {
+
+constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as the file names it
+// The member of the specification of a service with the key `build`: the names that its image may
+// have, or none if the file names it.
+constexpr const char* kBuiltImagesMember = "BuiltImages";
+
+// An object that a stack needs in the cluster.
+struct StackObject {
+  std::string kind;  // "network", "volume", "secret", "config" or "service"
+  std::string name;
+  std::string location;  // the prefix for messages: "compose.yaml:7: services.web: "
+  // As for Docker's route that creates the object; absent if it is external, and must exist. A secret
+  // or a config may have `Digest`, the SHA-256 of its content, in the place of `Data`. A volume has
+  // only `DockerNames`, the names that it may have under Docker Compose.
+  json::Json spec;
+
+  static constexpr auto kFields = field_list(
+      field(1, "Kind", &StackObject::kind), field(2, "Name", &StackObject::name),
+      field(3, "Location", &StackObject::location), field(4, "Spec", &StackObject::spec));
+};
+
+// When the name of an image is resolved to a digest.
+enum class ResolveImage : uint8_t {
+  kAlways,   // at each deploy
+  kChanged,  // if the file names another image than before
+  kNever,    // but a service keeps the digest that it has
+  kLoaded,   // like `never`, but a new name gets the image that is loaded on this node
+};
+constexpr auto enum_names(ResolveImage) {
+  using enum ResolveImage;
+  return std::array{EnumName{kAlways, "always"}, EnumName{kChanged, "changed"},
+                    EnumName{kNever, "never"}, EnumName{kLoaded, "loaded"}};
+}
+
+// The body of POST /releases.
+struct ReleaseRequest {
+  std::map<std::string, std::vector<StackObject>> stacks;  // by name; the services come last
+  ReleaseOrigin origin;
+  bool prunes = false;  // removes the services that a stack no longer has
+  ResolveImage resolve = ResolveImage::kAlways;
+  Labels pins;    // the digests of the images that the client has just loaded, by name
+  Labels logins;  // as in the header X-Registry-Auth, by image
+  bool is_dry_run = false;
+  bool is_partial = false;  // stores the contents that the request has, although others are missing
+
+  static constexpr auto kFields = field_list(
+      field(1, "Stacks", &ReleaseRequest::stacks), field(2, "Origin", &ReleaseRequest::origin),
+      field(3, "Prune", &ReleaseRequest::prunes), field(4, "Resolve", &ReleaseRequest::resolve),
+      field(5, "Pins", &ReleaseRequest::pins), field(6, "Logins", &ReleaseRequest::logins),
+      field(7, "DryRun", &ReleaseRequest::is_dry_run),
+      field(8, "Partial", &ReleaseRequest::is_partial));
+};
+
+// The response to POST /releases and POST /stacks/{name}/rollback.
+struct ReleaseResponse {
+  std::string request_id;               // for GET /release-progress
+  std::vector<std::string> lines = {};  // what changes
+  std::vector<std::string> warnings = {};
+  // "config NAME" for each content that the cluster lacks. If there is one, no release has begun.
+  std::vector<std::string> missing = {};
+
+  static constexpr auto kFields = field_list(field(1, "RequestID", &ReleaseResponse::request_id),
+                                             field(2, "Lines", &ReleaseResponse::lines),
+                                             field(3, "Warnings", &ReleaseResponse::warnings),
+                                             field(4, "Missing", &ReleaseResponse::missing));
+};
+
+struct ServiceLine {
+  ServiceState state = ServiceState::kStarting;
+  std::string text;                     // "1/2 running; preparing"
+  std::vector<std::string> notes = {};  // sentences that the client prints once, at the end
+
+  static constexpr auto kFields =
+      field_list(field(1, "State", &ServiceLine::state), field(2, "Text", &ServiceLine::text),
+                 field(3, "Notes", &ServiceLine::notes));
+  bool operator==(const ServiceLine&) const = default;
+};
+
+// GET /release-progress?request=ID sends one of these in a line for each change, and an empty object
+// each second. With ?stack=NAME and no request, it shows the services of that stack as they are.
+struct ReleaseProgress {
+  std::string title;  // "release 3 of stack shop"
+  ReleasePhase phase = ReleasePhase::kSucceeded;
+  std::string cause;  // why it has failed, was replaced, or waits
+  TaskId failed_task;
+  std::string aftermath;                        // what has gone back after a failure
+  std::map<std::string, ServiceLine> services;  // by name; only those that have changed
+
+  static constexpr auto kFields = field_list(field(1, "Title", &ReleaseProgress::title),
+                                             field(2, "Phase", &ReleaseProgress::phase),
+                                             field(3, "Cause", &ReleaseProgress::cause),
+                                             field(4, "FailedTask", &ReleaseProgress::failed_task),
+                                             field(5, "Aftermath", &ReleaseProgress::aftermath),
+                                             field(6, "Services", &ReleaseProgress::services));
+  bool operator==(const ReleaseProgress&) const = default;
+};
+
+// GET /stacks/{name}/releases returns a list of these, the oldest first.
+struct Release {
+  uint64_t number = 0;
+  WallTime created_at;
+  ReleasePhase phase = ReleasePhase::kReplaced;
+  bool was_rolled_back = false;  // after it had succeeded
+  // Of the release that this rollback has returned to; 0 for a deploy.
+  uint64_t restored_number = 0;
+  ReleaseOrigin origin;
+  std::string cause;                 // why it has failed, or was replaced
+  std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
+  Labels images = {};                // by the name of the service
+
+  static constexpr auto kFields = field_list(
+      field(1, "Number", &Release::number), field(2, "CreatedAt", &Release::created_at),
+      field(3, "Outcome", &Release::phase), field(4, "RestoredNumber", &Release::restored_number),
+      field(5, "Images", &Release::images), field(6, "Missing", &Release::missing),
+      field(7, "RolledBack", &Release::was_rolled_back), field(8, "Origin", &Release::origin),
+      field(9, "Cause", &Release::cause));
+};
+
+// The response to PUT /volumes/{name}/merge-preview, whose body lists the files of a project's
+// directory. The counts include links, but no directories.
+struct MergePreview {
+  int64_t changed_files = 0;  // that would be added or replaced
+  int64_t replaced_files = 0;
+  int64_t obsolete_files = 0;  // that only an earlier deploy had, and that no container has changed
+  int64_t left_out_count = 0;  // files of the project that the merge did not write
+  std::vector<std::string> left_out;  // the paths of the first 20, data files last
+  std::string replaced_directory;     // where the node keeps the files that it has replaced
+
+  static constexpr auto kFields =
+      field_list(field(1, "ChangedFiles", &MergePreview::changed_files),
+                 field(3, "ReplacedFiles", &MergePreview::replaced_files),
+                 field(4, "ObsoleteFiles", &MergePreview::obsolete_files),
+                 field(5, "LeftOutCount", &MergePreview::left_out_count),
+                 field(6, "LeftOut", &MergePreview::left_out),
+                 field(8, "ReplacedDirectory", &MergePreview::replaced_directory));
+};
+
+// GET /loaded-images?names=A,B returns a list of these: first the image that a deploy would use for
+// each name that has one, and with ?all=1 then the images that were loaded on this node.
+struct LoadedImage {
+  std::string name;  // empty in the second part
+  std::string digest;
+  std::string content_digest;  // of its configuration and layers; empty if this node lacks them
+
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &LoadedImage::name), field(2, "Digest", &LoadedImage::digest),
+                 field(3, "ContentDigest", &LoadedImage::content_digest));
+};
+
+}  // namespace es::schema

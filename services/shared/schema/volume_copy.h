@@ -1,0 +1,93 @@
+#pragma once
+// The copy of a volume on one node, for `volume ls`, `volume move` and `status`.
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "core/model/volume_copy.h"
+#include "services/shared/schema/schema.h"
+
+namespace es::schema {
+
+struct MirrorOverview {
+  VolumeMirrorId id;
+  NodeId node_id;
+  std::string node;  // the host name
+  bool is_complete = false;
+  // Why the last pass has read large files whole, and not only what was written.
+  std::optional<std::string> full_read_reason = {};
+  uint64_t comparison = 0;                     // the last requested comparison that has ended
+  std::optional<std::string> difference = {};  // that the last comparison has found
+  bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
+
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &MirrorOverview::id), field(2, "NodeID", &MirrorOverview::node_id),
+      field(3, "Node", &MirrorOverview::node), field(4, "Complete", &MirrorOverview::is_complete),
+      field(5, "FullReadReason", &MirrorOverview::full_read_reason),
+      field(6, "Comparison", &MirrorOverview::comparison),
+      field(7, "Difference", &MirrorOverview::difference),
+      field(8, "OfOwner", &MirrorOverview::is_of_owner));
+};
+
+// GET /volumes/{name}/copies returns a list of these.
+struct VolumeOverview {
+  std::string name;
+  NodeId node_id;
+  std::string node;  // the host name
+  CopyState state = CopyState::kUnbound;
+  bool exists = false;                     // the node has reported the volume's directory
+  bool is_former_mirror = false;           // a mirror that its node has set aside
+  bool is_set_aside = false;               // an abandoned or restored copy that no task has mounted
+  bool is_absent = false;                  // its node had it and lacks it now, as without its disk
+  std::optional<int64_t> max_age_s;        // only if the volume is to be mirrored
+  std::optional<double> freeze_timeout_s;  // only if it is to be mirrored
+  std::vector<MirrorOverview> mirrors;
+  std::optional<std::string> moving_to;  // the host name of the target of a move
+  std::optional<MovePhase> move_phase;
+  std::optional<std::string> move_error;  // why the last move has failed
+  // In the output of `status`: the node and the age of the newest mirror, as "pi-2, 42s old".
+  std::optional<std::string> mirror;
+  std::optional<bool> is_mirror_complete;        // in the output of `status`
+  std::optional<std::string> mirror_error;       // in `status`: why the last sync has failed
+  std::optional<int64_t> mirror_age_s;           // in `status`, if the age is known
+  uint64_t requested_comparisons = 0;            // by `volume verify`
+  std::optional<bool> is_failover_armed;         // only if it has the label
+  std::optional<std::string> failover_obstacle;  // why it is not armed
+  // The node that had the volume until a failover, while the old copy there is not set aside yet; and
+  // on that copy, afterwards.
+  std::optional<std::string> failed_over_from;
+  // With that: the old copy has at most this much of newer writes.
+  std::optional<int64_t> lost_span_s;
+  // Of its disk, if it is absent for that; or of the disk from which it has failed over.
+  std::optional<DiskFault> fault;
+  std::optional<std::string> damage;  // of the volume whose mirror this was, and on which disk
+  bool is_being_restored = false;
+
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
+      field(3, "Node", &VolumeOverview::node), field(4, "State", &VolumeOverview::state),
+      field(5, "Exists", &VolumeOverview::exists),
+      field(6, "FormerMirror", &VolumeOverview::is_former_mirror),
+      field(7, "MaxAgeSeconds", &VolumeOverview::max_age_s),
+      field(8, "FreezeTimeoutSeconds", &VolumeOverview::freeze_timeout_s),
+      field(9, "Mirrors", &VolumeOverview::mirrors),
+      field(10, "MovingTo", &VolumeOverview::moving_to),
+      field(11, "MovePhase", &VolumeOverview::move_phase),
+      field(12, "MoveError", &VolumeOverview::move_error),
+      field(13, "Mirror", &VolumeOverview::mirror),
+      field(14, "MirrorComplete", &VolumeOverview::is_mirror_complete),
+      field(15, "MirrorError", &VolumeOverview::mirror_error),
+      field(16, "MirrorAgeSeconds", &VolumeOverview::mirror_age_s),
+      field(17, "SetAside", &VolumeOverview::is_set_aside),
+      field(18, "Absent", &VolumeOverview::is_absent),
+      field(19, "RequestedComparisons", &VolumeOverview::requested_comparisons),
+      field(20, "FailoverArmed", &VolumeOverview::is_failover_armed),
+      field(21, "FailoverObstacle", &VolumeOverview::failover_obstacle),
+      field(22, "FailedOverFrom", &VolumeOverview::failed_over_from),
+      field(23, "LostSpanSeconds", &VolumeOverview::lost_span_s),
+      field(24, "Fault", &VolumeOverview::fault), field(25, "Damage", &VolumeOverview::damage),
+      field(26, "Restoring", &VolumeOverview::is_being_restored));
+};
+
+}  // namespace es::schema

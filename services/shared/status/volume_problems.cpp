@@ -1,0 +1,104 @@
+#include "services/shared/status/volume_problems.h"
+
+#include "core/base/text.h"
+#include "core/model/volume_mirror.h"
+#include "services/shared/status/findings.h"
+
+namespace es::status {
+
+namespace {
+
+using namespace schema;
+
+void check_failover(const VolumeOverview& volume, const Findings& found) {
+  if (volume.is_failover_armed == false)
+    found.warn("failover-not-armed",
+               "its failover is not armed" + with_colon(volume.failover_obstacle.value_or("")),
+               "edgeswarm volume inspect {}");
+  for (const schema::MirrorOverview& mirror : volume.mirrors) {
+    if (mirror.difference && mirror.is_of_owner)
+      found.error("volume-damaged",
+                  "the disk of " + volume.node + " " + *mirror.difference + "; the mirror on " +
+                      mirror.node + " has it",
+                  "edgeswarm volume move {} " + mirror.node);
+    else if (mirror.difference)
+      found.warn("mirror-differed",
+                 "its mirror on " + mirror.node + " was repaired: " + *mirror.difference +
+                     "; a card may be failing",
+                 "edgeswarm volume verify {}");
+  }
+  if (!volume.failed_over_from) return;
+  const std::string writes =
+      "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
+      *volume.failed_over_from + " was lost" +
+      (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
+  if (volume.is_set_aside)
+    found.warn("failed-over",
+               "it is the copy from before a failover, and only it may have " + writes,
+               "save what you need; then: edgeswarm volume rm {}");
+  else
+    found.warn("failed-over", "it has failed over to " + volume.node + ", and may lack " + writes,
+               "when " + *volume.failed_over_from + " returns, it sets its copy aside");
+}
+
+}  // namespace
+
+void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
+  const Findings found(all, "volume", volume.name);
+  found.warn("move-failed", volume.move_error.value_or(""),
+             "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
+  if (volume.damage)
+    return found.error("volume-damaged",
+                       *volume.damage + ", so " + volume.node +
+                           " has kept this copy of the mirror; to go on with the present data, "
+                           "remove it with `edgeswarm volume rm " +
+                           volume.name + "`",
+                       "to go back to it: edgeswarm volume restore --from-volume {} " +
+                           original_volume_name(volume.name));
+  if (volume.is_absent && volume.fault)
+    return found.error("volume-damaged",
+                       "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
+                           ", so its tasks wait" +
+                           (volume.fault == DiskFault::kLostWrites
+                                ? "; to go on with the older data there, run `edgeswarm volume "
+                                  "update --accept-data-loss " +
+                                      volume.name + "`"
+                                : ""),
+                       "to go on with its mirror: edgeswarm volume promote {}");
+  if (volume.is_absent)
+    return found.error(
+        "volume-missing",
+        "it is missing on " + volume.node + ", so its tasks wait; is its disk connected?",
+        volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
+                                          : "if it is lost: edgeswarm volume abandon {}");
+  check_failover(volume, found);
+  if (volume.is_set_aside && !volume.failed_over_from)
+    found.warn("copy-set-aside",
+               "it is another copy of volume " + original_volume_name(volume.name) +
+                   ", and may have data that this lacks; mount it, or remove it",
+               "edgeswarm volume rm {}");
+  if (volume.is_former_mirror) {
+    found.warn(
+        "mirror-set-aside",
+        "it was a mirror, and may have data that its volume has lost; mount it, or remove it",
+        "edgeswarm volume rm {}");
+  }
+  if (!volume.max_age_s) return;
+  const std::string cause = with_colon(volume.mirror_error.value_or(""));
+  const std::string journal = "on " + volume.node + ": journalctl -u edgeswarm";
+  if (volume.mirrors.empty()) {
+    found.warn("mirror-missing",
+               "it has no mirror, because no other node that suits its services can keep one",
+               "edgeswarm node ls");
+  } else if (volume.is_mirror_complete != true) {
+    found.warn("mirror-missing", "its first mirror is not complete yet" + cause,
+               cause.empty() ? "edgeswarm volume ls" : journal);
+  } else if (!volume.mirror_age_s || *volume.mirror_age_s > *volume.max_age_s) {
+    found.error("mirror-stale",
+                "its mirror (" + volume.mirror.value_or("") + ") should be at most " +
+                    age_text(seconds(*volume.max_age_s)) + " old" + cause,
+                journal);
+  }
+}
+
+}  // namespace es::status

@@ -1,0 +1,1 @@
+es_module(upgrade DEPS base model wire json images bundle linux version)

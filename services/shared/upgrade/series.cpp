@@ -1,0 +1,37 @@
+#include "services/shared/upgrade/series.h"
+
+#include "core/base/amount.h"
+#include "core/base/text.h"
+#include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/directory.h"
+#include "platform/linux/os/file.h"
+
+namespace es::bundle {
+
+std::string series_record(const Header& header) {
+  return std::to_string(header.manifest.sequence) + " " + header.digest;
+}
+
+Status check_sequence(const Header& header, const std::string& last_record,
+                      const std::string& subject, const char* owner) {
+  if (last_record.empty() || last_record == series_record(header)) return {};
+  const Manifest& manifest = header.manifest;
+  const uint64_t last = parse_count(cut_at(last_record, ' ').first).value_or(0);
+  if (manifest.sequence > last) return {};
+  return precondition(subject + " has sequence " + std::to_string(manifest.sequence) + ", but " +
+                      owner + " already has sequence " + std::to_string(last) + " of bundle \"" +
+                      manifest.name + "\"; to go back to older stacks, put them into a new bundle");
+}
+
+Result<std::string> read_series_record(const std::string& data_dir, const std::string& name) {
+  auto record = os::read_small_file(data_dir + "/bundles/" + name);
+  return !record.ok() && record.error().code == Errc::kNotFound ? std::string() : record;
+}
+
+Status write_series_record(const std::string& data_dir, const std::string& name,
+                           const std::string& record) {
+  ES_CHECK(os::make_directories(data_dir + "/bundles", 0700));
+  return os::write_file_atomically(data_dir + "/bundles/" + name, record, 0600);
+}
+
+}  // namespace es::bundle
