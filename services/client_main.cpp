@@ -60,7 +60,7 @@ Result<int> cli::shut_down_this_board(Call&, const std::string&, bool) {
   return needs_ssh("shutdown");
 }
 
-Status client::bundling::install(const Console&, EngineClient&, const BundleFile&, InstallOptions) {
+Status client::bundles::install(const Console&, EngineClient&, const BundleFile&, InstallOptions) {
   return needs_ssh("bundle apply");
 }
 
@@ -75,4 +75,4 @@ Status client::backup::copy_data_directory(const Console&, const std::string&, S
 
 }  // namespace es
 
-int main(int argc, char** argv) { return es::cli::run(argc, argv, es::kDaemon); }
+int main(int argc, char** argv) { return es::client::cli::run(argc, argv, es::kDaemon); }

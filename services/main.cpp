@@ -12,16 +12,16 @@ extern "C" const unsigned char es_embedded_shim_begin[], es_embedded_shim_end[];
 
 namespace {
 
-es::Result<int> run_daemon(es::cli::Call& call) {
+es::Result<int> run_daemon(es::client::cli::Call& call) {
   es::config::Settings settings;
-  if (const auto code = es::cli::read_daemon_flags(call, settings)) return *code;
+  if (const auto code = es::client::cli::read_daemon_flags(call, settings)) return *code;
   ES_CHECK(es::crypto::run_self_test());
   const auto* begin = reinterpret_cast<const char*>(es_embedded_shim_begin);
   const auto* end = reinterpret_cast<const char*>(es_embedded_shim_end);
   return es::daemon::run(std::move(settings), {begin, static_cast<size_t>(end - begin)});
 }
 
-constexpr es::cli::Command kDaemon{
+constexpr es::client::cli::Command kDaemon{
     "daemon",    "",
     "[OPTIONS]", "Run the edgeswarm daemon. Every board needs one; start it as root.",
     run_daemon,  false};
@@ -42,5 +42,5 @@ int main(int argc, char** argv) {
     static_cast<void>(es::daemon::lock_memory().ok());
     return es::client::backup::run_scheduled_backup();
   }
-  return es::cli::run(argc, argv, kDaemon);
+  return es::client::cli::run(argc, argv, kDaemon);
 }

@@ -270,6 +270,18 @@ def data_members(code):
         yield code.count("\n", 0, head.start()) + 1, head.group(1), count
 
 
+def namespace_violations(path, code):
+    """(line, what is wrong) of each namespace that does not agree with the place of a file in services."""
+    parts = path.split("/")
+    if parts[0] != "services" or len(parts) < 3:
+        return
+    expected = "es::" + (parts[2] if parts[1] == "shared" else parts[1])
+    for match in re.finditer(r"^namespace (es\b[\w:]*) \{", code, flags=re.M):
+        # A specialisation of a template of es::json must stand in that namespace.
+        if not f"{match[1]}::".startswith(f"{expected}::") and match[1] != "es::json":
+            yield code.count("\n", 0, match.start()) + 1, f"the namespace of this directory is {expected}, or one inside it"
+
+
 def file_violations(root, path):
     with open(os.path.join(root, path), encoding="utf-8", errors="replace") as file:
         text = file.read()
@@ -292,6 +304,7 @@ def file_violations(root, path):
                 yield number, why
         if UNFINISHED.search(line):
             yield number, "unfinished work is an issue, not a comment"
+    yield from namespace_violations(path, code)
     for pattern, directories, instead in BANNED:
         if not any(path.startswith(directory + "/") for directory in directories):
             continue

@@ -81,6 +81,8 @@ CASES = [
     ("daemon includes cli", "services/daemon/x.cpp", '#include "services/client/cli/cli.h"\n', 1, "may not include services/client/cli"),
     ("compose includes cli", "services/client/compose/x.cpp", '#include "services/client/cli/cli.h"\n', 1, "may not include services/client/cli"),
     ("config includes cli", "services/shared/config/x.cpp", '#include "services/client/cli/cli.h"\n', 1, "may not include services/client/cli"),
+    ("the API includes the rest of the daemon", "services/daemon/api/x.cpp", '#include "services/daemon/run.h"\n', 1, "may not include"),
+    ("a namespace outside its group", "services/client/cli/x.cpp", "namespace es::cli {\n}\n", 1, "is es::client"),
     ("a new module of services", "services/helpers/x.cpp", '#include "services/shared/json/json.h"\n', 1, "not a module of services"),
     ("core's unit test includes services", "tests/unit/raft/x.cpp", '#include "services/shared/json/json.h"\n', 1, "links only core"),
     ("the scenarios include platform", "tests/scenario/x.cpp", '#include "platform/linux/store.cpp"\n', 1, "links only core"),

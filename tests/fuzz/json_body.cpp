@@ -44,21 +44,22 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (kind % 3 == 0) {
     const auto read = [](const json::Json& document) {
       json::UnknownNames unknown;
-      return api::read_service_spec(document, unknown);
+      return daemon::api::read_service_spec(document, unknown);
     };
     round_trip<ServiceSpec>(*body, read, [](const ServiceSpec& spec) {
       Service service;
       service.spec = spec;
-      return api::service_document(service)["Spec"];
+      return daemon::api::service_document(service)["Spec"];
     });
   } else if (kind % 3 == 1) {
-    round_trip<NodeSpec>(*body, api::read_node_spec, [](const NodeSpec& spec) {
+    round_trip<NodeSpec>(*body, daemon::api::read_node_spec, [](const NodeSpec& spec) {
       Node node;
       node.spec = spec;
-      return api::node_document(node, {})["Spec"];
+      return daemon::api::node_document(node, {})["Spec"];
     });
   } else {
-    round_trip<ClusterSpec>(*body, api::read_cluster_spec, api::cluster_spec_document);
+    round_trip<ClusterSpec>(*body, daemon::api::read_cluster_spec,
+                            daemon::api::cluster_spec_document);
   }
   return 0;
 }

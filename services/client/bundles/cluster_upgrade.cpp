@@ -10,7 +10,7 @@
 #include "services/shared/upgrade/systems.h"
 #include "services/shared/upgrade/transfer.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 namespace {
 
@@ -24,7 +24,7 @@ Error about_file(const es::bundle::BundleFile& file, const Error& error) {
 Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
   ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
   const os::Cancellation never;
-  ES_CHECK(es::bundle::Transfer(socket, never).send(file));
+  ES_CHECK(es::upgrade::Transfer(socket, never).send(file));
   for (Polling poll(kBundleReportTimeout); poll.next();) {
     ES_TRY(const auto state, fetch_upgrade(engine));
     for (const schema::UpgradeNode& node : state.nodes) {
@@ -38,26 +38,27 @@ Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
 Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
                                const std::vector<schema::UpgradeNode>& nodes) {
-  using es::bundle::SystemAge;
+  using es::upgrade::SystemAge;
   const es::bundle::Manifest& manifest = file.header().manifest;
   std::string notes;
   bool is_used = false, is_older = false, reboots = false, reboots_manager = false;
   for (const schema::UpgradeNode& node : nodes) {
     const SystemDescription running{node.system, node.card_layout};
-    const auto system = system_for(manifest, {node.architecture, "linux", node.variant}, running);
+    const auto system =
+        upgrade::system_for(manifest, {node.architecture, "linux", node.variant}, running);
     if (!system.ok())
       return invalid("node " + node.name + ": " + about_file(file, system.error()).message);
-    const SystemAge age =
-        *system == nullptr ? SystemAge::kOlder : compare_systems(**system, running);
-    if (age == SystemAge::kOlder) {
-      const char* const reason = es::bundle::why_system_is_skipped(running);
+    const upgrade::SystemAge age = *system == nullptr ? upgrade::SystemAge::kOlder
+                                                      : upgrade::compare_systems(**system, running);
+    if (age == upgrade::SystemAge::kOlder) {
+      const char* const reason = es::upgrade::why_system_is_skipped(running);
       notes += one_line(node.name) + ": skips the system, because " +
                (reason != nullptr ? reason : "it has a newer one") + "\n";
       is_older = is_older || reason == nullptr;
     }
-    is_used = is_used || age != SystemAge::kOlder;
-    reboots = reboots || age == SystemAge::kNewer;
-    reboots_manager = reboots_manager || (age == SystemAge::kNewer && node.is_manager);
+    is_used = is_used || age != upgrade::SystemAge::kOlder;
+    reboots = reboots || age == upgrade::SystemAge::kNewer;
+    reboots_manager = reboots_manager || (age == upgrade::SystemAge::kNewer && node.is_manager);
   }
   if (!is_used && is_older)
     return invalid(file.path() +
@@ -69,7 +70,7 @@ Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
   if (!reboots_manager) return reboots;
   ES_TRY(const Json cluster, engine.get("/swarm"));
   if (!flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers")) return true;
-  return precondition(es::bundle::kAutolockForbidsReboot);
+  return precondition(es::upgrade::kAutolockForbidsReboot);
 }
 
 }  // namespace
@@ -78,11 +79,11 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
                                const std::vector<schema::UpgradeNode>& nodes) {
   const es::bundle::Manifest& manifest = file.header().manifest;
-  if (const Status fits = check_is_upgrade(manifest); !fits.ok())
+  if (const Status fits = upgrade::check_is_upgrade(manifest); !fits.ok())
     return about_file(file, fits.error());
   for (const schema::UpgradeNode& node : nodes) {
     const Platform platform{node.architecture, "linux", node.variant};
-    if (const auto found = programs_for(manifest, platform); !found.ok())
+    if (const auto found = upgrade::programs_for(manifest, platform); !found.ok())
       return invalid(about_file(file, found.error()).message + "; node " + node.name +
                      " needs one");
   }
@@ -98,4 +99,4 @@ Result<std::string> start_upgrade(EngineClient& engine, const es::bundle::Bundle
   return text_at(started, "/ID");
 }
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

@@ -9,7 +9,7 @@
 #include "services/shared/bundle/bundle_file.h"
 #include "services/shared/schema/upgrade.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 // Checks that the bundle is intact, and has only programs and systems, which suit each node. Prints
 // which nodes skip its system. Returns true if a node will reboot. Errors: kInvalid, kCorrupt, kIo;
@@ -21,4 +21,4 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
 // Uploads the bundle, and returns the ID of the roll-out. Errors: those of the daemon.
 Result<std::string> start_upgrade(EngineClient& engine, const es::bundle::BundleFile& file);
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

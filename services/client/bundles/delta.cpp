@@ -8,7 +8,7 @@
 #include "services/client/engine/archives.h"
 #include "services/shared/images/image_config.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 namespace {
 
@@ -104,4 +104,4 @@ Status check_base(EngineClient& engine, const BundleFile& bundle,
   return {};
 }
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

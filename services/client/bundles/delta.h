@@ -8,7 +8,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/bundle/bundle_file.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 // Replaces each image archive in `contents` by a delta archive, if `base` has anything of it.
 // Errors: kInvalid if `base` is a
@@ -20,4 +20,4 @@ Status make_deltas(const BundleFile& base, std::vector<Content>& contents);
 Status check_base(EngineClient& engine, const BundleFile& bundle,
                   const std::vector<const Part*>* parts);
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

@@ -27,12 +27,11 @@
 #include "services/shared/upgrade/system_slots.h"
 #include "services/shared/upgrade/systems.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
+
 namespace {
 
 // Replaces the daemon's executable so that an unattended board is always left with a working one.
-
-using namespace es::bundle;
 
 // For the daemon to stop before a trial, and to answer after it.
 constexpr Duration kDaemonRestartTimeout = minutes(1);
@@ -40,7 +39,7 @@ constexpr Duration kDaemonRestartTimeout = minutes(1);
 // Reads the record, because the daemon may be unable to answer.
 Status await_trial(EngineClient& daemon, const std::string& data_dir) {
   for (Polling poll(kDaemonRestartTimeout); poll.next();) {
-    const ProgramFiles files(data_dir);
+    const upgrade::ProgramFiles files(data_dir);
     if (files.is_supervised()) {
       poll.restart();
     } else if (!files.record().change && daemon.get("/version").ok()) {
@@ -68,13 +67,13 @@ std::string installed_program(bool is_system_daemon) {
 // next start. Pre: the caller holds lock_installation(). Errors: kInvalid if the program does not
 // run, or fails its trial; kUnavailable, kCorrupt, kIo.
 Status update_program(const Console& console, EngineClient* daemon, const BundleFile& bundle,
-                      const Programs& programs, const std::string& installed,
+                      const upgrade::Programs& programs, const std::string& installed,
                       const std::string& data_dir) {
-  const ProgramAge age = compare_programs(programs, installed);
-  if (age == ProgramAge::kOlder)
+  const upgrade::ProgramAge age = upgrade::compare_programs(programs, installed);
+  if (age == upgrade::ProgramAge::kOlder)
     console.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
-  if (age != ProgramAge::kNewer) return {};
-  ProgramFiles files(data_dir);
+  if (age != upgrade::ProgramAge::kNewer) return {};
+  upgrade::ProgramFiles files(data_dir);
   ES_CHECK(files.stage(bundle, programs, installed, 0, os::Cancellation()));
   const std::string done = "Installed " + files.record().change->target;
   if (daemon == nullptr) {
@@ -94,8 +93,6 @@ Status update_program(const Console& console, EngineClient* daemon, const Bundle
 
 // Gives this board the system of a bundle. The daemon reboots, and judges the trial.
 
-using namespace es::bundle;
-
 // Returns the system that this board must install; null if there is none, and prints why if the
 // bundle has one. Errors: kInvalid if it is older, or does not fit; kPrecondition with autolock.
 Result<const Part*> choose_system(const Console& console, EngineClient& daemon,
@@ -103,24 +100,24 @@ Result<const Part*> choose_system(const Console& console, EngineClient& daemon,
   const Part* const none = nullptr;
   const Manifest& manifest = bundle.header().manifest;
   if (!manifest.has(PartKind::kSystem)) return none;
-  const auto card = BootCard::find();
+  const auto card = upgrade::BootCard::find();
   const SystemDescription running = card ? card->description() : SystemDescription();
-  const auto system = system_for(manifest, platform, running);
+  const auto system = upgrade::system_for(manifest, platform, running);
   if (!system.ok()) return prefixed(bundle.path() + " ", system.error());
   if (*system == nullptr) {
     console.out("This board skips the system, because " +
-                std::string(why_system_is_skipped(running)) + "\n");
+                std::string(upgrade::why_system_is_skipped(running)) + "\n");
     return none;
   }
-  const SystemAge age = compare_systems(**system, running);
-  if (age == SystemAge::kSame) return none;
-  if (age == SystemAge::kOlder)
+  const upgrade::SystemAge age = upgrade::compare_systems(**system, running);
+  if (age == upgrade::SystemAge::kSame) return none;
+  if (age == upgrade::SystemAge::kOlder)
     return invalid(bundle.path() + " has the system " + (*system)->version +
                    ", which is older than this board's " + running.version + "; use a newer one");
   // The daemon would refuse, too, but only after the previous system is overwritten.
   const Result<Json> cluster = daemon.get("/swarm");
   if (cluster.ok() && flag_at(*cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
-    return precondition(kAutolockForbidsReboot);
+    return precondition(upgrade::kAutolockForbidsReboot);
   return *system;
 }
 
@@ -131,7 +128,7 @@ Status update_system(const Console& console, EngineClient& daemon, const BundleF
                      const Part& system, const std::string& data_dir) {
   ES_CHECK(daemon.get("/version"));
   console.out("Writing the system " + one_line(system.version) + " to the card\n");
-  SystemSlots slots(data_dir, *BootCard::find());
+  upgrade::SystemSlots slots(data_dir, *upgrade::BootCard::find());
   ES_CHECK(slots.stage(bundle, system, 0, os::Cancellation()));
   if (const Result<Json> begun = daemon.post("/edgeswarm/v1/upgrade/trial"); !begun.ok()) {
     ES_CHECK(slots.end_change(""));
@@ -158,7 +155,7 @@ class Installer {
  private:
   enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
 
-  std::string record() const { return series_record(bundle_.header()); }
+  std::string record() const { return upgrade::series_record(bundle_.header()); }
   std::string label() const { return kBundleLabelPrefix + manifest_.name; }
   Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
@@ -178,7 +175,7 @@ class Installer {
 };
 
 Result<bool> Installer::needs_apply(const std::string& last_record, const char* owner) const {
-  ES_CHECK(check_sequence(bundle_.header(), last_record, bundle_.path(), owner));
+  ES_CHECK(upgrade::check_sequence(bundle_.header(), last_record, bundle_.path(), owner));
   return last_record != record() || options_.reapply || options_.is_claimed;
 }
 
@@ -299,7 +296,7 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
 
 Status Installer::run() {
   ES_TRY(const auto archives, matching_parts(PartKind::kImages));
-  const auto programs = programs_for(manifest_, platform_);
+  const auto programs = upgrade::programs_for(manifest_, platform_);
   if (!programs.ok()) return invalid(bundle_.path() + " " + programs.error().message);
   const Result<Json> info = engine_.get("/info");
   if (!info.ok() && programs->edgeswarm == nullptr) return info.error();
@@ -316,8 +313,8 @@ Status Installer::run() {
   const std::string data = info.ok() ? text_at(*info, "/DockerRootDir") : options_.data_directory;
   // No daemon may have made the directory yet.
   ES_TRY(const os::FileHandle lock,
-         os::exists(data) ? lock_installation(data, true) : os::FileHandle());
-  ES_TRY(const std::string last_record, read_series_record(data, manifest_.name));
+         os::exists(data) ? upgrade::lock_installation(data, true) : os::FileHandle());
+  ES_TRY(const std::string last_record, upgrade::read_series_record(data, manifest_.name));
   ES_TRY(const bool node_needs_apply, needs_apply(last_record, "this node"));
   ES_TRY(const Part* const system, choose_system(console_, engine_, bundle_, platform_));
   ES_CHECK(bundle_.verify());
@@ -333,7 +330,8 @@ Status Installer::run() {
   ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
   // Last, because it ends with a reboot. Like the program, it may have failed its trial before.
   if (system != nullptr) ES_CHECK(update_system(console_, engine_, bundle_, *system, data));
-  if (node_needs_apply && lock) ES_CHECK(write_series_record(data, manifest_.name, record()));
+  if (node_needs_apply && lock)
+    ES_CHECK(upgrade::write_series_record(data, manifest_.name, record()));
   if (options_.is_claimed) return {};
   const std::string title = manifest_.title();
   console_.out(node_needs_apply || system != nullptr || outcome == Outcome::kDeployed
@@ -354,11 +352,11 @@ Status install(const Console& console, EngineClient& engine, const BundleFile& b
 Status await_stacks(const Console& console, EngineClient& engine, const Header& header,
                     bool quiet) {
   const Status watched = watch_release(console, engine,
-                                       {.request_id = series_record(header),
+                                       {.request_id = upgrade::series_record(header),
                                         .stack = {},
                                         .quiet = quiet,
                                         .fault_timeout = std::nullopt});
   return !watched.ok() && watched.error().code == Errc::kNotFound ? Status() : watched;
 }
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

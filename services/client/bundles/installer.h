@@ -7,7 +7,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/bundle/bundle_file.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 using namespace es::bundle;
 
@@ -39,4 +39,4 @@ Status install(const Console& console, EngineClient& engine, const BundleFile& b
 // those of watch_release().
 Status await_stacks(const Console& console, EngineClient& engine, const Header& header, bool quiet);
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

@@ -23,7 +23,7 @@
 #include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/systems.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 namespace {
 
@@ -121,9 +121,9 @@ Result<Content> pack_images(const std::string& path) {
 }
 
 Result<Content> pack_program(const std::string& path) {
-  ES_TRY(std::string program, os::read_file(path, kMaxProgramBytes));
+  ES_TRY(std::string program, os::read_file(path, upgrade::kMaxProgramBytes));
   const auto platform = platform_of_program(program);
-  const auto commit_time = commit_time_of(program);
+  const auto commit_time = upgrade::commit_time_of(program);
   if (!platform || !commit_time)
     return invalid(
         path + " is not an edgeswarm that can apply bundles; use one from `./dev build products`");
@@ -135,14 +135,14 @@ Result<Content> pack_program(const std::string& path) {
 
 Result<Content> pack_system(const std::string& path) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
-  ES_TRY(const std::string header, os::read_rest(file.get(), path, kSystemHeaderBytes));
-  std::optional<Part> part = parse_system_header(header);
+  ES_TRY(const std::string header, os::read_rest(file.get(), path, upgrade::kSystemHeaderBytes));
+  std::optional<Part> part = upgrade::parse_system_header(header);
   if (!part || lseek(file.get(), 0, SEEK_SET) != 0)
     return invalid(path + " is not a system of the card image; use a release's file *.system");
   layers::FilePart bytes{os::FileHandle(dup(file.get()))};
   layers::HashedSource hashed(bytes);
   ES_CHECK(layers::skip_all(hashed));
-  if (hashed.bytes() % kSystemBlockBytes != 0 || hashed.bytes() > kMaxSystemBytes)
+  if (hashed.bytes() % upgrade::kSystemBlockBytes != 0 || hashed.bytes() > upgrade::kMaxSystemBytes)
     return invalid(path + " does not have the size of a system; copy it again");
   part->name = file_name(path);
   part->size_bytes = hashed.bytes();
@@ -151,7 +151,7 @@ Result<Content> pack_system(const std::string& path) {
 }
 
 Result<Content> pack_crun(const std::string& path, const std::vector<Content>& contents) {
-  ES_TRY(std::string program, os::read_file(path, kMaxProgramBytes));
+  ES_TRY(std::string program, os::read_file(path, upgrade::kMaxProgramBytes));
   const auto platform = platform_of_program(program);
   for (const Content& other : contents) {
     if (other.part.kind != PartKind::kProgram || other.part.platforms.front() != platform) continue;
@@ -259,4 +259,4 @@ Status write_bundle(const std::string& path, Manifest manifest,
   return written;
 }
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

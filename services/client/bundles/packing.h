@@ -9,7 +9,7 @@
 #include "services/client/engine/archive_contents.h"
 #include "services/shared/bundle/manifest.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 
 using namespace es::bundle;
 
@@ -61,4 +61,4 @@ Result<std::string> key_setting(const Console& console, const std::string& path)
 Status write_bundle(const std::string& path, Manifest manifest,
                     const std::vector<Content>& contents, const crypto::PrivateKey& key);
 
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

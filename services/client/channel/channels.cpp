@@ -96,12 +96,12 @@ ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
 Result<bundle::Header> ChannelCheck::accepted_header(const std::string& cluster_record) const {
   ES_TRY(bundle::Header header, remote_.header());
   const bundle::Manifest& manifest = header.manifest;
-  if (manifest.name != name_) return bundling::other_series(remote_.title(), manifest, name_);
-  ES_CHECK(check_sequence(header, cluster_record, remote_.title(), "the cluster"));
-  if (series_record(header) == cluster_record && !options_.install.reapply) return header;
-  ES_TRY(const std::string own_record, bundle::read_series_record(node_.data_dir, name_));
-  ES_CHECK(check_sequence(header, own_record, remote_.title(), "this node"));
-  if (!node_.id.empty() && !check_is_upgrade(manifest).ok() &&
+  if (manifest.name != name_) return bundles::other_series(remote_.title(), manifest, name_);
+  ES_CHECK(upgrade::check_sequence(header, cluster_record, remote_.title(), "the cluster"));
+  if (upgrade::series_record(header) == cluster_record && !options_.install.reapply) return header;
+  ES_TRY(const std::string own_record, upgrade::read_series_record(node_.data_dir, name_));
+  ES_CHECK(upgrade::check_sequence(header, own_record, remote_.title(), "this node"));
+  if (!node_.id.empty() && !upgrade::check_is_upgrade(manifest).ok() &&
       (manifest.has(bundle::PartKind::kProgram) || manifest.has(bundle::PartKind::kSystem)))
     return invalid(remote_.title() + " has " +
                    (manifest.has(bundle::PartKind::kProgram) ? "edgeswarm" : "a system") +
@@ -113,13 +113,13 @@ Result<bundle::Header> ChannelCheck::accepted_header(const std::string& cluster_
 Status ChannelCheck::apply_on_this_node() {
   ES_CHECK(remote_.check());
   ES_TRY(const bundle::Header header, accepted_header(""));
-  ES_TRY(const std::string record, bundle::read_series_record(node_.data_dir, name_));
-  if (record == series_record(header) && !options_.install.reapply) {
+  ES_TRY(const std::string record, upgrade::read_series_record(node_.data_dir, name_));
+  if (record == upgrade::series_record(header) && !options_.install.reapply) {
     console_.out("Bundle " + header.manifest.title() + " is already applied.\n");
     return {};
   }
   ES_TRY(const bundle::BundleFile file, remote_.download());
-  const Status installed = bundling::install(console_, engine_, file, options_.install);
+  const Status installed = bundles::install(console_, engine_, file, options_.install);
   remote_.discard();
   return installed;
 }
@@ -157,8 +157,8 @@ Status ChannelCheck::start_upgrade(const bundle::BundleFile& file) {
   if (flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
     return invalid("with autolock, an upgrade needs the unlock key; use `edgeswarm upgrade`");
   ES_TRY(const auto state, fetch_upgrade(engine_));
-  ES_CHECK(bundling::check_bundle_fits(console_, engine_, file, state.nodes));
-  ES_CHECK(bundling::start_upgrade(engine_, file));
+  ES_CHECK(bundles::check_bundle_fits(console_, engine_, file, state.nodes));
+  ES_CHECK(bundles::start_upgrade(engine_, file));
   console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
   return {};
 }
@@ -166,7 +166,7 @@ Status ChannelCheck::start_upgrade(const bundle::BundleFile& file) {
 // After an error, the claim remains.
 Result<ChannelCheck::Outcome> ChannelCheck::apply_claimed(const bundle::BundleFile& file,
                                                           Claim claim) {
-  const bool is_upgrade = check_is_upgrade(file.header().manifest).ok();
+  const bool is_upgrade = upgrade::check_is_upgrade(file.header().manifest).ok();
   // The cluster would refuse the upgrade, but only after the upload.
   ES_CHECK(engine_.for_each("/nodes", [is_upgrade](const Json& node) -> Status {
     if (!is_upgrade || text_at(node, "/ManagerStatus/Reachability") != "unreachable") return {};
@@ -175,9 +175,9 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_claimed(const bundle::BundleFi
   Status done = invalid("its installation has broken off");
   if (claim.deploy_count++ < kMaxDeployCount) {
     ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
-    bundling::InstallOptions install = options_.install;
+    bundles::InstallOptions install = options_.install;
     install.is_claimed = true;
-    done = is_upgrade ? start_upgrade(file) : bundling::install(console_, engine_, file, install);
+    done = is_upgrade ? start_upgrade(file) : bundles::install(console_, engine_, file, install);
   }
   ES_CHECK(labels_.read());
   // If the bundle has become a release, the leader has ended the claim, and records the outcome.
@@ -235,14 +235,14 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   }
   ES_CHECK(remote_.check());
   const auto header = accepted_header(labels_.at(""));
-  const std::string record = header.ok() ? series_record(*header) : "";
+  const std::string record = header.ok() ? upgrade::series_record(*header) : "";
   if (claim && claim->record == record) return download_and_apply(*claim);
   if (!header.ok()) return give_up_claim({kRefused, header.error().message});
   if (record != labels_.at("") || options_.install.reapply)
     return download_and_apply({node_.id, record});
   if (const std::string failure = labels_.at(kBundleFailureSuffix); !failure.empty())
     return give_up_claim({kHasFailedBefore, failure + "; to try it again, use --again"});
-  if (!options_.is_scheduled) ES_CHECK(bundling::await_stacks(console_, engine_, *header, true));
+  if (!options_.is_scheduled) ES_CHECK(bundles::await_stacks(console_, engine_, *header, true));
   return give_up_claim({kCurrent, "Bundle " + header->manifest.title() + " is already applied."});
 }
 

@@ -13,7 +13,7 @@ struct ChannelOptions {
   config::Settings settings;  // its bundle_urls are the channels to check
   std::string config_error;   // of the first line of its file that could not be read
   bool is_scheduled = false;  // a run of the timer: only on a manager, and only inside the window
-  bundling::InstallOptions install;
+  bundles::InstallOptions install;
 };
 
 // Checks each channel, and applies its bundle if that is new: on a manager for the whole cluster,

@@ -163,7 +163,7 @@ Status RemoteBundle::check_space() const {
   if (stored == 0) discard();
   const std::string directory = parent_directory(path_);
   ES_CHECK(os::make_directories(directory, 0700));
-  return bundle::check_space_for_bundle(directory, total_bytes() - stored);
+  return upgrade::check_space_for_bundle(directory, total_bytes() - stored);
 }
 
 // If the server ignores the range, the bytes that are stored already are skipped, not written again.

@@ -11,7 +11,7 @@
 #include "services/client/engine/endpoint.h"
 #include "services/shared/version/version.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -150,4 +150,4 @@ int run(int argc, char** argv, const Command& daemon) {
   return dispatch(std::move(words), host == nullptr ? "" : host, console, &daemon);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

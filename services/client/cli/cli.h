@@ -7,7 +7,7 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Runs the command line of this process. Returns the exit code (see command.h).
 int run(int argc, char** argv, const Command& daemon);
@@ -17,4 +17,4 @@ int run(int argc, char** argv, const Command& daemon);
 int dispatch(std::vector<std::string> words, const std::string& host, Console& console,
              const Command* daemon_command = nullptr);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -11,9 +11,7 @@
 #include "services/client/console/exit_code.h"
 #include "services/client/engine/endpoint.h"
 
-namespace es::cli {
-
-using namespace client;
+namespace es::client::cli {
 
 struct Call;
 
@@ -56,4 +54,4 @@ struct Call {
   std::string failover_context = {};
 };
 
-}  // namespace es::cli
+}  // namespace es::client::cli

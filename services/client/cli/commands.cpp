@@ -6,7 +6,7 @@
 #include "core/base/text.h"
 #include "services/client/cli/commands/all.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -241,4 +241,4 @@ const Command* find_command(std::string_view name) {
   return nullptr;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -7,11 +7,11 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 std::span<const Command> all_commands();
 
 // Returns null if there is no command with this name or alias.
 const Command* find_command(std::string_view name);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

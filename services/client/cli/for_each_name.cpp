@@ -2,7 +2,7 @@
 
 #include "core/base/printable.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 int for_each_name(const Console& console, const std::vector<std::string>& names,
                   const std::function<Status(const std::string& name)>& action) {
@@ -16,4 +16,4 @@ int for_each_name(const Console& console, const std::vector<std::string>& names,
   return code;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -7,11 +7,11 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Calls `action` for each name, and prints each error on a line. Returns the exit code:
 // kExitFailure if any call failed.
 int for_each_name(const Console& console, const std::vector<std::string>& names,
                   const std::function<Status(const std::string& name)>& action);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

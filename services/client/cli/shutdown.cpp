@@ -13,7 +13,7 @@
 #include "services/shared/config/config_file.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -78,4 +78,4 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, boo
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -5,9 +5,9 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // `config_path` is the value from declare_config(). Returns the exit code.
 Result<int> shut_down_this_board(Call& call, const std::string& config_path, bool cancels);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

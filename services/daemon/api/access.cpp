@@ -2,7 +2,7 @@
 
 #include "core/membership/lifecycle.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 Status check_manager(const LocalStatus& status) {
   if (status.is_manager && status.state == SwarmState::kActive) return {};
@@ -22,4 +22,4 @@ bool has_to_leave_first(const LocalStatus& status) {
   return status.state == SwarmState::kActive || status.state == SwarmState::kError;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

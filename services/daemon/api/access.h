@@ -5,7 +5,7 @@
 #include "core/base/result.h"
 #include "services/daemon/api/backends.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Errors: kUnavailable.
 Status check_manager(const LocalStatus& status);
@@ -14,4 +14,4 @@ Status check_manager(const LocalStatus& status);
 // progress: then MembershipBackend returns the error.
 bool has_to_leave_first(const LocalStatus& status);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

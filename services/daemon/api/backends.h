@@ -35,7 +35,7 @@
 #include "services/daemon/api/streams/watchers.h"
 #include "services/shared/schema/schema.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using schema::SwarmState;
 
@@ -271,4 +271,4 @@ struct Backends {
   MonitorBackend& monitor;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include "core/base/text.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 int status_of(Errc code) {
   switch (code) {
@@ -91,4 +91,4 @@ void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> comm
       });
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

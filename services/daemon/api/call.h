@@ -16,7 +16,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/json/read.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using json::Json;
 
@@ -110,4 +110,4 @@ void submit_in_turn(const CallPtr& call, std::vector<orchestrator::Command> comm
   if (!name.ok()) return (call)->fail(name.error());            \
   declaration = std::move(name).value()
 
-}  // namespace es::api
+}  // namespace es::daemon::api

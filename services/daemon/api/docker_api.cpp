@@ -8,7 +8,7 @@
 #include "services/daemon/api/call.h"
 #include "services/daemon/api/routes/routes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 // Waits until a request may read this manager's tables. A GET request may accept the local copy
@@ -146,4 +146,4 @@ void DockerApi::handle(http::Request request, http::Responder responder) {
   authorize_and_run(*found, call);
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

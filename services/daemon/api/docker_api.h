@@ -7,7 +7,7 @@
 #include "services/daemon/api/streams/event_log.h"
 #include "services/shared/http/handler.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 class DockerApi : public http::Handler {
  public:
@@ -33,4 +33,4 @@ class DockerApi : public http::Handler {
   std::vector<Route> routes_;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/api/pattern.h"
 #include "services/shared/json/json.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using json::Json;
 
@@ -117,4 +117,4 @@ Result<std::optional<bool>> Filters::flag(std::string_view key) const {
   return wanted;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

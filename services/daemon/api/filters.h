@@ -12,7 +12,7 @@
 #include "core/base/result.h"
 #include "core/model/meta.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Per key. Limits the work for each row in the checks that take linear time. The error message
 // repeats the number.
@@ -57,4 +57,4 @@ class Filters {
   std::map<std::string, Values, std::less<>> values_;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

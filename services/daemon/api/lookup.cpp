@@ -4,7 +4,7 @@
 
 #include "core/base/utf8.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -106,4 +106,4 @@ Labels container_labels(const Task& task) {
   return labels;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -8,7 +8,7 @@
 #include "core/state/draft.h"
 #include "core/state/tables.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Errors, with Docker's messages: kNotFound; kInvalid if several objects match. A node's name is
 // its host name.
@@ -32,4 +32,4 @@ std::string container_name(const Task& task);
 // The labels that Docker gives to the container of a task.
 Labels container_labels(const Task& task);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -141,4 +141,4 @@ http::Response metrics_response(const Backends& backends) {
   return {200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, all.text()};
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -11,7 +11,7 @@
 #include "core/model/task.h"
 #include "core/state/event.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // The state of a node as this manager sees it, or the leader, may have changed; or this node is no
 // longer a manager.
@@ -38,4 +38,4 @@ struct ContainerNotification {
 
 using Notification = std::variant<state::Event, NodeStatusChanged, ContainerNotification>;
 
-}  // namespace es::api
+}  // namespace es::daemon::api

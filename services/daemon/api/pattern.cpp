@@ -6,7 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/utf8.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -149,4 +149,4 @@ std::string pattern_of_glob(std::string_view glob) {
   return pattern + "$";
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

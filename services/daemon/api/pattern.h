@@ -7,7 +7,7 @@
 
 #include "core/base/result.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Returns true if a part of `text` matches. Only its first 511 bytes count. The syntax is that of
 // RE2 for ASCII: . [a-z] [^a] \d \w ^ $ | ( ) and, after a character, * + ?. A group can take only
@@ -17,4 +17,4 @@ Result<bool> search_pattern(std::string_view pattern, std::string_view text);
 // Converts a pattern of Go's path.Match, in which "*" and "?" match no "/".
 std::string pattern_of_glob(std::string_view glob);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -2,7 +2,7 @@
 
 #include "core/base/text.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 Result<std::string_view> without_version(std::string_view path) {
   const std::string_view first = path.substr(0, path.find('/', 1));
@@ -45,4 +45,4 @@ std::optional<std::vector<std::string>> match(std::string_view pattern, std::str
   return arguments;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -11,7 +11,7 @@
 #include "services/daemon/api/call.h"
 #include "services/shared/http/handler.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // The newest and the oldest supported version of Docker's API.
 constexpr int kApiMinor = 47;
@@ -47,4 +47,4 @@ Result<std::string_view> without_version(std::string_view path);
 // Returns the segments that match {} and {...}, or nothing if the path does not match.
 std::optional<std::vector<std::string>> match(std::string_view pattern, std::string_view path);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/lookup.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -199,4 +199,4 @@ state::Liveness liveness_of(const ClusterBackend& cluster) {
   return liveness;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

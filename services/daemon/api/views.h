@@ -6,7 +6,7 @@
 #include "services/daemon/api/backends.h"
 #include "services/daemon/api/documents/documents.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // One early failure may be an accident; a second one in a row is a crash loop.
 constexpr uint64_t kMinCrashLoopFailures = 2;
@@ -39,4 +39,4 @@ Json service_status(const Backends& backends, const Service& service);
 // The states of all nodes, for the rules of the core. Pre: this node is a manager.
 state::Liveness liveness_of(const ClusterBackend& cluster);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -15,7 +15,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::cdi {
+namespace es::daemon::cdi {
 
 namespace {
 
@@ -266,4 +266,4 @@ Status resolve(const std::vector<std::string>& names, ContainerEdits& edits) {
   return resolve_in({"/etc/cdi", "/var/run/cdi"}, names, edits);
 }
 
-}  // namespace es::cdi
+}  // namespace es::daemon::cdi

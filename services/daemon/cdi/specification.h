@@ -10,7 +10,7 @@
 #include "platform/linux/runtime/devices.h"
 #include "services/shared/json/json_fwd.h"
 
-namespace es::cdi {
+namespace es::daemon::cdi {
 
 // Parses JSON or YAML. All scalars become strings. Errors: kInvalid, also for an alias.
 Result<json::Json> parse_specification(std::string_view text);
@@ -28,4 +28,4 @@ Status resolve_in(const std::vector<std::string>& directories,
 // A runtime::CdiResolver for /etc/cdi and /var/run/cdi.
 Status resolve(const std::vector<std::string>& names, runtime::ContainerEdits& edits);
 
-}  // namespace es::cdi
+}  // namespace es::daemon::cdi

@@ -2,7 +2,7 @@
 
 #include "platform/linux/layers/chunk_pipe.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -108,4 +108,4 @@ void publish_event(const api::Call& call, const Task& task, std::string action, 
   call.events.add(std::move(event));
 }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

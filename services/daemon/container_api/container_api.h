@@ -14,7 +14,7 @@
 #include "platform/linux/runtime/container_runtime.h"
 #include "services/daemon/api/router.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 using api::CallPtr;
 using json::Json;
@@ -75,4 +75,4 @@ std::span<const api::Route> disk_routes();
 std::span<const api::Route> layer_routes();
 std::span<const api::Route> volume_archive_routes();
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -14,7 +14,7 @@
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -122,4 +122,4 @@ constexpr std::array kCopyRoutes{
 
 std::span<const api::Route> copy_routes() { return kCopyRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

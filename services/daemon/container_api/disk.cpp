@@ -19,7 +19,7 @@
 #include "services/shared/json/lenient.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -171,4 +171,4 @@ constexpr std::array kDiskRoutes{
 
 std::span<const api::Route> disk_routes() { return kDiskRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

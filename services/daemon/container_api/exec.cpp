@@ -26,7 +26,7 @@
 #include "services/shared/json/lenient.h"
 #include "services/shared/json/read.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 // ExecForm: the command that a client wants to run in a container.
 struct ExecForm {
@@ -270,7 +270,7 @@ struct ExecRun {
     // Docker's client does not show the message of an error status here.
     const std::string line = exit_code.error().message + "\r\n";
     os::write_all(call->responder.hijack().socket.get(),
-                  head() + (is_framed ? logs::framed(line, true) : line));
+                  head() + (is_framed ? log_format::framed(line, true) : line));
   }
 };
 
@@ -349,4 +349,4 @@ constexpr std::array kExecRoutes{
 
 std::span<const api::Route> exec_routes() { return kExecRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -9,7 +9,7 @@
 
 #include "services/daemon/log_format/docker_stream.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -127,9 +127,9 @@ void ExecRelay::read_command(os::FileHandle& from, bool is_ready) {
   if (!bytes || (has_ended_ && bytes->empty()) || drained_bytes_ > kMaxDrainBytes) from = {};
   const bool is_errors = &from == &process_.errors;
   if (!bytes || bytes->empty() || !(is_errors ? streams_.has_errors : streams_.has_output)) return;
-  const std::string output = streams_.is_framed ? logs::framed(*bytes, is_errors) : *bytes;
+  const std::string output = streams_.is_framed ? log_format::framed(*bytes, is_errors) : *bytes;
   output_bytes_ += static_cast<int64_t>(output.size());
   to_client_ += output;
 }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -10,7 +10,7 @@
 #include "platform/linux/runtime/exec_process.h"
 #include "services/shared/http/responder.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 class ExecRelay {
  public:
@@ -49,4 +49,4 @@ class ExecRelay {
   size_t drained_bytes_ = 0;  // read after the command has ended
 };
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

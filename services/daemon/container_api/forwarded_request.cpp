@@ -4,7 +4,7 @@
 #include "services/daemon/api/streams/socket_stream.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -59,4 +59,4 @@ Result<std::string_view> ForwardedRequest::next() {
   return std::string_view();
 }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

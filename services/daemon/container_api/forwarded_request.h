@@ -9,7 +9,7 @@
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/http/client.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 // The messages of all errors begin with `subject`.
 class ForwardedRequest final : public layers::ByteSource {
@@ -33,4 +33,4 @@ class ForwardedRequest final : public layers::ByteSource {
   std::optional<http::ClientExchange> exchange_;
 };
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -8,7 +8,7 @@
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/images/reference.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -113,4 +113,4 @@ constexpr std::array kLayerRoutes{
 
 std::span<const api::Route> layer_routes() { return kLayerRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -15,7 +15,7 @@
 #include "services/daemon/api/routes/containers.h"
 #include "services/daemon/container_api/container_api.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -163,4 +163,4 @@ constexpr std::array kProcessRoutes{
 
 std::span<const api::Route> process_routes() { return kProcessRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -9,7 +9,7 @@
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -110,4 +110,4 @@ constexpr std::array kStatsRoutes{
 
 std::span<const api::Route> stats_routes() { return kStatsRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

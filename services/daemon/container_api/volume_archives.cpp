@@ -22,7 +22,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/stack.h"
 
-namespace es::container_api {
+namespace es::daemon::container_api {
 
 namespace {
 
@@ -399,4 +399,4 @@ constexpr std::array kVolumeArchiveRoutes{
 
 std::span<const api::Route> volume_archive_routes() { return kVolumeArchiveRoutes; }
 
-}  // namespace es::container_api
+}  // namespace es::daemon::container_api

@@ -6,7 +6,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/layers/segment.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -226,4 +226,4 @@ void BlobClient::tick() {
     timer_.after(kClientTickInterval);
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

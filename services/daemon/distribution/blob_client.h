@@ -17,7 +17,7 @@
 #include "services/daemon/distribution/cluster_link.h"
 #include "services/daemon/distribution/part_cache.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 // One part. A job creates it, and may read `part` once `is_done` is set.
 struct Download {
@@ -73,7 +73,7 @@ class BlobClient {
 
  private:
   struct Sender {
-    Ledbat window;
+    es::distribution::Ledbat window;
     int64_t flight_bytes = 0;
     Instant last_used;
   };
@@ -105,4 +105,4 @@ class BlobClient {
   loop::Timer timer_;
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

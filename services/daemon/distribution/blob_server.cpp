@@ -4,7 +4,7 @@
 
 #include "core/model/image_reference.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -197,4 +197,4 @@ void BlobServer::expire() {
   if (cache_.expire(loop_.now()) || reading_) expiry_timer_.after(kExpiryInterval);
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -14,7 +14,7 @@
 #include "services/daemon/distribution/blob_client.h"
 #include "services/daemon/distribution/part_reader.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class BlobServer final : public BlobClient::Listener {
  public:
@@ -95,4 +95,4 @@ class BlobServer final : public BlobClient::Listener {
   loop::Jobs jobs_;  // last: its thread ends first
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

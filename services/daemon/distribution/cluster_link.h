@@ -6,7 +6,7 @@
 #include "core/driver/envelope.h"
 #include "core/state/tables.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class ClusterLink {
  public:
@@ -21,4 +21,4 @@ class ClusterLink {
                       const SocketAddress& address) = 0;
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

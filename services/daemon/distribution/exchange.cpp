@@ -7,7 +7,7 @@
 #include "platform/linux/crypto/random.h"
 #include "services/shared/images/image_digests.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 bool has_own_tag(const ports::Image& image, const std::string& tag) {
   return std::ranges::count(image.tags, tag) > std::ranges::count(image.copied_tags, tag);
@@ -28,15 +28,15 @@ void Exchange::advance() {
   if (std::exchange(is_advancing_, true)) return;  // the loop below will see the change
   for (bool has_output = true; has_output;) {
     timer_.at(distributor_.advance());
-    const std::vector<Outgoing> outgoing = distributor_.take_outgoing();
-    const std::vector<Action> actions = distributor_.take_actions();
+    const std::vector<es::distribution::Outgoing> outgoing = distributor_.take_outgoing();
+    const std::vector<es::distribution::Action> actions = distributor_.take_actions();
     has_output = !outgoing.empty() || !actions.empty();
-    for (const Outgoing& one : outgoing) {
+    for (const es::distribution::Outgoing& one : outgoing) {
       const auto envelope =
           std::visit([](const auto& message) { return driver::Envelope{message}; }, one.message);
       if (!link_.send(one.to, envelope, one.address).ok()) distributor_.peer_lost(one.to);
     }
-    for (const Action& action : actions) worker_.execute(action);
+    for (const es::distribution::Action& action : actions) worker_.execute(action);
   }
   is_advancing_ = false;
   std::erase_if(awaiting_source_, [this](const auto& one) {
@@ -46,12 +46,12 @@ void Exchange::advance() {
   });
 }
 
-void Exchange::await_source(FetchId id, Done<wire::ImageOffer> done) {
+void Exchange::await_source(es::distribution::FetchId id, Done<wire::ImageOffer> done) {
   if (const wire::ImageOffer* source = distributor_.source(id)) return done(*source);
   awaiting_source_[id] = std::move(done);
 }
 
-void Exchange::cancel(FetchId id) {
+void Exchange::cancel(es::distribution::FetchId id) {
   awaiting_source_.erase(id);
   distributor_.cancel(id);
   advance();
@@ -64,27 +64,28 @@ void Exchange::peer_lost(NodeId node) {
 }
 
 void Exchange::receive(NodeId from, const driver::Envelope& envelope) {
-  std::visit(
-      Overloaded{[&](const wire::BlobRequest& request) {
-                   const std::string& image =
-                       request.image.empty() ? request.digest : request.image;
-                   server_.receive(from, request, distributor_.is_fetching(image));
-                 },
-                 [&](const wire::BlobChunk& chunk) { client_.receive(from, chunk); },
-                 [&](const auto& other) {
-                   if constexpr (requires(Distributor& to) { to.receive(NodeId(), other); }) {
-                     distributor_.receive(from, other);
-                     advance();
-                   }
-                 }},
-      envelope.content);
+  std::visit(Overloaded{[&](const wire::BlobRequest& request) {
+                          const std::string& image =
+                              request.image.empty() ? request.digest : request.image;
+                          server_.receive(from, request, distributor_.is_fetching(image));
+                        },
+                        [&](const wire::BlobChunk& chunk) { client_.receive(from, chunk); },
+                        [&](const auto& other) {
+                          if constexpr (requires(es::distribution::Distributor& to) {
+                                          to.receive(NodeId(), other);
+                                        }) {
+                            distributor_.receive(from, other);
+                            advance();
+                          }
+                        }},
+             envelope.content);
 }
 
 std::string Exchange::key_of(const std::string& reference) const {
   return images::familiar_reference(reference).value_or("");
 }
 
-Offers Exchange::own_offers(const wire::ImageSearch& search) const {
+es::distribution::Offers Exchange::own_offers(const wire::ImageSearch& search) const {
   const std::optional<ports::Image> named = images_.find(search.key);
   // A name may stand for an index, with images for other platforms.
   const bool is_name = named && !is_digest(search.key);
@@ -104,4 +105,4 @@ Offers Exchange::own_offers(const wire::ImageSearch& search) const {
   return {offer};
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

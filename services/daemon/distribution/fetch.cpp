@@ -3,7 +3,7 @@
 #include "core/model/image_reference.h"
 #include "services/daemon/distribution/peer_source.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -17,7 +17,7 @@ images::RemoteName name_or_id(const std::string& reference, const std::string& d
 // Connects a job to the Distributor on the loop's thread.
 class JobSelector final : public SourceSelector {
  public:
-  JobSelector(const loop::Job& job, Exchange& exchange, FetchId id)
+  JobSelector(const loop::Job& job, Exchange& exchange, es::distribution::FetchId id)
       : job_(job), exchange_(&exchange), id_(id) {}
 
   Result<wire::ImageOffer> current() override {
@@ -40,7 +40,7 @@ class JobSelector final : public SourceSelector {
  private:
   const loop::Job& job_;
   Exchange* exchange_;
-  FetchId id_;
+  es::distribution::FetchId id_;
 };
 
 }  // namespace
@@ -73,7 +73,7 @@ Status Fetch::pull() {
                  digest);
 }
 
-Status Fetch::copy(FetchId id) {
+Status Fetch::copy(es::distribution::FetchId id) {
   JobSelector selector(job_, context_.exchange, id);
   PeerSource source(job_, context_.exchange.blob_client(), context_.installer.store(), selector,
                     name_.digest);
@@ -94,4 +94,4 @@ Status Fetch::install(const Installer::Request& request, const std::string& dige
   return context_.installer.install(request, std::move(remote));
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

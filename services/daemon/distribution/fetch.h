@@ -8,7 +8,7 @@
 #include "services/daemon/distribution/installer.h"
 #include "services/shared/registry/repository.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class Fetch {
  public:
@@ -28,7 +28,7 @@ class Fetch {
   // For a task: gets the image from the registry, or from the sources of the fetch `id`. Pre of
   // copy(): the digest is known.
   Status pull();
-  Status copy(FetchId id);
+  Status copy(es::distribution::FetchId id);
   // Pulls the image from the registry. Returns the digest.
   Result<std::string> for_user(ports::ImageDistribution::OnProgress on_progress);
 
@@ -43,4 +43,4 @@ class Fetch {
   bool is_for_user_ = false;
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

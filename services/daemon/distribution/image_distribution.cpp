@@ -4,7 +4,7 @@
 
 #include "core/model/image_reference.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -12,13 +12,13 @@ namespace {
 constexpr Duration kProgressInterval = seconds(2);
 
 // Pre: the reference is valid, or an image ID.
-FetchRequest fetch_request_of(const ports::PullRequest& request,
-                              const std::optional<ports::Image>& here) {
+es::distribution::FetchRequest fetch_request_of(const ports::PullRequest& request,
+                                                const std::optional<ports::Image>& here) {
   if (is_digest(request.reference)) return {request.reference, request.platform, false};
   const images::RemoteName name = images::RemoteName::parse(request.reference).value();
   if (!name.digest.empty()) return {name.digest, request.platform};
-  FetchRequest by_name{name.repository + ":" + name.tag, request.platform};
-  if (here) by_name.copy = LocalCopy{here->id, here->digests};
+  es::distribution::FetchRequest by_name{name.repository + ":" + name.tag, request.platform};
+  if (here) by_name.copy = es::distribution::LocalCopy{here->id, here->digests};
   return by_name;
 }
 
@@ -58,11 +58,11 @@ void ImageDistribution::ensure_image(TaskId task, ports::PullRequest request, Do
   exchange_.advance();
 }
 
-void ImageDistribution::execute(const Action& action) {
+void ImageDistribution::execute(const es::distribution::Action& action) {
   const auto pending = std::ranges::find(pending_pulls_, action.fetch, &PendingPull::fetch);
   if (pending == pending_pulls_.end()) return;
   switch (action.kind) {
-    case Action::Kind::kAskRegistry:
+    case es::distribution::Action::Kind::kAskRegistry:
       pending->registry_job = for_registries_.start<std::string>(
           [this, wanted = pending->request, digest = action.text](const loop::Job& job) {
             return Fetch(job, context_, wanted, digest).resolve();
@@ -72,12 +72,12 @@ void ImageDistribution::execute(const Action& action) {
             exchange_.advance();
           });
       return;
-    case Action::Kind::kPull:
-    case Action::Kind::kCopy:
+    case es::distribution::Action::Kind::kPull:
+    case es::distribution::Action::Kind::kCopy:
       return start_transfer(*pending, action);
-    case Action::Kind::kStop:
+    case es::distribution::Action::Kind::kStop:
       return for_tasks_.cancel(pending->transfer_job);
-    case Action::Kind::kReport: {
+    case es::distribution::Action::Kind::kReport: {
       pending->message = action.text;
       std::vector<TaskId> tasks;  // the listener may cancel them
       for (const auto& [task, done] : pending->tasks) tasks.push_back(task);
@@ -86,18 +86,20 @@ void ImageDistribution::execute(const Action& action) {
       }
       return;
     }
-    case Action::Kind::kFinish:
+    case es::distribution::Action::Kind::kFinish:
       return finish(pending, action.status);
   }
 }
 
-void ImageDistribution::start_transfer(PendingPull& pending, const Action& action) {
+void ImageDistribution::start_transfer(PendingPull& pending,
+                                       const es::distribution::Action& action) {
   if (!progress_timer_.armed()) progress_timer_.after(kProgressInterval);
   for_tasks_.cancel(pending.transfer_job);
   pending.transfer_job = for_tasks_.start(
       [this, wanted = pending.request, action](const loop::Job& job) {
         Fetch fetch(job, context_, wanted, action.text);
-        return action.kind == Action::Kind::kPull ? fetch.pull() : fetch.copy(action.fetch);
+        return action.kind == es::distribution::Action::Kind::kPull ? fetch.pull()
+                                                                    : fetch.copy(action.fetch);
       },
       [this, id = action.fetch](const Status& status) {
         exchange_.distributor().transferred(id, status);
@@ -198,4 +200,4 @@ void ImageDistribution::check_login(RegistryLogin login, Done<void> done) {
       std::move(done));
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -9,7 +9,7 @@
 
 #include "services/daemon/distribution/fetch.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 struct DistributionOptions {
   registry::Settings registries;
@@ -20,7 +20,7 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
  public:
   // Threads for the transfers of tasks, as many for their requests to registries, and as many for
   // clients; further jobs wait.
-  static constexpr size_t kMaxThreads = Distributor::kMaxDownloads;
+  static constexpr size_t kMaxThreads = es::distribution::Distributor::kMaxDownloads;
 
   ImageDistribution(loop::Loop& loop, const loop::Post& post, ClusterLink& link,
                     images::LocalImages& images, DistributionOptions options, Logger log);
@@ -42,15 +42,15 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
  private:
   struct PendingPull {
     ports::PullRequest request;
-    FetchId fetch = 0;
+    es::distribution::FetchId fetch = 0;
     std::multimap<TaskId, Done<void>> tasks;
     uint64_t transfer_job = 0;
     uint64_t registry_job = 0;
     std::string message = {};  // the last report
   };
 
-  void execute(const Action& action) override;
-  void start_transfer(PendingPull& pending, const Action& action);
+  void execute(const es::distribution::Action& action) override;
+  void start_transfer(PendingPull& pending, const es::distribution::Action& action);
   void report_progress();
   PendingPull remove(std::list<PendingPull>::iterator pending);
 
@@ -70,4 +70,4 @@ class ImageDistribution final : public ports::ImageDistribution, private Exchang
   loop::Jobs for_clients_;
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -4,7 +4,7 @@
 
 #include "services/shared/images/reference.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -205,4 +205,4 @@ Status Installer::fetch(Installation& installation, const images::LayerBlob& blo
       [&](images::ImageLibrary& library) { return library.add_layer(layer); });
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -14,7 +14,7 @@
 #include "services/shared/images/image_source.h"
 #include "services/shared/images/local_images.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class Installer {
  public:
@@ -68,4 +68,4 @@ class Installer {
   std::set<std::string> fetching_;                // diff IDs; guarded by mutex_
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 // The constant exceeds a key, and limits the entries to 640: few enough for a linear search.
 size_t PartCache::Entry::cost_bytes() const { return part->bytes.size() + (8 << 10); }
@@ -43,4 +43,4 @@ bool PartCache::expire(Instant now) {
   return !entries_.empty();
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

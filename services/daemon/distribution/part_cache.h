@@ -10,7 +10,7 @@
 #include "core/base/time.h"
 #include "core/wire/image_exchange.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 struct PartKey {
   std::string digest;
@@ -61,4 +61,4 @@ class PartCache {
   std::list<Entry> entries_;  // the most recently used first
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

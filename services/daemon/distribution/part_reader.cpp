@@ -4,7 +4,7 @@
 
 #include "services/shared/images/image_source.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -91,4 +91,4 @@ void PartReader::keep_open(OpenLayer layer) {
   open_.push_back(std::move(layer));
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

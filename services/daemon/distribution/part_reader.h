@@ -11,7 +11,7 @@
 #include "platform/linux/layers/layer_store.h"
 #include "services/daemon/distribution/part_cache.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class PartReader {
  public:
@@ -54,4 +54,4 @@ class PartReader {
   std::map<const void*, Arrival> arrivals_;  // guarded by mutex_
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -5,7 +5,7 @@
 
 #include "platform/linux/layers/rebuilt_layer.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 // A manifest or a configuration.
 class PeerSource::Chunks final : public layers::ByteSource {
@@ -161,4 +161,4 @@ bool PeerSource::disable_delta() {
   return has_omitted_;
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

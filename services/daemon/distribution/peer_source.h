@@ -13,7 +13,7 @@
 #include "services/daemon/distribution/source_selector.h"
 #include "services/shared/images/image_source.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class PeerSource final : public images::ImageSource {
  public:
@@ -51,4 +51,4 @@ class PeerSource final : public images::ImageSource {
   uint64_t received_bytes_ = 0;  // of the current layer
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -23,7 +23,7 @@
 #include "core/base/result.h"
 #include "core/wire/image_exchange.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 class SourceSelector {
  public:
@@ -42,4 +42,4 @@ class SourceSelector {
   virtual void failed(NodeId from, Error error) = 0;
 };
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

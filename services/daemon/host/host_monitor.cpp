@@ -49,7 +49,7 @@ HostMonitor::HostMonitor(const config::Settings& settings, std::unique_ptr<ports
   description_.platform = info_.platform;
   description_.engine_version = version::kVersion;
   description_.commit_time = json::parse_rfc3339(version::kCommitTime).value_or({});
-  if (const auto card = bundle::BootCard::find()) description_.system = card->description();
+  if (const auto card = upgrade::BootCard::find()) description_.system = card->description();
   description_.engine_labels = settings.engine_labels;
   description_.memory_controller = info_.memory_controller;
   description_.cpu_controller = info_.cpu_controller;

@@ -7,7 +7,7 @@
 #include "services/shared/http/message.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::logs {
+namespace es::daemon::log_format {
 
 namespace {
 
@@ -54,4 +54,4 @@ std::string framed(std::string_view payload, bool from_stderr) {
   return frame.append(payload);
 }
 
-}  // namespace es::logs
+}  // namespace es::daemon::log_format

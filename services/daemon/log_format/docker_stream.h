@@ -9,7 +9,7 @@
 
 #include "core/wire/log_stream.h"
 
-namespace es::logs {
+namespace es::daemon::log_format {
 
 struct DockerFormat {
   bool framed = true;  // false for a task with a terminal: no frame headers
@@ -24,4 +24,4 @@ std::string docker_frame(const wire::LogRecord& record, const DockerFormat& form
 // Returns `payload` with a frame header.
 std::string framed(std::string_view payload, bool from_stderr);
 
-}  // namespace es::logs
+}  // namespace es::daemon::log_format

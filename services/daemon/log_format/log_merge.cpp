@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace es::logs {
+namespace es::daemon::log_format {
 
 void LogMerge::set_awaited(TaskId task, bool is_awaited) {
   if (is_awaited)
@@ -35,4 +35,4 @@ std::optional<LogMerge::Next> LogMerge::pop() {
   return next;
 }
 
-}  // namespace es::logs
+}  // namespace es::daemon::log_format

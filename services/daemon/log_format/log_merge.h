@@ -12,7 +12,7 @@
 #include "core/base/id.h"
 #include "core/wire/log_stream.h"
 
-namespace es::logs {
+namespace es::daemon::log_format {
 
 class LogMerge {
  public:
@@ -41,4 +41,4 @@ class LogMerge {
   size_t bytes_ = 0;
 };
 
-}  // namespace es::logs
+}  // namespace es::daemon::log_format

@@ -3,7 +3,7 @@
 #include "services/daemon/shim/system_call.h"
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 namespace {
 
 // The propagation type of a mount; see mount_namespaces(7). A bind mount with the propagation
@@ -152,4 +152,4 @@ bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reas
   return true;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -5,7 +5,7 @@
 #include "services/daemon/shim/options.h"
 #include "services/daemon/shim/records.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // Checks that each --source exists. In config.json, the daemon has named all mount options that
 // depend on the source; this overwrites those that do not apply with spaces. Returns false, with a
@@ -14,4 +14,4 @@ namespace es::shim {
 // on a shared or slave mount. Creates each --create-source that is missing.
 bool prepare_bind_mounts(const Options& options, bool& is_stateful, Reason& reason);
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

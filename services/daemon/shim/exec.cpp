@@ -3,7 +3,7 @@
 #include "services/daemon/shim/runtime_call.h"
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 int run_exec(const Options& options, char** envp) {
   constexpr int kExecInput = 4;
@@ -23,4 +23,4 @@ int run_exec(const Options& options, char** envp) {
   return exit_of_status(status).code;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

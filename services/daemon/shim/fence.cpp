@@ -1,7 +1,7 @@
 #include "services/daemon/shim/modes.h"
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -56,4 +56,4 @@ int run_fence(const Options& options) {
   return 0;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -2,7 +2,7 @@
 #include "services/daemon/shim/system_call.h"
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -35,4 +35,4 @@ int run_freeze(const Options& options) {
   return 0;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

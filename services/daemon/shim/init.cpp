@@ -4,7 +4,7 @@
 #include "services/daemon/shim/system_call.h"
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -98,4 +98,4 @@ int run_init(char** command, char** envp) {
   }
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

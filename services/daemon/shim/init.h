@@ -6,7 +6,7 @@
 // With the command `--pause`, it starts nothing. It passes the first signal to the processes that
 // `exec` has started, and exits when they have ended.
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // True if `name`, the program's argv[0], is that of the init.
 bool is_init(const char* name);
@@ -15,4 +15,4 @@ bool is_init(const char* name);
 // command, 127 if it cannot be executed.
 int run_init(char** command, char** envp);
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

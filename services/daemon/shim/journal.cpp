@@ -2,7 +2,7 @@
 
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -51,4 +51,4 @@ void Journal::send(char stream, bool complete, Bytes text) {
   is_stuck_ = raw_syscall(__NR_sendmsg, fd_, address(&message), is_stuck_ ? kDoNotWait : 0) < 0;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

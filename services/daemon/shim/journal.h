@@ -4,7 +4,7 @@
 
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 class Journal {
  public:
@@ -23,4 +23,4 @@ class Journal {
   bool is_stuck_ = false;  // the last line was dropped, so the next one does not wait
 };
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -13,7 +13,7 @@
 #include "services/daemon/shim/segmented_log.h"
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 namespace {
 
 // LineStream: reads one of the container's two output pipes. It collects bytes up to a newline,
@@ -233,10 +233,10 @@ int run(char** argv, char** envp) {
 
 }  // namespace
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim
 
 // The kernel puts these on the stack: argc, argv…, 0, envp…, 0.
 extern "C" [[noreturn]] __attribute__((used)) void shim_entry(long* stack) {
   char** argv = reinterpret_cast<char**>(stack + 1);
-  es::shim::exit_process(es::shim::run(argv, argv + stack[0] + 1));
+  es::daemon::shim::exit_process(es::daemon::shim::run(argv, argv + stack[0] + 1));
 }

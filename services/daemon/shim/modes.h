@@ -3,7 +3,7 @@
 
 #include "services/daemon/shim/options.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // Runs the command of `docker exec`. Returns the exit code of the command; 126, as Docker does, if
 // it did not start.
@@ -20,4 +20,4 @@ int run_fence(const Options& options);
 // SIGALRM.
 int run_probe(const Options& options, char** envp);
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

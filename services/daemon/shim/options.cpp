@@ -2,7 +2,7 @@
 
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -100,4 +100,4 @@ bool parse_source(const char* word, BindSource& out) {
   return false;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

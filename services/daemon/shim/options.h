@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // File descriptors that the daemon opens before it starts the shim.
 constexpr int kTaskDirectory = 3;  // locked with flock as long as the shim runs
@@ -70,4 +70,4 @@ constexpr const char* kSlaveSourceOption = "--slave-source=";
 // Followed by a directory to create, with its parents, before the options after it are checked.
 constexpr const char* kCreateSourceOption = "--create-source=";
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

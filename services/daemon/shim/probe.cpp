@@ -3,7 +3,7 @@
 #include "services/daemon/shim/runtime_call.h"
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -101,4 +101,4 @@ int run_probe(const Options& options, char** envp) {
   return check <= 1 && status == 0 ? kCannotProbe : exit_of_status(status).code;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

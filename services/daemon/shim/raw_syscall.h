@@ -1,7 +1,7 @@
 #pragma once
 // raw_syscall: a system call with up to five arguments, for each processor.
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 #if defined(__aarch64__)
 
@@ -52,4 +52,4 @@ inline long raw_syscall(long number, long a = 0, long b = 0, long c = 0, long d 
 
 #endif
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -2,7 +2,7 @@
 
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -105,4 +105,4 @@ int read_pid(int directory, const char* name) {
   return static_cast<int>(parse_number(read_file(directory, name, buffer)));
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

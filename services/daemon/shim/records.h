@@ -6,7 +6,7 @@
 
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // Longer error messages are cut off. The exit record reserves this much space for each task.
 constexpr size_t kMaxReasonBytes = 1024;
@@ -36,4 +36,4 @@ int64_t read_oom_kills(const char* path);
 // Returns the process id that the runtime wrote, or -1.
 int read_pid(int directory, const char* name);
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

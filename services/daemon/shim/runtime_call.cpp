@@ -2,7 +2,7 @@
 
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -80,4 +80,4 @@ int run_runtime(const Options& options, char** envp, int output_end, int error_e
   return pid;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

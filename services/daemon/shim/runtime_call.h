@@ -5,7 +5,7 @@
 #include "services/daemon/shim/options.h"
 #include "services/daemon/shim/records.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // Replaces this process, a new child, with the runtime.
 [[noreturn]] void exec_runtime(const Options& options, char** envp, int output_end, int error_end);
@@ -16,4 +16,4 @@ namespace es::shim {
 int run_runtime(const Options& options, char** envp, int output_end, int error_end, int errors,
                 Reason& reason);
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

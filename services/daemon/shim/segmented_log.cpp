@@ -2,7 +2,7 @@
 
 #include "services/daemon/shim/system_call.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 namespace {
 
@@ -106,4 +106,4 @@ void SegmentedLog::flush() {
   has_lost_end_ = true;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

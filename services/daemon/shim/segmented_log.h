@@ -10,7 +10,7 @@
 #include "services/daemon/shim/options.h"
 #include "services/daemon/shim/text.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 class SegmentedLog {
  public:
@@ -46,4 +46,4 @@ class SegmentedLog {
   Text<8192> pending_;  // complete frames; must hold the longest one
 };
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

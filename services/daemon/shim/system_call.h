@@ -19,7 +19,7 @@
 
 #include "services/daemon/shim/raw_syscall.h"
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 // Converts a pointer to an argument of a system call.
 inline long address(const void* pointer) { return reinterpret_cast<long>(pointer); }
@@ -202,4 +202,4 @@ inline int64_t now_ns(long clock = kWallClock) {
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -8,7 +8,7 @@
 extern "C" void* memcpy(void* to, const void* from, size_t size);
 extern "C" void* memmove(void* to, const void* from, size_t size);
 
-namespace es::shim {
+namespace es::daemon::shim {
 
 struct Bytes {
   const char* data = nullptr;
@@ -73,4 +73,4 @@ class Text {
   size_t size_ = 0;
 };
 
-}  // namespace es::shim
+}  // namespace es::daemon::shim

@@ -34,7 +34,7 @@ constexpr Duration kMaxNetworkDelay = minutes(2);
 constexpr Duration kMinNetworkDelay = seconds(30);
 
 // Returns the first thing that the board had, but lacks now; null if there is none.
-const char* lost_reach(const bundle::NetworkReach& before, const bundle::NetworkReach& now) {
+const char* lost_reach(const upgrade::NetworkReach& before, const upgrade::NetworkReach& now) {
   if (before.has_link && !now.has_link) return "network link";
   if (before.has_address && !now.has_address) return "address";
   if (before.has_peer && !now.has_peer) return "contact with another node";
@@ -83,13 +83,13 @@ Status reboot_board(const os::Cancellation& cancellation) {
 }
 
 // Returns true if a program is staged. The change ends last, so the next start repeats all of this.
-Result<bool> end_system_change(const std::string& data_dir, const bundle::BootCard& card,
+Result<bool> end_system_change(const std::string& data_dir, const upgrade::BootCard& card,
                                std::string error, const os::Cancellation& cancellation) {
-  ES_TRY(const os::FileHandle lock, bundle::lock_installation(data_dir, true));
-  bundle::SystemSlots slots(data_dir, card);
-  bundle::ProgramFiles files(data_dir);
+  ES_TRY(const os::FileHandle lock, upgrade::lock_installation(data_dir, true));
+  upgrade::SystemSlots slots(data_dir, card);
+  upgrade::ProgramFiles files(data_dir);
   if (!slots.record().change) return false;
-  const bundle::SystemChange change = *slots.record().change;
+  const upgrade::SystemChange change = *slots.record().change;
   if (error.empty()) ES_CHECK(slots.commit());
   Result<bool> is_staged = false;
   if (error.empty() && !change.bundle.empty())
@@ -106,13 +106,13 @@ Result<bool> end_system_change(const std::string& data_dir, const bundle::BootCa
 
 }  // namespace
 
-SystemTrial::SystemTrial(const Upgrader::Ports& ports, bundle::BootCard card, Report report,
+SystemTrial::SystemTrial(const Upgrader::Ports& ports, upgrade::BootCard card, Report report,
                          OnProgram on_program)
     : ports_(ports),
       card_(std::move(card)),
       report_(std::move(report)),
       on_program_(std::move(on_program)) {
-  const bundle::SystemRecord record = slots().record();
+  const upgrade::SystemRecord record = slots().record();
   if (!record.error.empty()) ports_.host.warn("the last `bundle apply` failed: " + record.error);
   if (!record.change) return;
   change_ = *record.change;
@@ -136,7 +136,7 @@ void SystemTrial::report_trial() const {
   report_(std::move(report));
 }
 
-bundle::NetworkReach SystemTrial::reach() const {
+upgrade::NetworkReach SystemTrial::reach() const {
   const Member* const member = ports_.member.get();
   return {has_link(member == nullptr ? "" : member->node().membership().address.ip, {}),
           !other_addresses({}).empty(),
@@ -150,7 +150,7 @@ bool SystemTrial::is_staged() const {
 }
 
 Status SystemTrial::check_reboot() const {
-  if (!ports_.vault.has_lock("")) return precondition(bundle::kAutolockForbidsReboot);
+  if (!ports_.vault.has_lock("")) return precondition(upgrade::kAutolockForbidsReboot);
   const state::Tables* const tables = ports_.member.tables();
   if (tables == nullptr || !ports_.member.has_leader()) return {};
   state::Liveness liveness;
@@ -188,17 +188,17 @@ void SystemTrial::request_when_safe() {
       ports_.log.warn("waiting to reboot", {{"reason", safe.error()}});
     return poll_after(kSystemPollInterval, &SystemTrial::request_when_safe);
   }
-  bundle::NetworkReach before = reach();
+  upgrade::NetworkReach before = reach();
   before.has_leader = needs_leader_;
   ports_.log.info("rebooting to try another system", {{"slot", card_.idle_slot()}});
   jobs_.start(
       [this, before](const loop::Job& job) -> Status {
         ES_TRY(const os::FileHandle lock,
-               bundle::lock_installation(ports_.settings.data_dir, true));
-        bundle::SystemSlots staged = slots();
+               upgrade::lock_installation(ports_.settings.data_dir, true));
+        upgrade::SystemSlots staged = slots();
         if (!staged.record().change) return not_found("the new system is gone");
-        ES_CHECK(bundle::pin_program(os::program_path(), card_.shipped_program()));
-        bundle::NetworkReach all = before;
+        ES_CHECK(upgrade::pin_program(os::program_path(), card_.shipped_program()));
+        upgrade::NetworkReach all = before;
         all.channels = answering_channels(ports_.settings, job.cancellation());
         ES_CHECK(staged.request_trial(all));
         return reboot_board(job.cancellation());
@@ -209,10 +209,10 @@ void SystemTrial::request_when_safe() {
 }
 
 void SystemTrial::resume() {
-  jobs_.start<bundle::BootState>(
+  jobs_.start<upgrade::BootState>(
       [this](const loop::Job&) { return card_.read_state(); },
-      [this](const Result<bundle::BootState>& read) {
-        const bundle::BootState state = read.ok() ? *read : bundle::BootState{0, 0, 0};
+      [this](const Result<upgrade::BootState>& read) {
+        const upgrade::BootState state = read.ok() ? *read : upgrade::BootState{0, 0, 0};
         if (card_.running_slot() != change_.slot) {
           if (!change_.error.empty()) return end(change_.error + ", so the old one was restored");
           return end(state.trial_slot == change_.slot && state.attempts_left == 0
@@ -235,7 +235,7 @@ void SystemTrial::watch() {
   const Duration period = std::min(ports_.settings.upgrade_trial, kMaxSystemTrialPeriod);
   const Duration limit = period + std::clamp(period * 2, kMinNetworkDelay, kMaxNetworkDelay);
   const Duration elapsed = ports_.loop.now() - began_at_;
-  const char* const lost = lost_reach(change_.before.value_or(bundle::NetworkReach()), reach());
+  const char* const lost = lost_reach(change_.before.value_or(upgrade::NetworkReach()), reach());
   if (lost == nullptr && elapsed >= period) return check_channels(elapsed >= limit);
   if (elapsed < limit) return poll_after(kSystemPollInterval, &SystemTrial::watch);
   give_up("the new system had no " + std::string(lost) + " after " +
@@ -283,7 +283,7 @@ void SystemTrial::end(const std::string& error) {
       [this](const Result<bool>& has_program) {
         if (has_program.ok() && *has_program)
           return on_program_(change_.order, change_.before && change_.before->has_leader);
-        UpgradeReport report = bundle::ProgramFiles(ports_.settings.data_dir).record().report;
+        UpgradeReport report = upgrade::ProgramFiles(ports_.settings.data_dir).record().report;
         const std::string failure =
             has_program.ok() ? slots().record().error : has_program.error().message;
         if (!failure.empty() && change_.order == 0) {

@@ -19,7 +19,7 @@ class SystemTrial {
 
   // `ports` outlives this object. Continues or ends a change that the record has. Pre: the host's
   // description has the report about the program.
-  SystemTrial(const Upgrader::Ports& ports, bundle::BootCard card, Report report,
+  SystemTrial(const Upgrader::Ports& ports, upgrade::BootCard card, Report report,
               OnProgram on_program);
 
   // True if `bundle apply` has staged a system.
@@ -32,8 +32,8 @@ class SystemTrial {
   void announce(uint64_t order, bool needs_leader);
 
  private:
-  bundle::SystemSlots slots() const { return {ports_.settings.data_dir, card_}; }
-  bundle::NetworkReach reach() const;
+  upgrade::SystemSlots slots() const { return {ports_.settings.data_dir, card_}; }
+  upgrade::NetworkReach reach() const;
   void report_trial() const;
   void resume();
   void poll_after(Duration delay, void (SystemTrial::*step)());
@@ -45,10 +45,10 @@ class SystemTrial {
   void end(const std::string& error);
 
   const Upgrader::Ports& ports_;
-  const bundle::BootCard card_;
+  const upgrade::BootCard card_;
   const Report report_;
   const OnProgram on_program_;
-  bundle::SystemChange change_;
+  upgrade::SystemChange change_;
   bool needs_leader_ = false;  // of the trial that is announced
   bool is_waiting_ = false;    // its reboot has been put off
   Instant began_at_;           // of the announcement, or of the trial

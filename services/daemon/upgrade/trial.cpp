@@ -156,7 +156,7 @@ Status TrialDaemon::watch(bool needs_leader) {
 }
 
 // `bundle apply` takes the lock for a moment, to see whether a trial runs.
-Result<os::FileHandle> lock_trial_patiently(const bundle::ProgramFiles& files) {
+Result<os::FileHandle> lock_trial_patiently(const upgrade::ProgramFiles& files) {
   for (int attempt = 0; attempt < 100; ++attempt) {
     if (auto lock = files.lock_trial(); lock.ok()) return lock;
     poll(nullptr, 0, 10);
@@ -164,11 +164,11 @@ Result<os::FileHandle> lock_trial_patiently(const bundle::ProgramFiles& files) {
   return files.lock_trial();
 }
 
-Status run_trial(bundle::ProgramFiles& files, TrialDaemon& daemon, std::string_view unlock_key,
+Status run_trial(upgrade::ProgramFiles& files, TrialDaemon& daemon, std::string_view unlock_key,
                  const Logger& log) {
-  const bundle::ProgramChange change = *files.record().change;
-  if (change.phase == bundle::TrialPhase::kPassed) return {};
-  if (change.phase != bundle::TrialPhase::kRequested) return unavailable(kTrialInterrupted);
+  const upgrade::ProgramChange change = *files.record().change;
+  if (change.phase == upgrade::TrialPhase::kPassed) return {};
+  if (change.phase != upgrade::TrialPhase::kRequested) return unavailable(kTrialInterrupted);
   ES_TRY(const std::string path, files.begin_trial());
   log.info("trying a new program", {{"path", path}});
   Successor program(path, unlock_key);
@@ -180,12 +180,12 @@ Status run_trial(bundle::ProgramFiles& files, TrialDaemon& daemon, std::string_v
 
 bool supervise_trial(const config::Settings& settings, std::string_view unlock_key,
                      const Logger& log) {
-  if (!bundle::ProgramFiles(settings.data_dir).record().change) return true;
+  if (!upgrade::ProgramFiles(settings.data_dir).record().change) return true;
   // If another supervisor has the lock, the daemon will say that the directory is in use.
-  const auto lock = lock_trial_patiently(bundle::ProgramFiles(settings.data_dir));
-  bundle::ProgramFiles files(settings.data_dir);
+  const auto lock = lock_trial_patiently(upgrade::ProgramFiles(settings.data_dir));
+  upgrade::ProgramFiles files(settings.data_dir);
   if (!lock.ok() || !files.record().change) return true;
-  const bundle::ProgramChange change = *files.record().change;
+  const upgrade::ProgramChange change = *files.record().change;
   bool is_replaced = false;
   {
     TrialDaemon daemon(settings);

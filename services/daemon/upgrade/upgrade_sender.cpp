@@ -52,10 +52,10 @@ Status UpgradeSender::send(const loop::Job& job) {
   if (!cluster) return {};
   const Upgrade& upgrade = cluster->upgrade;
   ES_TRY(const os::FileHandle socket, api::dial(job, node_.member, upgrade.node, upgrade.order));
-  const bundle::Transfer transfer(socket, job.cancellation());
+  const upgrade::Transfer transfer(socket, job.cancellation());
   if (upgrade.order.is_rollback) return transfer.await_outcome();
   ES_TRY(const auto file,
-         bundle::BundleFile::open(bundle::ProgramFiles(node_.settings.data_dir).bundle_path()));
+         bundle::BundleFile::open(upgrade::ProgramFiles(node_.settings.data_dir).bundle_path()));
   return transfer.send(file);
 }
 

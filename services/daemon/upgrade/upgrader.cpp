@@ -51,7 +51,7 @@ std::vector<std::string> trusted_bundle_keys(const config::Settings& settings) {
 
 // The parts of a bundle that are newer than what the node runs; null: there is none.
 struct NewerParts {
-  bundle::Programs programs;
+  upgrade::Programs programs;
   const bundle::Part* system = nullptr;
   bool runs_its_system = false;
 
@@ -71,35 +71,36 @@ struct UpgradeReceiver {
   const config::Settings& settings;
   const ReceivingNode& node;
   const UpgradeOrder& order;
-  const bundle::Transfer& transfer;
+  const upgrade::Transfer& transfer;
   const os::Cancellation& cancellation;
-  bundle::ProgramFiles files{settings.data_dir};
-  const std::optional<bundle::BootCard> card = bundle::BootCard::find();
+  upgrade::ProgramFiles files{settings.data_dir};
+  const std::optional<upgrade::BootCard> card = upgrade::BootCard::find();
   const std::string installed = os::program_path();
   const std::vector<std::string> keys = trusted_bundle_keys(settings);
 };
 
 Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest) const {
-  if (const Status fits = check_is_upgrade(manifest); !fits.ok()) return about_bundle(fits.error());
-  const auto programs = bundle::programs_for(manifest, node.platform);
+  if (const Status fits = upgrade::check_is_upgrade(manifest); !fits.ok())
+    return about_bundle(fits.error());
+  const auto programs = upgrade::programs_for(manifest, node.platform);
   if (!programs.ok()) return about_bundle(programs.error());
   const SystemDescription running = card ? card->description() : SystemDescription();
-  const auto system = bundle::system_for(manifest, node.platform, running);
+  const auto system = upgrade::system_for(manifest, node.platform, running);
   if (!system.ok()) return about_bundle(system.error());
   NewerParts newer;
   if (programs->edgeswarm != nullptr) {
-    const bundle::ProgramAge age = compare_programs(*programs, installed);
-    if (age == bundle::ProgramAge::kOlder && order.id == 0)
+    const upgrade::ProgramAge age = compare_programs(*programs, installed);
+    if (age == upgrade::ProgramAge::kOlder && order.id == 0)
       return invalid(
           "the bundle's program is older than this manager's; only `edgeswarm upgrade --rollback` "
           "goes back");
-    if (age == bundle::ProgramAge::kNewer) newer.programs = *programs;
+    if (age == upgrade::ProgramAge::kNewer) newer.programs = *programs;
   }
   if (*system == nullptr) return newer;
-  const bundle::SystemAge age = compare_systems(**system, running);
-  newer.runs_its_system = age == bundle::SystemAge::kSame;
-  if (age != bundle::SystemAge::kNewer) return newer;
-  if (node.has_autolock) return precondition(bundle::kAutolockForbidsReboot);
+  const upgrade::SystemAge age = upgrade::compare_systems(**system, running);
+  newer.runs_its_system = age == upgrade::SystemAge::kSame;
+  if (age != upgrade::SystemAge::kNewer) return newer;
+  if (node.has_autolock) return precondition(upgrade::kAutolockForbidsReboot);
   newer.system = *system;
   return newer;
 }
@@ -143,11 +144,11 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
   ES_TRY(const auto file, bundle::BundleFile::open(files.bundle_path(), &keys));
   if (parts.programs.edgeswarm == nullptr) {
     const auto index = static_cast<size_t>(parts.system - header.manifest.parts.data());
-    ES_CHECK(bundle::SystemSlots(settings.data_dir, *card)
+    ES_CHECK(upgrade::SystemSlots(settings.data_dir, *card)
                  .stage(file, file.parts()[index], order.id, cancellation));
     return Staged::kSystem;
   }
-  ES_TRY(const auto programs, bundle::programs_for(file.header().manifest, node.platform));
+  ES_TRY(const auto programs, upgrade::programs_for(file.header().manifest, node.platform));
   ES_CHECK(files.stage(file, programs, installed, order.id, cancellation));
   if (parts.system != nullptr) ES_CHECK(files.mark_partial());
   return Staged::kProgram;
@@ -166,8 +167,8 @@ Result<Staged> UpgradeReceiver::receive_bundle() {
     return parts.is_empty() ? Result<Staged>(Staged::kNothing) : about_bundle(trusted.error());
   if (!parts.is_empty()) {
     ES_TRY(const std::string last,
-           bundle::read_series_record(settings.data_dir, header->manifest.name));
-    ES_CHECK(check_sequence(*header, last, "the bundle", "this node"));
+           upgrade::read_series_record(settings.data_dir, header->manifest.name));
+    ES_CHECK(upgrade::check_sequence(*header, last, "the bundle", "this node"));
   }
   // Systems are large, and only managers pass a bundle on.
   if (order.id == 0 || node.is_manager || !header->manifest.has(bundle::PartKind::kSystem)) {
@@ -181,10 +182,10 @@ Result<Staged> UpgradeReceiver::receive_bundle() {
 }
 
 Result<Staged> UpgradeReceiver::roll_back() {
-  std::optional<bundle::SystemSlots> slots;
+  std::optional<upgrade::SystemSlots> slots;
   if (card && card->description().card_layout != 0) slots.emplace(settings.data_dir, *card);
   const bool has_system = slots && slots->runs_system_of(order.bundle);
-  if (has_system && node.has_autolock) return precondition(bundle::kAutolockForbidsReboot);
+  if (has_system && node.has_autolock) return precondition(upgrade::kAutolockForbidsReboot);
   if (has_system) ES_CHECK(slots->check_previous());
   ES_TRY(const bool has_program, files.stage_previous(order.bundle, installed, order.id));
   if (!has_system) return has_program ? Staged::kProgram : Staged::kNothing;
@@ -197,9 +198,10 @@ Result<Staged> UpgradeReceiver::roll_back() {
 // the node gets the order again after that trial. Errors: kUnavailable; for the ID 0, also why the
 // bundle is refused.
 Result<ReceivedUpgrade> receive_upgrade(const config::Settings& settings, const ReceivingNode& node,
-                                        const UpgradeOrder& order, const bundle::Transfer& transfer,
+                                        const UpgradeOrder& order,
+                                        const upgrade::Transfer& transfer,
                                         const os::Cancellation& cancellation) {
-  ES_TRY(const os::FileHandle lock, bundle::lock_installation(settings.data_dir, false));
+  ES_TRY(const os::FileHandle lock, upgrade::lock_installation(settings.data_dir, false));
   UpgradeReceiver receiver{settings, node, order, transfer, cancellation};
   const Result<Staged> staged =
       order.is_rollback && order.id != 0 ? receiver.roll_back() : receiver.receive_bundle();
@@ -222,7 +224,7 @@ Result<ReceivedUpgrade> receive_upgrade(const config::Settings& settings, const 
 // its tasks for longer, and the roll-out waits for it.
 constexpr Duration kAnnouncementDelay = seconds(1);
 
-UpgradeReport report_at_start(const bundle::ProgramRecord& record) {
+UpgradeReport report_at_start(const upgrade::ProgramRecord& record) {
   UpgradeReport report = record.report;
   if (!record.change) return report;
   const bool is_on_trial = trial_feature_level().has_value();
@@ -236,7 +238,7 @@ UpgradeReport report_at_start(const bundle::ProgramRecord& record) {
 }
 
 // A power cut may have left hundreds of megabytes that nobody will read.
-void remove_unused_bundles(const bundle::ProgramFiles& files) {
+void remove_unused_bundles(const upgrade::ProgramFiles& files) {
   const auto remove = [](const std::string& path) {
     if (os::exists(path)) static_cast<void>(os::remove_file(path).ok());
   };
@@ -247,10 +249,10 @@ void remove_unused_bundles(const bundle::ProgramFiles& files) {
 }  // namespace
 
 Upgrader::Upgrader(Ports ports) : ports_(std::move(ports)) {
-  const bundle::ProgramFiles files(ports_.settings.data_dir);
+  const upgrade::ProgramFiles files(ports_.settings.data_dir);
   remove_unused_bundles(files);
   set_report(report_at_start(files.record()));
-  auto card = bundle::BootCard::find();
+  auto card = upgrade::BootCard::find();
   if (!card) return;
   system_ = std::make_unique<SystemTrial>(
       ports_, std::move(*card), [this](UpgradeReport report) { set_report(std::move(report)); },
@@ -291,7 +293,7 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
                            !unlock_key().empty()};
   jobs_.start<ReceivedUpgrade>(
       [&settings = ports_.settings, node, order, socket](const loop::Job& job) {
-        const bundle::Transfer transfer(*socket, job.cancellation());
+        const upgrade::Transfer transfer(*socket, job.cancellation());
         auto outcome = receive_upgrade(settings, node, order, transfer, job.cancellation());
         transfer.send_outcome(outcome.ok() ? Status() : outcome.error());
         return outcome;
@@ -311,8 +313,8 @@ Result<os::FileHandle> Upgrader::accept(const UpgradeOrder& order) {
 
 // A manager may still believe in a leader that has lost its quorum, so it asks.
 Status Upgrader::begin_trial() {
-  const auto change = bundle::ProgramFiles(ports_.settings.data_dir).record().change;
-  const bool has_program = change && change->phase == bundle::TrialPhase::kStaged;
+  const auto change = upgrade::ProgramFiles(ports_.settings.data_dir).record().change;
+  const bool has_program = change && change->phase == upgrade::TrialPhase::kStaged;
   if (is_busy() || !(has_program || (system_ && system_->is_staged())))
     return precondition("no new program or system waits for its trial");
   if (!has_program) ES_CHECK(system_->check_reboot());
@@ -338,7 +340,7 @@ void Upgrader::announce_trial(uint64_t order, bool needs_leader) {
 }
 
 void Upgrader::request_trial() {
-  const auto files = std::make_shared<bundle::ProgramFiles>(ports_.settings.data_dir);
+  const auto files = std::make_shared<upgrade::ProgramFiles>(ports_.settings.data_dir);
   jobs_.start(
       [files, needs_leader = needs_leader_](const loop::Job&) -> Status {
         if (!files->record().change) return not_found("the new program is gone");

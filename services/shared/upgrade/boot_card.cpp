@@ -16,7 +16,7 @@
 #include "platform/linux/os/write_pacer.h"
 #include "services/shared/upgrade/systems.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 namespace {
 
@@ -156,7 +156,7 @@ Status BootCard::stop_guard() const {
                                    "", 0644);
 }
 
-Status BootCard::write_idle_slot(const Part& system, layers::ByteSource& bytes,
+Status BootCard::write_idle_slot(const bundle::Part& system, layers::ByteSource& bytes,
                                  const os::Cancellation& cancellation) const {
   const std::string slot = value("slot" + std::to_string(idle_slot()));
   ES_CHECK(write_slot(slot, system.size_bytes, bytes, cancellation));
@@ -170,4 +170,4 @@ Status BootCard::write_idle_slot(const Part& system, layers::ByteSource& bytes,
   }
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -11,7 +11,7 @@
 #include "platform/linux/os/cancellation.h"
 #include "services/shared/bundle/manifest.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // A slot is the number of its partition: 2 or 3.
 struct BootState {
@@ -45,7 +45,7 @@ class BootCard {
   // Writes `bytes`, the content of `system`, to the idle slot at a pace that spares other writers,
   // and reads them back from the card. Errors: those of `bytes`; kInvalid if they do not fit;
   // kCorrupt; kUnavailable if cancelled.
-  Status write_idle_slot(const Part& system, layers::ByteSource& bytes,
+  Status write_idle_slot(const bundle::Part& system, layers::ByteSource& bytes,
                          const os::Cancellation& cancellation) const;
 
  private:
@@ -57,4 +57,4 @@ class BootCard {
   std::string lines_;
 };
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

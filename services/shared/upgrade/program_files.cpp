@@ -20,7 +20,7 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/shared/upgrade/series.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 namespace {
 
@@ -62,7 +62,7 @@ Status stage_bytes(const std::string& bytes, const std::string& title,
   return invalid(title + " does not run on this board, so it was not installed");
 }
 
-Status stage_part(const BundleFile& bundle, const Part& part,
+Status stage_part(const bundle::BundleFile& bundle, const bundle::Part& part,
                   const std::vector<std::string>& command, const os::Cancellation& cancellation) {
   ES_TRY(const auto source, bundle.read(part));
   ES_TRY(const std::string bytes, layers::read_all(*source, kMaxProgramBytes));
@@ -182,7 +182,7 @@ Status ProgramFiles::save_staged(ProgramChange change) {
   return saved;
 }
 
-Status ProgramFiles::stage(const BundleFile& bundle, const Programs& programs,
+Status ProgramFiles::stage(const bundle::BundleFile& bundle, const Programs& programs,
                            const std::string& installed, uint64_t order,
                            const os::Cancellation& cancellation) {
   ES_TRY(ProgramChange change, begin_change(installed, order));
@@ -328,4 +328,4 @@ Status ProgramFiles::end_change(const std::string& error) {
   return save();
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -10,7 +10,7 @@
 #include "services/shared/upgrade/program_record.h"
 #include "services/shared/upgrade/programs.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // Serializes the installation of bundles on a node, which could otherwise both pass the check of
 // the sequence. Errors: kUnavailable if it is taken and `waits` is not set; kNotFound, kIo.
@@ -42,8 +42,8 @@ class ProgramFiles {
   // These begin a change of the program at the path `installed`, in place of one that has not come
   // to its trial. `order`: as in ProgramChange. Pre: the caller holds lock_installation(). Errors:
   // kUnavailable during a trial; kInvalid if the program does not run; kCorrupt.
-  Status stage(const BundleFile& bundle, const Programs& programs, const std::string& installed,
-               uint64_t order, const os::Cancellation& cancellation);
+  Status stage(const bundle::BundleFile& bundle, const Programs& programs,
+               const std::string& installed, uint64_t order, const os::Cancellation& cancellation);
   // Returns false, and does nothing, unless the program is from the bundle with this digest.
   Result<bool> stage_previous(const std::string& bundle, const std::string& installed,
                               uint64_t order);
@@ -78,4 +78,4 @@ class ProgramFiles {
   ProgramRecord record_;
 };
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

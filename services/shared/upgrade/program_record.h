@@ -9,7 +9,7 @@
 
 #include "core/model/upgrade.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 enum class TrialPhase : uint8_t {
   kStaged = 0,     // the new files are on the disk
@@ -67,4 +67,4 @@ struct ProgramRecord {
       field(5, "Program", &ProgramRecord::program));
 };
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -12,13 +12,14 @@
 #include "services/shared/json/time_text.h"
 #include "services/shared/version/version.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // A 32-bit program would turn a 64-bit node into a 32-bit one.
-const Part* best_part(const Manifest& manifest, PartKind kind, const Platform& node) {
-  const Part* best = nullptr;
+const bundle::Part* best_part(const bundle::Manifest& manifest, bundle::PartKind kind,
+                              const Platform& node) {
+  const bundle::Part* best = nullptr;
   std::optional<int> best_fit;
-  for (const Part& part : manifest.parts) {
+  for (const bundle::Part& part : manifest.parts) {
     for (const Platform& platform : part.platforms) {
       const auto fit = images::match_platform(node, platform);
       if (part.kind != kind || !runs_natively(node, platform) || !fit || fit < best_fit) continue;
@@ -54,12 +55,12 @@ std::optional<uint32_t> feature_level_of_program(std::string_view program) {
   return static_cast<uint32_t>(*level);
 }
 
-Result<Programs> programs_for(const Manifest& manifest, const Platform& node) {
-  if (const Part* edgeswarm = best_part(manifest, PartKind::kProgram, node))
-    return Programs{edgeswarm, best_part(manifest, PartKind::kCrun, node)};
+Result<Programs> programs_for(const bundle::Manifest& manifest, const Platform& node) {
+  if (const bundle::Part* edgeswarm = best_part(manifest, bundle::PartKind::kProgram, node))
+    return Programs{edgeswarm, best_part(manifest, bundle::PartKind::kCrun, node)};
   std::vector<std::string> others;
-  for (const Part& part : manifest.parts) {
-    if (part.kind != PartKind::kProgram) continue;
+  for (const bundle::Part& part : manifest.parts) {
+    if (part.kind != bundle::PartKind::kProgram) continue;
     for (const Platform& platform : part.platforms) others.push_back(platform_text(platform));
   }
   if (others.empty()) return Programs();
@@ -67,16 +68,17 @@ Result<Programs> programs_for(const Manifest& manifest, const Platform& node) {
                  joined_with(others, ", "));
 }
 
-Status check_is_upgrade(const Manifest& manifest) {
+Status check_is_upgrade(const bundle::Manifest& manifest) {
   bool has_program = false;
-  for (const Part& part : manifest.parts) {
-    if (part.kind == PartKind::kImages || part.kind == PartKind::kStack)
+  for (const bundle::Part& part : manifest.parts) {
+    if (part.kind == bundle::PartKind::kImages || part.kind == bundle::PartKind::kStack)
       return invalid(
           "has images or stacks, which only `edgeswarm bundle apply` installs; make a bundle "
           "with only --program or --system");
-    has_program = has_program || (part.kind == PartKind::kProgram && !part.platforms.empty());
+    has_program =
+        has_program || (part.kind == bundle::PartKind::kProgram && !part.platforms.empty());
   }
-  if (has_program || manifest.has(PartKind::kSystem)) return {};
+  if (has_program || manifest.has(bundle::PartKind::kSystem)) return {};
   return invalid("has no program; make a bundle with --program or --system");
 }
 
@@ -89,4 +91,4 @@ ProgramAge compare_programs(const Programs& programs, const std::string& install
   return layers::digest_of(bytes) == programs.crun->digest ? ProgramAge::kSame : ProgramAge::kNewer;
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -7,7 +7,7 @@
 
 #include "services/shared/bundle/manifest.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // A program may be held in memory. This must fit a build with debug information.
 #ifdef __SANITIZE_ADDRESS__
@@ -24,21 +24,22 @@ std::optional<WallTime> commit_time_of(std::string_view program);
 std::optional<uint32_t> feature_level_of_program(std::string_view program);
 
 // Returns the part of this kind that suits the node best; null if none runs natively on it.
-const Part* best_part(const Manifest& manifest, PartKind kind, const Platform& node);
+const bundle::Part* best_part(const bundle::Manifest& manifest, bundle::PartKind kind,
+                              const Platform& node);
 
 // Both point into the manifest; null: it has none.
 struct Programs {
-  const Part* edgeswarm = nullptr;
-  const Part* crun = nullptr;
+  const bundle::Part* edgeswarm = nullptr;
+  const bundle::Part* crun = nullptr;
 };
 
 // Errors: kInvalid if the bundle has edgeswarm only for other processors; the caller puts the name
 // of the bundle before the message.
-Result<Programs> programs_for(const Manifest& manifest, const Platform& node);
+Result<Programs> programs_for(const bundle::Manifest& manifest, const Platform& node);
 
 // Checks that the bundle has edgeswarm or a system, and neither images nor stacks. Errors: kInvalid,
 // as above.
-Status check_is_upgrade(const Manifest& manifest);
+Status check_is_upgrade(const bundle::Manifest& manifest);
 
 enum class ProgramAge { kOlder, kSame, kNewer };
 // Compares `programs` with the edgeswarm at the path `installed`, and its crun. Another build of the
@@ -46,4 +47,4 @@ enum class ProgramAge { kOlder, kSame, kNewer };
 // the store. Pre: `programs` has an edgeswarm.
 ProgramAge compare_programs(const Programs& programs, const std::string& installed);
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -6,16 +6,16 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
-std::string series_record(const Header& header) {
+std::string series_record(const bundle::Header& header) {
   return std::to_string(header.manifest.sequence) + " " + header.digest;
 }
 
-Status check_sequence(const Header& header, const std::string& last_record,
+Status check_sequence(const bundle::Header& header, const std::string& last_record,
                       const std::string& subject, const char* owner) {
   if (last_record.empty() || last_record == series_record(header)) return {};
-  const Manifest& manifest = header.manifest;
+  const bundle::Manifest& manifest = header.manifest;
   const uint64_t last = parse_count(cut_at(last_record, ' ').first).value_or(0);
   if (manifest.sequence > last) return {};
   return precondition(subject + " has sequence " + std::to_string(manifest.sequence) + ", but " +
@@ -34,4 +34,4 @@ Status write_series_record(const std::string& data_dir, const std::string& name,
   return os::write_file_atomically(data_dir + "/bundles/" + name, record, 0600);
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

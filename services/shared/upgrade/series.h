@@ -6,14 +6,14 @@
 
 #include "services/shared/bundle/manifest.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // Returns "SEQUENCE DIGEST".
-std::string series_record(const Header& header);
+std::string series_record(const bundle::Header& header);
 
 // Accepts the bundle of `last_record` itself, and any bundle if that is empty. The message begins
 // with `subject`, the bundle, and names the `owner` of the record. Errors: kPrecondition.
-Status check_sequence(const Header& header, const std::string& last_record,
+Status check_sequence(const bundle::Header& header, const std::string& last_record,
                       const std::string& subject, const char* owner);
 
 // The record of a node; empty if it has none. Errors of both: kIo.
@@ -21,4 +21,4 @@ Result<std::string> read_series_record(const std::string& data_dir, const std::s
 Status write_series_record(const std::string& data_dir, const std::string& name,
                            const std::string& record);
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -6,7 +6,7 @@
 #include "platform/linux/os/file.h"
 #include "services/shared/upgrade/series.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 namespace {
 
@@ -40,8 +40,8 @@ Status SystemSlots::check_no_trial() const {
   return {};
 }
 
-Status SystemSlots::stage(const BundleFile& bundle, const Part& system, uint64_t order,
-                          const os::Cancellation& cancellation) {
+Status SystemSlots::stage(const bundle::BundleFile& bundle, const bundle::Part& system,
+                          uint64_t order, const os::Cancellation& cancellation) {
   ES_CHECK(check_no_trial());
   ES_TRY(const auto bytes, bundle.read(system));
   // The idle slot is the good one if U-Boot could not load it.
@@ -51,7 +51,7 @@ Status SystemSlots::stage(const BundleFile& bundle, const Part& system, uint64_t
   record_.has_previous = false;
   ES_CHECK(save());
   ES_CHECK(card_.write_idle_slot(system, *bytes, cancellation));
-  const Header& header = bundle.header();
+  const bundle::Header& header = bundle.header();
   // `bundle apply` records the series itself.
   record_.change = SystemChange{card_.idle_slot(),
                                 order,
@@ -108,4 +108,4 @@ Status SystemSlots::end_change(const std::string& error) {
   return save();
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

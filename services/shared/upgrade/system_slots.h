@@ -10,7 +10,7 @@
 #include "services/shared/bundle/bundle_file.h"
 #include "services/shared/upgrade/boot_card.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // What a board has of its network. A new system must have all that the old one had.
 struct NetworkReach {
@@ -74,7 +74,7 @@ class SystemSlots {
 
   // Both begin a change, in place of one that has not come to its trial. Pre: the caller holds
   // lock_installation(). Errors: kUnavailable during a trial; those of BootCard::write_idle_slot().
-  Status stage(const BundleFile& bundle, const Part& system, uint64_t order,
+  Status stage(const bundle::BundleFile& bundle, const bundle::Part& system, uint64_t order,
                const os::Cancellation& cancellation);
   Status stage_previous(uint64_t order);
 
@@ -97,4 +97,4 @@ class SystemSlots {
   SystemRecord record_;
 };
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

@@ -6,7 +6,7 @@
 #include "core/base/text.h"
 #include "services/shared/upgrade/programs.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 namespace {
 
@@ -29,12 +29,12 @@ std::string_view value_of_key(std::string_view lines, std::string_view key) {
   return {};
 }
 
-std::optional<Part> parse_system_header(std::string_view header) {
+std::optional<bundle::Part> parse_system_header(std::string_view header) {
   const std::string_view lines = cut_at(header, '\0').first;
   const auto [system, processor] = cut_at(value_of_key(lines, "platform"), '/');
   const auto [architecture, variant] = cut_at(processor, '/');
-  Part part;
-  part.kind = PartKind::kSystem;
+  bundle::Part part;
+  part.kind = bundle::PartKind::kSystem;
   part.platforms = {{std::string(architecture), "linux", std::string(variant)}};
   part.version = value_of_key(lines, "version");
   part.card_layout = whole_number<uint32_t>(value_of_key(lines, "card-layout")).value_or(0);
@@ -44,11 +44,11 @@ std::optional<Part> parse_system_header(std::string_view header) {
   return part;
 }
 
-Result<const Part*> system_for(const Manifest& manifest, const Platform& node,
-                               const SystemDescription& running) {
-  const Part* part = nullptr;
-  if (!manifest.has(PartKind::kSystem) || running.card_layout == 0) return part;
-  part = best_part(manifest, PartKind::kSystem, node);
+Result<const bundle::Part*> system_for(const bundle::Manifest& manifest, const Platform& node,
+                                       const SystemDescription& running) {
+  const bundle::Part* part = nullptr;
+  if (!manifest.has(bundle::PartKind::kSystem) || running.card_layout == 0) return part;
+  part = best_part(manifest, bundle::PartKind::kSystem, node);
   if (part == nullptr) return invalid("has no system for " + platform_text(node));
   if (part->card_layout > running.card_layout)
     return invalid("has a system that needs card layout " + std::to_string(part->card_layout) +
@@ -62,11 +62,11 @@ const char* why_system_is_skipped(const SystemDescription& running) {
   return running.card_layout == 0 ? "its config.txt boots without U-Boot" : nullptr;
 }
 
-SystemAge compare_systems(const Part& system, const SystemDescription& running) {
+SystemAge compare_systems(const bundle::Part& system, const SystemDescription& running) {
   if (system.version == running.version) return SystemAge::kSame;
   return leading_number<uint64_t>(system.version) < leading_number<uint64_t>(running.version)
              ? SystemAge::kOlder
              : SystemAge::kNewer;
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

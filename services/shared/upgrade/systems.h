@@ -7,7 +7,7 @@
 #include "core/model/upgrade.h"
 #include "services/shared/bundle/manifest.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 constexpr size_t kSystemHeaderBytes = 1'024;
 constexpr size_t kSystemBlockBytes = 4'096;  // the size of a system file is a multiple of this
@@ -22,18 +22,18 @@ std::string_view value_of_key(std::string_view lines, std::string_view key);
 
 // Returns a part with the platform, version and card layout that the first kSystemHeaderBytes of a
 // system file state; nothing for any other bytes.
-std::optional<Part> parse_system_header(std::string_view header);
+std::optional<bundle::Part> parse_system_header(std::string_view header);
 
 // Returns null if the bundle has no system, or if the node cannot update its own. Errors: kInvalid
 // if no system fits its processor or its card; the caller puts the name of the bundle before the
 // message.
-Result<const Part*> system_for(const Manifest& manifest, const Platform& node,
-                               const SystemDescription& running);
+Result<const bundle::Part*> system_for(const bundle::Manifest& manifest, const Platform& node,
+                                       const SystemDescription& running);
 // Returns why the node skips the systems of a bundle, as a clause; null if it does not.
 const char* why_system_is_skipped(const SystemDescription& running);
 
 enum class SystemAge { kOlder, kSame, kNewer };
 // A version begins with its date. Another build of the same day is newer.
-SystemAge compare_systems(const Part& system, const SystemDescription& running);
+SystemAge compare_systems(const bundle::Part& system, const SystemDescription& running);
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

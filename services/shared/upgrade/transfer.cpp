@@ -15,7 +15,7 @@
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/write_pacer.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 namespace {
 
@@ -68,7 +68,7 @@ Status Transfer::await_outcome() const {
   return reply == kDone ? Status() : interrupted();
 }
 
-Status Transfer::send(const BundleFile& bundle) const {
+Status Transfer::send(const bundle::BundleFile& bundle) const {
   ES_TRY(os::FileHandle file, os::open_file(bundle.path(), O_RDONLY));
   ES_TRY(const std::string header,
          os::read_rest(file.get(), bundle.path(), bundle.header().size_bytes));
@@ -91,7 +91,7 @@ Status Transfer::send(const BundleFile& bundle) const {
 }
 
 Result<std::string> Transfer::receive_header() const {
-  return read_lines(kHeaderLines, kMaxHeaderBytes);
+  return read_lines(kHeaderLines, bundle::kMaxHeaderBytes);
 }
 
 Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes) {
@@ -101,9 +101,10 @@ Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes)
                               ", but " + room.error().message};
 }
 
-Status Transfer::write_copy(const Header& header, const std::string& text, const std::string& path,
-                            const std::vector<const Part*>* only) const {
-  const std::vector<Part>& parts = header.manifest.parts;
+Status Transfer::write_copy(const bundle::Header& header, const std::string& text,
+                            const std::string& path,
+                            const std::vector<const bundle::Part*>* only) const {
+  const std::vector<bundle::Part>& parts = header.manifest.parts;
   const auto is_sent = [&](size_t index) {
     return only == nullptr || std::ranges::count(*only, &parts[index]) > 0;
   };
@@ -116,7 +117,7 @@ Status Transfer::write_copy(const Header& header, const std::string& text, const
   }
   ES_CHECK(os::remove_file(path));
   // A program is small, and may be what repairs a full disk.
-  if (header.manifest.has(PartKind::kSystem))
+  if (header.manifest.has(bundle::PartKind::kSystem))
     ES_CHECK(check_space_for_bundle(path.substr(0, path.rfind('/')), size_bytes));
   ES_TRY(const os::FileHandle file, os::create_file(path, text, 0600));
   ES_CHECK(write(request + "\n"));
@@ -135,7 +136,7 @@ Status Transfer::write_copy(const Header& header, const std::string& text, const
     }
   }
   if (fsync(file.get()) != 0) return os::os_error("cannot sync " + path);
-  ES_TRY(const BundleFile copy, BundleFile::open(path));
+  ES_TRY(const bundle::BundleFile copy, bundle::BundleFile::open(path));
   for (size_t index = 0; index < parts.size(); ++index) {
     if (!is_sent(index)) continue;
     ES_TRY(const auto source, copy.read(copy.parts()[index]));
@@ -144,9 +145,9 @@ Status Transfer::write_copy(const Header& header, const std::string& text, const
   return {};
 }
 
-Status Transfer::receive_parts(const Header& header, const std::string& text,
+Status Transfer::receive_parts(const bundle::Header& header, const std::string& text,
                                const std::string& path,
-                               const std::vector<const Part*>* only) const {
+                               const std::vector<const bundle::Part*>* only) const {
   const std::string scratch = path + ".new";
   const Status written = write_copy(header, text, scratch, only);
   if (written.ok()) return os::rename_durably(scratch, path);
@@ -161,4 +162,4 @@ void Transfer::send_outcome(const Status& outcome) const {
   static_cast<void>(write(line + "\n").ok());
 }
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

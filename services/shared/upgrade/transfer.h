@@ -10,7 +10,7 @@
 #include "platform/linux/os/blocking_socket.h"
 #include "services/shared/bundle/bundle_file.h"
 
-namespace es::bundle {
+namespace es::upgrade {
 
 // Checks that `directory` can take a bundle of this size, and still leave room for the store and the
 // tasks. Errors: kIo.
@@ -22,7 +22,7 @@ class Transfer {
   Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation);
 
   // The sender calls one of these. Errors: kPrecondition with the receiver's reason; kIo.
-  Status send(const BundleFile& bundle) const;
+  Status send(const bundle::BundleFile& bundle) const;
   Status await_outcome() const;
 
   // The receiver calls these in this order, and may skip the first two. The header is not verified.
@@ -30,8 +30,9 @@ class Transfer {
   // Writes the whole bundle to `path`, once it has verified it. `header` is parsed from `text`.
   // `only`, unless it is null, points into `header`: the other parts are not sent, and are holes in
   // the file. Errors: kCorrupt, kIo.
-  Status receive_parts(const Header& header, const std::string& text, const std::string& path,
-                       const std::vector<const Part*>* only = nullptr) const;
+  Status receive_parts(const bundle::Header& header, const std::string& text,
+                       const std::string& path,
+                       const std::vector<const bundle::Part*>* only = nullptr) const;
   void send_outcome(const Status& outcome) const;
 
  private:
@@ -40,10 +41,10 @@ class Transfer {
   Status write(std::string_view bytes) const;
   // Returns the line without its end. Errors: the receiver's refusal.
   Result<std::string> read_reply() const;
-  Status write_copy(const Header& header, const std::string& text, const std::string& path,
-                    const std::vector<const Part*>* only) const;
+  Status write_copy(const bundle::Header& header, const std::string& text, const std::string& path,
+                    const std::vector<const bundle::Part*>* only) const;
 
   const os::BlockingSocket socket_;
 };
 
-}  // namespace es::bundle
+}  // namespace es::upgrade

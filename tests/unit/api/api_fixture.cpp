@@ -2,7 +2,7 @@
 
 #include "doctest/doctest.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 json::Json RecordedResponse::json() const {
   const auto parsed = json::parse(body);
@@ -77,4 +77,4 @@ std::string ApiFixture::create(const std::string& name, const std::string& more_
   return response->json()["ID"].get<std::string>();
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

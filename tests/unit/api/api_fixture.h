@@ -10,7 +10,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/api/fake_cluster.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Collects what a client would receive. The client can hang up.
 class RecordedResponse : public http::Exchange {
@@ -63,4 +63,4 @@ class ApiFixture {
   std::string create(const std::string& name, const std::string& more_of_spec = "");
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

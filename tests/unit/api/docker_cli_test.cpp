@@ -18,7 +18,7 @@
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/skip.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 // The server in its own thread. Every ten milliseconds a second passes in the cluster.
@@ -192,4 +192,4 @@ TEST_CASE("docker: images and events") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

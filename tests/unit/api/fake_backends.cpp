@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -169,4 +169,4 @@ std::unique_ptr<ImageLoad> FakeStorage::load_image(ImageLoad::Events events) {
   return std::make_unique<FakeLoad>(*this, std::move(events));
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

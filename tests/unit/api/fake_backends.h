@@ -9,7 +9,7 @@
 
 #include "services/daemon/api/backends.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Removes its number from the map when it is destroyed.
 template <class Interface, class Map>
@@ -130,4 +130,4 @@ struct FakeStorage final : StorageBackend {
 // "busybox:latest" for amd64.
 ports::Image busybox_image();
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -1,6 +1,6 @@
 #include "tests/unit/api/fake_cluster.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 struct FakeCluster::Stream
     : Registration<LogStream, std::map<uint64_t, std::function<void(wire::LogBatch)>>> {
@@ -154,4 +154,4 @@ std::unique_ptr<LogStream> FakeCluster::fetch_logs(NodeId, const wire::LogReques
   return std::make_unique<Stream>(streams_, ends_now ? 0 : last_number_);
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

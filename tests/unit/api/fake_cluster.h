@@ -13,7 +13,7 @@
 #include "core/state/liveness.h"
 #include "tests/unit/api/fake_backends.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Nothing has happened, and every receiver takes its messages.
 class FakeMonitor : public MonitorBackend {
@@ -120,4 +120,4 @@ class FakeCluster : public ClusterBackend {
   uint64_t last_number_ = 0;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -4,7 +4,7 @@
 #include "services/daemon/api/documents/metric_list.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api::metrics_test {
+namespace es::daemon::api::metrics_test {
 namespace {
 
 bool has_line(const std::string& text, const std::string& line) {
@@ -61,4 +61,4 @@ TEST_CASE("metrics: only the leader has those of the cluster") {
 }
 
 }  // namespace
-}  // namespace es::api::metrics_test
+}  // namespace es::daemon::api::metrics_test

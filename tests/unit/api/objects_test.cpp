@@ -7,7 +7,7 @@
 #include "services/daemon/api/lookup.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 std::string filters(const std::string& json) { return "filters=" + http::percent_encode(json); }
@@ -339,4 +339,4 @@ TEST_CASE("lookup: id, then name, then a unique prefix") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

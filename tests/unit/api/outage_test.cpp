@@ -3,7 +3,7 @@
 #include "doctest/doctest.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 TEST_CASE("restarts appear only in tasks that have some") {
   ApiFixture it;
@@ -52,4 +52,4 @@ TEST_CASE("release and rebalance reach the leader, but not from a worker") {
     CHECK(it.call("POST", one.first)->message().starts_with("This node is not a swarm manager"));
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

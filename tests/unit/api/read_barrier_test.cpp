@@ -3,7 +3,7 @@
 #include "doctest/doctest.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 TEST_CASE("only a GET request that accepts a stale answer gets one, with its age") {
   struct Case {
@@ -39,4 +39,4 @@ TEST_CASE("only a GET request that accepts a stale answer gets one, with its age
   }
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

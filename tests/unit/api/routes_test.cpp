@@ -5,7 +5,7 @@
 #include "services/daemon/api/router.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 constexpr const char* kWorkerMessage =
@@ -172,4 +172,4 @@ TEST_CASE("filters") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -9,7 +9,7 @@
 #include "services/shared/http/server.h"
 #include "tests/unit/api/fake_cluster.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 TEST_CASE("serve" * doctest::skip()) {
@@ -33,4 +33,4 @@ TEST_CASE("serve" * doctest::skip()) {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/api/documents/shapes.h"
 #include "tests/unit/api/fake_cluster.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 // Every supported field that Docker's CLI can set, as Docker writes it.
@@ -272,4 +272,4 @@ TEST_CASE("an image and its platforms") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/log_format/docker_stream.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 wire::LogRecord record(const std::string& text, bool from_stderr = false, bool complete = true) {
@@ -22,25 +22,25 @@ std::string frame_head(char stream, uint32_t size) {
 }
 
 TEST_CASE("a log record in Docker's format") {
-  logs::DockerFormat plain;
-  CHECK(logs::docker_frame(record("hello"), plain) == frame_head(1, 6) + "hello\n");
-  CHECK(logs::docker_frame(record("oh", true), plain) == frame_head(2, 3) + "oh\n");
-  CHECK(logs::docker_frame(record("", true), plain) == frame_head(2, 1) + "\n");
-  CHECK(logs::docker_frame(record("half", false, false), plain) == frame_head(1, 4) + "half");
-  CHECK(logs::docker_frame(record(std::string("a\0b", 3)), plain) ==
+  log_format::DockerFormat plain;
+  CHECK(log_format::docker_frame(record("hello"), plain) == frame_head(1, 6) + "hello\n");
+  CHECK(log_format::docker_frame(record("oh", true), plain) == frame_head(2, 3) + "oh\n");
+  CHECK(log_format::docker_frame(record("", true), plain) == frame_head(2, 1) + "\n");
+  CHECK(log_format::docker_frame(record("half", false, false), plain) == frame_head(1, 4) + "half");
+  CHECK(log_format::docker_frame(record(std::string("a\0b", 3)), plain) ==
         frame_head(1, 4) + std::string("a\0b\n", 4));
-  CHECK(logs::docker_frame(record(std::string(300, 'x')), plain).substr(0, 8) ==
+  CHECK(log_format::docker_frame(record(std::string(300, 'x')), plain).substr(0, 8) ==
         frame_head(1, 301));
 
-  logs::DockerFormat full{
+  log_format::DockerFormat full{
       true, true, {{"com.docker.swarm.node.id", "n"}, {"com.docker.swarm.task.id", "t,= "}}};
   const std::string line =
       "2025-11-20T04:41:04.120000000Z com.docker.swarm.node.id=n,com.docker.swarm.task.id=t%2C%3D+ "
       "hello\n";
-  CHECK(logs::docker_frame(record("hello"), full) ==
+  CHECK(log_format::docker_frame(record("hello"), full) ==
         frame_head(1, static_cast<uint32_t>(line.size())) + line);
   full.framed = false;
-  CHECK(logs::docker_frame(record("hello"), full) == line);
+  CHECK(log_format::docker_frame(record("hello"), full) == line);
 }
 
 TEST_CASE(
@@ -546,4 +546,4 @@ TEST_CASE("only an archive's body is streamed") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -6,7 +6,7 @@
 #include "doctest/doctest.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 void clear_membership(FakeCluster& cluster) { cluster.membership.local = {}; }
@@ -301,4 +301,4 @@ TEST_CASE("every route of Docker's API has a response") {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

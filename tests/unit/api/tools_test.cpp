@@ -5,7 +5,7 @@
 #include "services/daemon/api/pattern.h"
 #include "tests/unit/api/api_fixture.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 TEST_CASE("patterns of filters") {
@@ -123,4 +123,4 @@ TEST_CASE("after an update that changes nothing, PreviousSpec equals Spec, but a
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api

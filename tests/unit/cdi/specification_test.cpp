@@ -6,7 +6,7 @@
 
 #include "doctest/doctest.h"
 
-namespace es::cdi {
+namespace es::daemon::cdi {
 namespace {
 
 constexpr const char* kYaml = R"(kind: example.com/radio
@@ -62,4 +62,4 @@ TEST_CASE("CDI names are resolved from YAML and JSON, and a later directory take
 }
 
 }  // namespace
-}  // namespace es::cdi
+}  // namespace es::daemon::cdi

@@ -12,7 +12,7 @@
 #include "services/client/cli/commands.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // The command that the answer to `typed` names, without "edgeswarm"; empty if it names none.
@@ -135,4 +135,4 @@ TEST_CASE("a misspelling leads to the similar word, and another word to nothing"
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -9,7 +9,7 @@
 #include "services/shared/bundle/bundle_file.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 namespace {
 
 struct SmallBundle {
@@ -73,4 +73,4 @@ TEST_CASE("the name of a bundle cannot leave its directory") {
 }
 
 }  // namespace
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

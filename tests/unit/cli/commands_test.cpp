@@ -20,14 +20,14 @@
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // Runs the API server in its own thread. Every 5 ms, a second passes in the cluster. `prepare`
 // changes the cluster before the server starts.
 class Cluster {
  public:
-  explicit Cluster(const std::function<void(api::FakeCluster&)>& prepare = {}) {
+  explicit Cluster(const std::function<void(daemon::api::FakeCluster&)>& prepare = {}) {
     std::string pattern = "/tmp/es-commands-XXXXXX";
     ES_ASSERT(::mkdtemp(pattern.data()) != nullptr);
     directory_ = pattern;
@@ -37,7 +37,7 @@ class Cluster {
     ticks_.after({});
     http::ServerOptions options;
     options.path = socket();
-    options.common_headers = api::DockerApi::common_headers(cluster_.host);
+    options.common_headers = daemon::api::DockerApi::common_headers(cluster_.host);
     server_ = std::move(http::Server::open(loop_, std::move(options), api_)).value();
     thread_ = std::thread([this] { loop_.run(); });
   }
@@ -78,8 +78,8 @@ class Cluster {
 
  private:
   std::string directory_;
-  api::FakeCluster cluster_;
-  api::DockerApi api_{cluster_.backends()};
+  daemon::api::FakeCluster cluster_;
+  daemon::api::DockerApi api_{cluster_.backends()};
   loop::Loop loop_;
   loop::Mailbox mailbox_{loop_, 1};
   loop::Timer ticks_{loop_, [this] {
@@ -184,8 +184,9 @@ Cluster::Output deploy_text(const Cluster& cluster, const std::string& text, con
 }
 
 TEST_CASE("a changed secret gets a new version, and the one before it stays for the rollback") {
-  const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kActive;
+  });
   const auto deploy = [&](const std::string& content, const char* flag = "-q") {
     const auto output = deploy_text(
         cluster,
@@ -228,8 +229,9 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
 }
 
 TEST_CASE("a changed network or mode is refused before anything changes") {
-  const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kActive;
+  });
   REQUIRE(deploy_text(cluster, "services: {a: {image: a, deploy: {replicas: 1}}}", "-d").code ==
           kExitSuccess);
   const std::pair<const char*, const char*> cases[] = {
@@ -305,8 +307,9 @@ TEST_CASE("text from users and nodes is sanitized for the terminal") {
 }
 
 TEST_CASE("join-token, leave, info, version and init") {
-  const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kActive;
+  });
   CHECK(cluster.run({"join-token", "-q", "worker"}).out.starts_with("ESWTKN-"));
   CHECK(cluster.run({"join-token", "manager"}).has("    edgeswarm join ESWTKN-"));
   CHECK(cluster.run({"join-token", "--rotate", "worker"})
@@ -323,16 +326,17 @@ TEST_CASE("join-token, leave, info, version and init") {
 }
 
 TEST_CASE("shutdown repeats its request until the daemon has finished") {
-  const api::FakeMembership* membership = nullptr;
-  const Cluster cluster([&](api::FakeCluster& fake) { membership = &fake.membership; });
+  const daemon::api::FakeMembership* membership = nullptr;
+  const Cluster cluster([&](daemon::api::FakeCluster& fake) { membership = &fake.membership; });
   CHECK(cluster.run({"shutdown"}).out == "The tasks of this node have stopped.\n");
   CHECK(cluster.run({"shutdown", "--cancel"}).out == "This node stays on, and runs its tasks.\n");
   CHECK(membership->shutdowns == std::vector{true, true, true, false});
 }
 
 TEST_CASE("a network has the properties that were asked for") {
-  const Cluster cluster(
-      [](api::FakeCluster& fake) { fake.membership.local.state = api::SwarmState::kActive; });
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kActive;
+  });
   const auto created =
       cluster.run({"network", "create", "--subnet", "10.9.0.0/24", "--ip-range", "10.9.0.128/25",
                    "--gateway", "10.9.0.200", "--internal", "--opt", "encrypted", "--opt",
@@ -366,8 +370,8 @@ TEST_CASE("a network has the properties that were asked for") {
 }
 
 TEST_CASE("a board joins with only a token, or also with addresses") {
-  const Cluster cluster([](api::FakeCluster& fake) {
-    fake.membership.local.state = api::SwarmState::kInactive;
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kInactive;
     fake.membership.local.is_manager = false;
   });
   CHECK(cluster.run({"join"}).code == kExitUsage);
@@ -384,8 +388,8 @@ TEST_CASE("a board joins with only a token, or also with addresses") {
 }
 
 TEST_CASE("a token is read from a file, where no other user sees it") {
-  const Cluster cluster([](api::FakeCluster& fake) {
-    fake.membership.local.state = api::SwarmState::kInactive;
+  const Cluster cluster([](daemon::api::FakeCluster& fake) {
+    fake.membership.local.state = daemon::api::SwarmState::kInactive;
     fake.membership.local.is_manager = false;
   });
   const std::string file = cluster.directory() + "/token";
@@ -639,4 +643,4 @@ TEST_CASE("unknown commands") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -9,7 +9,7 @@
 #include "tests/unit/cli/recorder.h"
 #include "tests/unit/config/config_file.h"
 
-namespace es::cli::daemon_flags_test {
+namespace es::client::cli::daemon_flags_test {
 namespace {
 
 config::Settings started;  // the options that the daemon would use
@@ -146,4 +146,4 @@ TEST_CASE("the daemon's help fits 80 columns and shows no flags of clients") {
 }
 
 }  // namespace
-}  // namespace es::cli::daemon_flags_test
+}  // namespace es::client::cli::daemon_flags_test

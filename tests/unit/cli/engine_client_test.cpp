@@ -14,7 +14,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // Responds to one request with these chunks.
@@ -89,4 +89,4 @@ TEST_CASE("network prune accepts a response without the list of networks") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

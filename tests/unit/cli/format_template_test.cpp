@@ -8,9 +8,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli::format_template_test {
-
-using namespace client;
+namespace es::client::cli::format_template_test {
 
 namespace {
 
@@ -190,4 +188,4 @@ TEST_CASE("depth, loops, variables and sizes of templates have limits") {
 }
 
 }  // namespace
-}  // namespace es::cli::format_template_test
+}  // namespace es::client::cli::format_template_test

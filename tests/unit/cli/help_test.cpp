@@ -14,7 +14,7 @@
 #include "services/client/console/human.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // Tests run at the root of the repository. With an absolute path, checkouts could not share their
@@ -109,4 +109,4 @@ TEST_CASE("every command has an example") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

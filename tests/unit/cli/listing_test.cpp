@@ -13,9 +13,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
-
-using namespace client;
+namespace es::client::cli {
 
 namespace {
 
@@ -234,4 +232,4 @@ TEST_CASE("only similar names are suggested") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

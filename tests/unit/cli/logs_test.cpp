@@ -4,9 +4,7 @@
 #include "services/client/cli/format/log_line.h"
 #include "services/client/engine/stream_decoder.h"
 
-namespace es::cli {
-
-using namespace client;
+namespace es::client::cli {
 
 namespace {
 
@@ -74,4 +72,4 @@ TEST_CASE("details and timestamps are before the line") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

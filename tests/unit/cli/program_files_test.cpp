@@ -12,7 +12,7 @@
 #include "services/client/bundles/packing.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::client::bundling {
+namespace es::client::bundles {
 namespace {
 
 // The programs are scripts, whose last word is their version.
@@ -21,7 +21,7 @@ struct ProgramRig {
 
   static std::string script(const std::string& word) { return "#!/bin/sh\n: " + word; }
   // Each call reads the record again, as after a restart.
-  ProgramFiles files() const { return ProgramFiles(directory.path()); }
+  upgrade::ProgramFiles files() const { return upgrade::ProgramFiles(directory.path()); }
   Status stage(const std::string& word, bool with_crun = true) const {
     const std::string bytes = script(word);
     std::vector<Content> contents;
@@ -128,4 +128,4 @@ TEST_CASE("nothing is staged if the program does not run, or during a trial") {
 }
 
 }  // namespace
-}  // namespace es::client::bundling
+}  // namespace es::client::bundles

@@ -7,9 +7,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
-
-using namespace client;
+namespace es::client::cli {
 
 namespace {
 
@@ -315,4 +313,4 @@ TEST_CASE("on a terminal the lines are redrawn in place") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

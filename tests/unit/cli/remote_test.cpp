@@ -11,7 +11,7 @@
 #include "services/client/engine/endpoint.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli::remote_test {
+namespace es::client::cli::remote_test {
 namespace {
 
 TEST_CASE("ssh URLs") {
@@ -178,4 +178,4 @@ TEST_CASE("a command that changes one board does not choose among several") {
 }
 
 }  // namespace
-}  // namespace es::cli::remote_test
+}  // namespace es::client::cli::remote_test

@@ -4,7 +4,7 @@
 #include "services/client/cli/site/cards.h"
 #include "services/shared/config/config_file.h"
 
-namespace es::cli::site_cards_test {
+namespace es::client::cli::site_cards_test {
 namespace {
 
 using site::PlannedBoard;
@@ -81,4 +81,4 @@ TEST_CASE("the boards of a site, and their URLs") {
 }
 
 }  // namespace
-}  // namespace es::cli::site_cards_test
+}  // namespace es::client::cli::site_cards_test

@@ -9,7 +9,7 @@
 #include "services/shared/json/json.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 using Words = std::vector<std::string>;
@@ -311,4 +311,4 @@ TEST_CASE("mounts") {
 }
 
 }  // namespace
-}  // namespace es::cli
+}  // namespace es::client::cli

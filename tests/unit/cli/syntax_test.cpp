@@ -7,7 +7,7 @@
 #include "services/client/cli/commands.h"
 #include "tests/unit/cli/recorder.h"
 
-namespace es::cli::syntax_test {
+namespace es::client::cli::syntax_test {
 namespace {
 
 TEST_CASE("a short boolean flag can have a value after '='") {
@@ -51,4 +51,4 @@ TEST_CASE("errors do not print the value of an unknown or refused flag") {
 }
 
 }  // namespace
-}  // namespace es::cli::syntax_test
+}  // namespace es::client::cli::syntax_test

@@ -12,7 +12,7 @@
 #include "tests/unit/linux_layers/tar_builder.h"
 #include "tests/unit/linux_layers/temp_dir.h"
 
-namespace es::distribution {
+namespace es::daemon::distribution {
 
 namespace {
 
@@ -213,4 +213,4 @@ TEST_CASE("part cache: evicts the least recently used part, but none that is bei
   CHECK_FALSE(cache.expire(now + PartCache::kTtl));
 }
 
-}  // namespace es::distribution
+}  // namespace es::daemon::distribution

@@ -30,7 +30,7 @@ std::string word(size_t i) { return "\"W" + std::to_string(i) + "=x\""; }
 
 Result<ServiceSpec> read_service(const json::Json& body) {
   json::UnknownNames unknown;
-  return api::read_service_spec(body, unknown);
+  return daemon::api::read_service_spec(body, unknown);
 }
 
 std::string service_with(const std::string& labels, const std::string& container) {
@@ -73,7 +73,7 @@ TEST_CASE("slow: a service's specification, from its text to the leader's respon
       (void)wire::decode<ServiceSpec>(wire::encode(*spec));
       Service service;
       service.spec = std::move(*spec);
-      (void)json::print(api::service_document_with_defaults(std::move(service)));
+      (void)json::print(daemon::api::service_document_with_defaults(std::move(service)));
     };
   };
   check_growth("labels", 2'000, 4, [&](size_t size) {
@@ -99,13 +99,13 @@ TEST_CASE("slow: a node's specification, from the text of its update to its docu
     return [text] {
       const auto body = json::parse(text);
       REQUIRE(body.ok());
-      auto spec = api::read_node_spec(*body);
+      auto spec = daemon::api::read_node_spec(*body);
       REQUIRE(spec.ok());
       (void)orchestrator::validate(*spec);
       (void)wire::decode<NodeSpec>(wire::encode(*spec));
       Node node;
       node.spec = std::move(*spec);
-      (void)json::print(api::node_document(node, {}));
+      (void)json::print(daemon::api::node_document(node, {}));
     };
   });
 }
@@ -170,7 +170,7 @@ TEST_CASE("accepted input can be read from the log again") {
 TEST_CASE("filters over a list of rows") {
   const auto asking = [](const std::string& text, size_t rows) {
     return [text, rows] {
-      const auto filters = api::Filters::parse(text, {"name", "label"});
+      const auto filters = daemon::api::Filters::parse(text, {"name", "label"});
       if (!filters.ok()) return;
       size_t fitting = 0;
       for (size_t i = 0; i < rows; ++i) {
@@ -189,8 +189,9 @@ TEST_CASE("filters over a list of rows") {
                            [](size_t i) { return "\"W" + std::to_string(i) + "\":true"; }),
                   size);
   });
-  CHECK(api::Filters::parse(repeated("{\"name\":[", 5'000, "]}", word), {"name"}).error().message ==
-        "filters: \"name\" has more than 4096 values");
+  CHECK(daemon::api::Filters::parse(repeated("{\"name\":[", 5'000, "]}", word), {"name"})
+            .error()
+            .message == "filters: \"name\" has more than 4096 values");
 }
 
 TEST_CASE("the target of a request") {
@@ -222,8 +223,8 @@ TEST_CASE("slow: an image's configuration, and its documents") {
       image.config.exposed_ports.push_back(std::to_string(i) + "/tcp");
     }
     return [image] {
-      (void)json::print(api::image_document(image));
-      (void)json::print(api::image_summary(image));
+      (void)json::print(daemon::api::image_document(image));
+      (void)json::print(daemon::api::image_summary(image));
     };
   });
   const auto refused =

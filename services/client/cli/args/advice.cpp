@@ -7,7 +7,7 @@
 #include "core/base/text.h"
 #include "services/client/cli/commands.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -158,4 +158,4 @@ std::string similar_command(std::string_view command) {
   return verb.empty() ? *closest : std::string(noun) + " " + *closest;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Returns what to use instead of a command of Docker, Compose, kubectl or systemctl, such as "run"
 // or "service restart". Returns "" for any other `command`.
@@ -14,4 +14,4 @@ std::string advice_for(std::string_view command);
 // a part: "service ls" for "service lz", "stack deploy" for "deploy". Returns "" if there is none.
 std::string similar_command(std::string_view command);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

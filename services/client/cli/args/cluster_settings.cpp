@@ -6,7 +6,7 @@
 #include "services/client/console/document.h"
 #include "services/client/spec/values.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -70,4 +70,4 @@ void declare_cluster_settings(Syntax& syntax, Json& changes) {
     syntax.refuse(name, "not supported: edgeswarm takes snapshots automatically");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

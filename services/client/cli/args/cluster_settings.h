@@ -8,9 +8,9 @@
 #include "services/client/engine/change.h"
 #include "services/client/engine/unlock_key.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Declares the flags for cluster settings. They fill `changes` with a partial Swarm specification.
 void declare_cluster_settings(Syntax& syntax, Json& changes);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -3,7 +3,7 @@
 #include "services/client/console/human.h"
 #include "services/client/spec/values.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 void ListOptions::declare(Syntax& syntax) {
   syntax.value("f,filter", "KEY=VALUE", "Show only items that match",
@@ -54,7 +54,7 @@ void declare_format(Syntax& syntax, std::string& format) {
               "'table {{.ID}}\\t{{.Name}}'");
 }
 
-void declare_stacks(Syntax& syntax, bundling::StackOptions& to) {
+void declare_stacks(Syntax& syntax, bundles::StackOptions& to) {
   syntax.value("s,stack", "NAME=FILE", "Add a compose file to the stack NAME; can be repeated",
                [&to](const std::string& text) -> Status {
                  const KeyValue stack = split_key_value(text);
@@ -83,4 +83,4 @@ void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes
   syntax.refuse("volumes", "a backup has them, unless you give --no-volumes");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -7,7 +7,7 @@
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 struct ListOptions {
   std::vector<std::string> filters;  // "key=value"
@@ -43,10 +43,10 @@ struct WaitOptions {
 void declare_format(Syntax& syntax, std::string& format);
 
 // Declares the flags for stacks that `bundle create` and `site create` have in common.
-void declare_stacks(Syntax& syntax, bundling::StackOptions& to);
+void declare_stacks(Syntax& syntax, bundles::StackOptions& to);
 
 // Declares --no-images, --no-volumes and --bind-volumes.
 void declare_backup_contents(Syntax& syntax, bool& has_images, bool& has_volumes,
                              bool& has_bind_volumes);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -6,7 +6,7 @@
 #include "services/client/cli/commands.h"
 #include "services/client/console/human.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -208,4 +208,4 @@ std::vector<const Command*> commands_of(const Call& call) {
   return all;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

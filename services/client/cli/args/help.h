@@ -7,7 +7,7 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Returns the help of one command. `flags` excludes the global flags.
 std::string command_help(const Command& command, std::vector<FlagHelp> flags,
@@ -21,4 +21,4 @@ Description describe(const Command& command, Console& console);
 // Returns all_commands(), preceded by `daemon` if the program has it.
 std::vector<const Command*> commands_of(const Call& call);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -6,7 +6,7 @@
 #include "platform/linux/os/file.h"
 #include "services/client/console/terminal.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -50,4 +50,4 @@ Result<crypto::Secret> read_passphrase(const Console& console, const std::string
   return secret;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -7,7 +7,7 @@
 #include "platform/linux/crypto/secret.h"
 #include "services/client/cli/args/syntax.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Declares --key-file. `path` must outlive the parsing.
 void declare_key_file(Syntax& syntax, std::string& path);
@@ -18,4 +18,4 @@ void declare_key_file(Syntax& syntax, std::string& path);
 Result<crypto::Secret> read_passphrase(const Console& console, const std::string& key_file,
                                        bool is_new);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

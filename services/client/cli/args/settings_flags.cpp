@@ -4,7 +4,7 @@
 #include "platform/linux/os/file.h"
 #include "services/shared/config/config_file.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
   Syntax syntax(call, {"daemon", "daemon --data-dir /mnt/usb/edgeswarm --hostname pi-kitchen",
@@ -34,4 +34,4 @@ void declare_config(Syntax& syntax, std::string& path) {
   syntax.text(path, "config", "FILE", "Configuration file (default /etc/edgeswarm.conf)");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

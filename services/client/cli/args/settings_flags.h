@@ -7,7 +7,7 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/shared/config/settings.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Reads the flags of `edgeswarm daemon`, which override its file. Returns nothing if the daemon can
 // start, or an exit code after help or an error.
@@ -17,4 +17,4 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to);
 // was not used and config::kDefaultConfigFile does not exist.
 void declare_config(Syntax& syntax, std::string& path);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

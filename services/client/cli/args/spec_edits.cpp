@@ -5,7 +5,7 @@
 #include "services/client/console/document.h"
 #include "services/client/spec/values.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -112,4 +112,4 @@ Status SpecEdits::apply(Json& spec) const {
   return {};
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

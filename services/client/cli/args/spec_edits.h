@@ -9,7 +9,7 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/client/spec/flag.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 class SpecEdits {
  public:
@@ -49,4 +49,4 @@ class SpecEdits {
   std::unique_ptr<Json> scratch_;
 };
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -11,7 +11,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/config/settings.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 std::string long_name(std::string_view names) {
   if (names.size() == 1) return "-" + std::string(names);
@@ -251,4 +251,4 @@ int Syntax::usage_error(const std::string& message) const {
   return kExitUsage;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

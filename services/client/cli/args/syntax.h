@@ -12,7 +12,7 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Returns the name of a flag for messages: "--quiet" for "q,quiet", "-H" for "H".
 std::string long_name(std::string_view names);
@@ -98,4 +98,4 @@ Syntax::Handler parse_into(T& value, Parse parse) {
   };
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -9,7 +9,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/alerts.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -135,4 +135,4 @@ Result<int> alert_silence(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -4,7 +4,7 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> init(Call& call);
 Result<int> join(Call& call);
@@ -140,4 +140,4 @@ Result<int> context_rm(Call& call);
 Result<int> completion(Call& call);
 Result<int> manual(Call& call);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -17,7 +17,7 @@
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/engine_client.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -266,4 +266,4 @@ Result<int> backup_restore(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -14,7 +14,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/backup.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -137,4 +137,4 @@ Result<int> backup_run(Call& call) {
   return detaches ? kExitSuccess : await_backup(call.console, engine);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

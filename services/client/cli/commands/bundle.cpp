@@ -25,7 +25,7 @@
 #include "services/shared/config/config_file.h"
 #include "services/shared/upgrade/programs.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -41,26 +41,25 @@ Result<config::Settings> settings_in(const Console& console, const std::string& 
 
 // A release has its crun beside edgeswarm.
 Status add_programs(const std::vector<std::string>& programs, const std::vector<std::string>& cruns,
-                    std::vector<bundling::Content>& contents) {
+                    std::vector<bundles::Content>& contents) {
   for (const std::string& path : programs) {
-    ES_TRY(contents.emplace_back(), bundling::pack_program(path));
+    ES_TRY(contents.emplace_back(), bundles::pack_program(path));
     if (!cruns.empty()) continue;
-    auto crun = bundling::pack_crun(
+    auto crun = bundles::pack_crun(
         runtime::crun_path_for(path.find('/') == path.npos ? "./" + path : path), contents);
     if (crun.ok()) contents.push_back(std::move(*crun));
   }
   for (const std::string& path : cruns) {
-    ES_TRY(bundling::Content crun, bundling::pack_crun(path, contents));
+    ES_TRY(bundles::Content crun, bundles::pack_crun(path, contents));
     contents.push_back(std::move(crun));
   }
   return {};
 }
 
-Status add_systems(const std::vector<std::string>& paths,
-                   std::vector<bundling::Content>& contents) {
+Status add_systems(const std::vector<std::string>& paths, std::vector<bundles::Content>& contents) {
   for (const std::string& path : paths) {
-    ES_TRY(bundling::Content system, bundling::pack_system(path));
-    for (const bundling::Content& other : contents) {
+    ES_TRY(bundles::Content system, bundles::pack_system(path));
+    for (const bundles::Content& other : contents) {
       if (other.part.kind == system.part.kind && other.part.platforms == system.part.platforms)
         return invalid(path + " is for the same processor as " + other.part.name +
                        "; give only one of them");
@@ -126,15 +125,15 @@ Result<int> apply_file(Call& call, const std::string& path, const std::string& n
                        const channel::ChannelOptions& options) {
   ES_TRY(const auto file, bundle::BundleFile::open(path, &options.settings.bundle_keys));
   const bundle::Manifest& manifest = file.header().manifest;
-  if (!name.empty() && name != manifest.name) return bundling::other_series(path, manifest, name);
+  if (!name.empty() && name != manifest.name) return bundles::other_series(path, manifest, name);
   EngineClient engine(call.endpoint);
-  const bool may_roll_out = !options.install.is_local && check_is_upgrade(manifest).ok();
+  const bool may_roll_out = !options.install.is_local && upgrade::check_is_upgrade(manifest).ok();
   const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
   if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
     Call roll_out{call.command, {"--", path}, call.console, call.endpoint};
     return upgrade_cluster(roll_out);
   }
-  ES_CHECK(bundling::install(call.console, engine, file, options.install));
+  ES_CHECK(bundles::install(call.console, engine, file, options.install));
   return kExitSuccess;
 }
 
@@ -151,7 +150,7 @@ Result<int> bundle_key(Call& call) {
   if (!os::exists(paths[0]) &&
       std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
     return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
-  ES_TRY(const std::string line, bundling::key_setting(call.console, paths[0]));
+  ES_TRY(const std::string line, bundles::key_setting(call.console, paths[0]));
   // The file to which this is appended may lack its last line feed.
   call.console.out((call.console.is_terminal ? "" : "\n") + line + "\n");
   return kExitSuccess;
@@ -164,7 +163,7 @@ Result<int> bundle_create(Call& call) {
   std::string base_file;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
-  bundling::StackOptions stacks;
+  bundles::StackOptions stacks;
   Syntax syntax(call, {"bundle create -i app.tar -s shop=compose.yaml a.bundle",
                        "bundle create -p build/aarch64/edgeswarm b.bundle"});
   syntax.text(key_file, "k,key", "FILE",
@@ -202,19 +201,19 @@ Result<int> bundle_create(Call& call) {
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
-  ES_TRY(auto contents, bundling::pack_stacks(call.console, stacks, key_file));
+  ES_TRY(auto contents, bundles::pack_stacks(call.console, stacks, key_file));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {
-    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
+    ES_TRY(contents.emplace_back(), bundles::pack_images(path));
   }
-  ES_CHECK(bundling::check_images_of_stacks(call.console, contents));
+  ES_CHECK(bundles::check_images_of_stacks(call.console, contents));
   if (!base_file.empty()) {
     ES_TRY(const auto base, bundle::BundleFile::open(base_file));
-    ES_CHECK(bundling::make_deltas(base, contents));
+    ES_CHECK(bundles::make_deltas(base, contents));
     manifest.base = base.header().manifest.title();
   }
-  ES_CHECK(bundling::write_bundle(paths[0], std::move(manifest), contents, key));
+  ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
   call.console.out(written.header().digest + "\n");
   return kExitSuccess;
@@ -242,7 +241,7 @@ Result<int> bundle_apply(Call& call) {
   std::string config;
   std::string name;
   channel::ChannelOptions options;
-  bundling::InstallOptions& install = options.install;
+  bundles::InstallOptions& install = options.install;
   Syntax syntax(call, {"bundle apply /mnt/a.bundle",
                        "bundle apply --name shop https://example.com/shop.bundle", "bundle apply"});
   syntax.flag(install.reapply, "again",
@@ -302,4 +301,4 @@ Result<int> bundle_dismiss(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

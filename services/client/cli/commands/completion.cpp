@@ -10,7 +10,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -116,4 +116,4 @@ Result<int> completion(Call& call) {
   return syntax.usage_error("the shell must be bash, zsh or fish");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

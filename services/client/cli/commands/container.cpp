@@ -11,7 +11,7 @@
 #include "services/client/progress/wait.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -109,4 +109,4 @@ Result<int> container_stop_kill_wait(Call& call) {
   });
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -15,7 +15,7 @@
 #include "services/client/engine/task_target.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -157,4 +157,4 @@ Result<int> container_cp(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

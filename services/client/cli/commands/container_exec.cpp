@@ -18,7 +18,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // OneOffTask: the container in which `stack run` executes its command (core/orchestrator/one_off.h).
@@ -249,4 +249,4 @@ Result<int> stack_run(Call& call) {
   return execute_command(call, syntax, true);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

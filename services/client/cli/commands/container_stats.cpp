@@ -13,7 +13,7 @@
 #include "services/client/progress/wait.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -140,4 +140,4 @@ Result<int> container_stats(Call& call) {
   return errors.empty() ? kExitSuccess : kExitFailure;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

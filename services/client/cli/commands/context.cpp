@@ -11,7 +11,7 @@
 #include "services/client/engine/contexts.h"
 #include "services/client/engine/endpoint.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -131,4 +131,4 @@ Result<int> context_rm(Call& call) {
   });
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

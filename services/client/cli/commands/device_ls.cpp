@@ -6,7 +6,7 @@
 #include "services/client/console/node_text.h"
 #include "services/client/engine/engine_client.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> device_ls(Call& call) {
   std::string format;
@@ -42,4 +42,4 @@ Result<int> device_ls(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -15,7 +15,7 @@
 #include "services/client/engine/contexts.h"
 #include "services/client/engine/endpoint.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -99,4 +99,4 @@ Result<int> doctor(Call& call) {
                      : write_report(call, path, file);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

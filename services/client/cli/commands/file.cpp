@@ -13,7 +13,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> file_create(Call& call) {
   const std::string kind = call.command.group();
@@ -53,4 +53,4 @@ Result<int> file_ls(Call& call) {
       {{"ID", "ID"}, {"Name", "NAME"}, {"CreatedAt", "CREATED"}, {"UpdatedAt", "UPDATED"}}, row_of);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -22,7 +22,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -256,4 +256,4 @@ Result<int> image_prune(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

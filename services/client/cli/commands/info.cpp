@@ -10,7 +10,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -120,4 +120,4 @@ Result<int> info(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -8,7 +8,7 @@
 #include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> login(Call& call) {
   std::string user;
@@ -47,4 +47,4 @@ Result<int> logout(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -9,7 +9,7 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -72,4 +72,4 @@ Result<int> manual(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -19,7 +19,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/join.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -220,4 +220,4 @@ Result<int> leave(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

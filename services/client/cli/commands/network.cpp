@@ -12,7 +12,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> network_create(Call& call) {
   std::string driver = "overlay";
@@ -115,4 +115,4 @@ Result<int> network_prune(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

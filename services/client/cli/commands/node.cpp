@@ -19,7 +19,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -265,4 +265,4 @@ Result<int> node_rm(Call& call) {
   });
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -20,7 +20,7 @@
 #include "services/shared/schema/join.h"
 #include "services/shared/version/version.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -187,7 +187,7 @@ Status NodeAddition::run() {
          check_membership(system.has_edgeswarm ? EngineClient(board_).get("/info").value_or({})
                                                : Json()));
   if (!options_.skips_key && !user_config_directory().empty()) {
-    ES_TRY(wanted.key_setting, bundling::key_setting(call_.console, default_key_file()));
+    ES_TRY(wanted.key_setting, bundles::key_setting(call_.console, default_key_file()));
   }
   wanted.is_member = before != Membership::kNone;
   ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
@@ -223,4 +223,4 @@ Result<int> node_add(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

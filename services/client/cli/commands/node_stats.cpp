@@ -8,7 +8,7 @@
 #include "services/client/progress/wait.h"
 #include "services/shared/status/resource_use.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -121,4 +121,4 @@ Result<int> node_stats(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

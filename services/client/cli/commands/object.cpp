@@ -9,7 +9,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> object_inspect(Call& call) {
   const std::string kind = call.command.group();
@@ -37,4 +37,4 @@ Result<int> object_rm(Call& call) {
   return remove_objects(call, {kind + " rm backend"}, "/" + kind + "s");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

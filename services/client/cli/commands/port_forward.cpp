@@ -14,7 +14,7 @@
 #include "services/client/engine/task_target.h"
 #include "services/shared/http/listen_socket.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -80,4 +80,4 @@ Result<int> port_forward(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

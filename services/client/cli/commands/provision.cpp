@@ -13,7 +13,7 @@
 #include "services/shared/config/board_files.h"
 #include "services/shared/config/config_file.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -68,4 +68,4 @@ Result<int> provision(Call& call) {
   return errors.empty() ? kExitSuccess : kExitFailure;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

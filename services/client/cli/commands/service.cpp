@@ -16,7 +16,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -259,4 +259,4 @@ Result<int> service_rm(Call& call) {
   return remove_objects(call, {"service rm web", "service rm web db"}, "/services");
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

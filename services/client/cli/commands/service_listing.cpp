@@ -19,7 +19,7 @@
 #include "services/client/spec/port_text.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 std::string duration_at(const Json& document, const char* pointer) {
@@ -308,4 +308,4 @@ Result<int> service_inspect(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -19,7 +19,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 struct PrefixOptions {
@@ -307,4 +307,4 @@ Result<int> service_logs(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -8,7 +8,7 @@
 #include "services/client/cli/remote/run_on_board.h"
 #include "services/client/engine/endpoint.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 Result<int> shutdown_node(Call& call) {
   bool cancels = false;
@@ -22,4 +22,4 @@ Result<int> shutdown_node(Call& call) {
   return shut_down_this_board(call, config_path, cancels);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -29,7 +29,7 @@
 #include "services/shared/config/settings.h"
 #include "services/shared/json/write.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // BundleFinder: looks for the bundle of a site beside edgeswarm.conf, and then on USB sticks. It
@@ -151,8 +151,8 @@ Status FirstDeploy::deploy(EngineClient& engine) {
     return invalid(file.path() + " must be a bundle of the name " + config::kSiteSeries);
   ES_CHECK(check_boards(engine));
   pause_ = backoff_.next();
-  return bundling::install(console_, engine, file,
-                           {false, false, true, endpoint_, settings_.data_dir});
+  return bundles::install(console_, engine, file,
+                          {false, false, true, endpoint_, settings_.data_dir});
 }
 
 // Only `swarm update` can refuse such an address, because the laptop did not see the site's network.
@@ -215,4 +215,4 @@ Result<int> site_apply(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -24,7 +24,7 @@
 #include "services/shared/config/config_file.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -40,7 +40,7 @@ struct SiteRequest {
   std::string settings_file;
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
-  bundling::StackOptions stacks;
+  bundles::StackOptions stacks;
   site::SitePlan plan;
 };
 
@@ -90,7 +90,7 @@ Status read_ssh_keys(SiteRequest& request) {
   return {};
 }
 
-void warn_of_external_objects(const Console& console, const bundling::Content& stack) {
+void warn_of_external_objects(const Console& console, const bundles::Content& stack) {
   for (const Json& object : json::parse(stack.bytes).value_or({})) {
     const std::string kind = text_at(object, "/Kind");
     const bool is_predefined = kind == "network" && text_at(object, "/Name") == "host";
@@ -103,7 +103,7 @@ void warn_of_external_objects(const Console& console, const bundling::Content& s
 }
 
 // An archive for several platforms may have one image for all of them, or one for each.
-void warn_of_other_processors(const Console& console, const bundling::Content& content) {
+void warn_of_other_processors(const Console& console, const bundles::Content& content) {
   std::vector<std::string> others;
   for (const Platform& one : content.images.platforms) {
     if (!one.architecture.empty() && !one.architecture.starts_with("arm"))
@@ -118,24 +118,24 @@ void warn_of_other_processors(const Console& console, const bundling::Content& c
               "\n");
 }
 
-Result<std::vector<bundling::Content>> pack_site(const Console& console,
-                                                 const SiteRequest& request) {
-  ES_TRY(auto contents, bundling::pack_stacks(console, request.stacks, request.key_file));
+Result<std::vector<bundles::Content>> pack_site(const Console& console,
+                                                const SiteRequest& request) {
+  ES_TRY(auto contents, bundles::pack_stacks(console, request.stacks, request.key_file));
   for (const std::string& path : request.archives) {
-    ES_TRY(contents.emplace_back(), bundling::pack_images(path));
+    ES_TRY(contents.emplace_back(), bundles::pack_images(path));
   }
-  for (const bundling::Content& content : contents) {
+  for (const bundles::Content& content : contents) {
     if (content.part.kind == bundle::PartKind::kStack) warn_of_external_objects(console, content);
     warn_of_other_processors(console, content);
   }
-  ES_CHECK(bundling::check_images_of_stacks(console, contents));
+  ES_CHECK(bundles::check_images_of_stacks(console, contents));
   return contents;
 }
 
 // Returns what the user must do with the files.
 Result<std::string> write_site_files(const Console& console, const SiteRequest& request,
                                      const std::vector<std::string>& settings,
-                                     const std::vector<bundling::Content>& contents,
+                                     const std::vector<bundles::Content>& contents,
                                      const crypto::PrivateKey& key) {
   const site::SitePlan& plan = request.plan;
   std::string text =
@@ -151,12 +151,12 @@ Result<std::string> write_site_files(const Console& console, const SiteRequest& 
   }
   if (contents.empty()) return text;
   uint64_t size_bytes = 0;
-  for (const bundling::Content& content : contents) size_bytes += content.part.size_bytes;
+  for (const bundles::Content& content : contents) size_bytes += content.part.size_bytes;
   const bool fits = size_bytes <= kMaxCardBundleBytes;
   const std::string path =
       request.directory + "/" + (fits ? plan.boards[0].name + "/" : "") + plan.bundle_file;
   const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
-  ES_CHECK(bundling::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
+  ES_CHECK(bundles::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
   if (fits) return text;
   return text + "\nThe bundle has " + human_size(size_bytes) +
          ", and does not fit on a card. Copy it to the top of\na USB stick, and plug that into " +
@@ -247,4 +247,4 @@ Result<int> site_create(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -26,7 +26,7 @@
 #include "services/client/stack/stack_objects.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -318,4 +318,4 @@ Result<int> stack_rm(Call& call) {
   });
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -13,7 +13,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/stack.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -111,4 +111,4 @@ Result<int> stack_rollback(Call& call) {
 Result<int> stack_stop(Call& call) { return stop_or_start_stack(call, "stop"); }
 Result<int> stack_start(Call& call) { return stop_or_start_stack(call, "start"); }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

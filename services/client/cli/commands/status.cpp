@@ -18,7 +18,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/alerts.h"
 
-namespace es::cli {
+namespace es::client::cli {
 namespace {
 
 // The output of `status --since`.
@@ -134,4 +134,4 @@ Result<int> dashboard(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

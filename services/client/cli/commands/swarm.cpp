@@ -8,7 +8,7 @@
 #include "services/client/progress/wait.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -115,4 +115,4 @@ Result<int> swarm_unlock_key(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

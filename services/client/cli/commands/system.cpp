@@ -21,7 +21,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/version/version.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -174,4 +174,4 @@ Result<int> system_dial_stdio(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -13,7 +13,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/status/clocks.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -143,4 +143,4 @@ Result<int> time_set(Call& call) {
   return report_clocks(call.console, overview, asked);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

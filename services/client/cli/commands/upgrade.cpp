@@ -14,7 +14,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/version/version.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -64,13 +64,13 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
   if (!is_needed) return std::string();
   const auto key = read_signing_key(key_file);
   if (!key.ok()) return invalid(key.error().message + "; use --key, or `node add` for each board");
-  std::vector<bundling::Content> parts;
+  std::vector<bundles::Content> parts;
   // Any board that joins later finds its program. Systems are too large for that.
   for (const char* architecture : {"amd64", "arm64", "armhf"}) {
     const std::string name = "edgeswarm-" + version + "-" + architecture;
     ES_CHECK(release.fetch(name + ".tar.gz"));
-    ES_TRY(parts.emplace_back(), bundling::pack_program(release.directory() + "/edgeswarm"));
-    ES_TRY(bundling::Content crun, bundling::pack_crun(release.directory() + "/crun", parts));
+    ES_TRY(parts.emplace_back(), bundles::pack_program(release.directory() + "/edgeswarm"));
+    ES_TRY(bundles::Content crun, bundles::pack_crun(release.directory() + "/crun", parts));
     parts.push_back(std::move(crun));
     const auto has_such_card = [&](const schema::UpgradeNode& node) {
       return node.card_layout != 0 && runs_natively({node.architecture, "linux", node.variant},
@@ -78,14 +78,14 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
     };
     if (std::ranges::none_of(cluster.nodes, has_such_card)) continue;
     ES_TRY(const std::string system, release.fetch(name + ".system"));
-    ES_TRY(parts.emplace_back(), bundling::pack_system(system));
+    ES_TRY(parts.emplace_back(), bundles::pack_system(system));
   }
   const std::string path = release.directory() + "/edgeswarm-" + version + ".bundle";
   // A repeated command must make the same bundle, or a rollback would skip the nodes of the first run.
   // A system for another processor makes a later one.
   const auto sequence =
       static_cast<uint64_t>(parts.front().part.commit_time.ns / seconds(1).ns) + parts.size();
-  ES_CHECK(bundling::write_bundle(path, {"edgeswarm-release", sequence, {}}, parts, *key));
+  ES_CHECK(bundles::write_bundle(path, {"edgeswarm-release", sequence, {}}, parts, *key));
   return path;
 }
 
@@ -122,9 +122,9 @@ Result<int> upgrade_cluster(Call& call) {
            paths.empty() ? bundle_release(call.console, release, to, key_file, before) : paths[0]);
     if (paths.empty() && path.empty()) return kExitSuccess;
     ES_TRY(const auto file, bundle::BundleFile::open(path));
-    ES_TRY(reboots, bundling::check_bundle_fits(call.console, engine, file, before.nodes));
+    ES_TRY(reboots, bundles::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
-    ES_TRY(id, bundling::start_upgrade(engine, file));
+    ES_TRY(id, bundles::start_upgrade(engine, file));
   }
   const auto managers = std::ranges::count(before.nodes, true, &schema::UpgradeNode::is_manager);
   call.console.out(std::string("One node at a time; ") +
@@ -138,4 +138,4 @@ Result<int> upgrade_cluster(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

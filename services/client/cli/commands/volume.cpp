@@ -22,7 +22,7 @@
 #include "services/shared/schema/volume_copy.h"
 #include "services/shared/status/readings.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -365,4 +365,4 @@ Result<int> volume_prune(Call& call) {
   return kExitSuccess;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -4,7 +4,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/http/message.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 std::string LogLine::detail(const std::string& name) const {
   const auto found = details.find(name);
@@ -32,4 +32,4 @@ Result<LogLine> parse_log_line(std::string_view payload, bool has_time) {
   return line;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -7,7 +7,7 @@
 
 #include "core/base/result.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 struct LogLine {
   std::string_view time;                       // empty without timestamps
@@ -20,4 +20,4 @@ struct LogLine {
 // Parses the payload of a frame. The result points into it. Errors: kCorrupt.
 Result<LogLine> parse_log_line(std::string_view payload, bool has_time);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -9,7 +9,7 @@
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -98,4 +98,4 @@ Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> e
   });
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -13,7 +13,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/stack/stack_objects.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // How a list of Docker's API differs from the others.
 struct ListSource {
@@ -39,4 +39,4 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
 Result<int> remove_objects(Call& call, std::initializer_list<std::string_view> examples,
                            const std::string& path);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -12,7 +12,7 @@
 #include "services/client/spec/port_text.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -243,4 +243,4 @@ Status print_tasks(const Console& console, EngineClient& engine, const ListOptio
   return listing.print(console, options.format);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

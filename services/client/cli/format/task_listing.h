@@ -5,9 +5,9 @@
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/engine/engine_client.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Prints the tasks that match the filters. Errors: those of the daemon and of Listing::print().
 Status print_tasks(const Console& console, EngineClient& engine, const ListOptions& options);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

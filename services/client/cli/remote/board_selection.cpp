@@ -7,7 +7,7 @@
 #include "core/base/utf8.h"
 #include "services/client/engine/contexts.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -88,4 +88,4 @@ Status apply_context(Call& call) {
 
 Status select_manager(Call& call) { return select_for_scope(call, CommandScope::kCluster); }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -6,7 +6,7 @@
 #include "services/client/cli/command.h"
 #include "services/client/engine/manager_search.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // If a context is to decide, sets the endpoint of `call` as its command requires. Call::context stays
 // set only for `doctor` with several boards. Errors: kInvalid
@@ -17,4 +17,4 @@ Status apply_context(Call& call);
 // Like apply_context(), but for any command, as if it concerned the whole cluster.
 Status select_manager(Call& call);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

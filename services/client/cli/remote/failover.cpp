@@ -7,7 +7,7 @@
 #include "services/client/progress/wait.h"
 #include "services/shared/json/json.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 void use_any_manager(Call& call) {
   if (!call.failover_context.empty())
@@ -33,4 +33,4 @@ Status follow_across_managers(const Call& call, const std::function<Status()>& f
   }
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -5,7 +5,7 @@
 
 #include "services/client/cli/command.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Makes each later connection of the call look for a manager anew. No effect unless a context with
 // several boards has selected its endpoint.
@@ -15,4 +15,4 @@ void use_any_manager(Call& call);
 // the call has only one board, or if no manager has answered for a minute.
 Status follow_across_managers(const Call& call, const std::function<Status()>& follow);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -13,7 +13,7 @@
 #include "services/client/engine/ssh_process.h"
 #include "services/shared/version/version.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -119,4 +119,4 @@ Result<bool> prepare_board(const Console& console, const SshUrl& url, const Boar
                               " has failed; correct the error above, and repeat this command"};
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

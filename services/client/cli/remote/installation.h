@@ -6,7 +6,7 @@
 #include "services/client/cli/command.h"
 #include "services/client/engine/ssh_url.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 struct BoardSystem {
   std::string architecture;  // Debian's name, such as "arm64"; empty if the board has no dpkg
@@ -29,4 +29,4 @@ struct Installation {
 Result<bool> prepare_board(const Console& console, const SshUrl& url, const BoardSystem& system,
                            const Installation& wanted);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

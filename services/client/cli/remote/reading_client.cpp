@@ -4,7 +4,7 @@
 
 #include "services/client/console/human.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 EngineClient reading_client(const Call& call) {
   EngineClient engine(call.endpoint);
@@ -18,4 +18,4 @@ EngineClient reading_client(const Call& call) {
   return engine;
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -11,7 +11,7 @@
 #include "services/client/engine/endpoint.h"
 #include "services/shared/config/config_file.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 namespace {
 
@@ -119,4 +119,4 @@ Result<int> run_on_board(const Call& call, const std::string& flags, const std::
   return run_as_root(call.console, url, script + (file.empty() ? "" : " \"$1\""), file);
 }
 
-}  // namespace es::cli
+}  // namespace es::client::cli

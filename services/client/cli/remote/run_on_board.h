@@ -6,7 +6,7 @@
 #include "services/client/cli/command.h"
 #include "services/client/engine/ssh_url.h"
 
-namespace es::cli {
+namespace es::client::cli {
 
 // Runs `script` as the user who logs in, and returns the last line of its output. `input`: a
 // descriptor, or -1. Errors: kUnavailable with advice, also if the script fails; kIo.
@@ -29,4 +29,4 @@ Result<int> run_on_board(const Call& call, const std::string& flags, const std::
 // the contexts of the board's users.
 std::string edgeswarm_on_board(const SshUrl& url);
 
-}  // namespace es::cli
+}  // namespace es::client::cli

@@ -8,7 +8,7 @@
 #include "core/model/floating_address.h"
 #include "services/shared/config/config_file.h"
 
-namespace es::cli::site {
+namespace es::client::cli::site {
 
 namespace {
 
@@ -109,4 +109,4 @@ Result<std::vector<std::string>> card_settings(const SitePlan& plan,
   return texts;
 }
 
-}  // namespace es::cli::site
+}  // namespace es::client::cli::site

@@ -6,7 +6,7 @@
 
 #include "services/shared/config/site_secret.h"
 
-namespace es::cli::site {
+namespace es::client::cli::site {
 
 struct PlannedBoard {
   std::string name;
@@ -34,4 +34,4 @@ struct SitePlan {
 Result<std::vector<std::string>> card_settings(const SitePlan& plan,
                                                const config::SiteSecret& secret);
 
-}  // namespace es::cli::site
+}  // namespace es::client::cli::site

@@ -6,7 +6,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -52,4 +52,4 @@ std::vector<std::string> changes_between(const Json& before, const Json& after) 
   return changes;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

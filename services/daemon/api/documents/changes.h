@@ -6,7 +6,7 @@
 
 #include "services/shared/json/json_fwd.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using json::Json;
 
@@ -15,4 +15,4 @@ using json::Json;
 // of members does not count, and a missing member equals an empty object or list.
 std::vector<std::string> changes_between(const json::Json& before, const json::Json& after);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/shapes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -82,32 +82,32 @@ bool is_default_or_zero(const RaftForm& raft) {
 }
 
 }  // namespace
-}  // namespace es::api
+}  // namespace es::daemon::api
 
 namespace es::json {
 
 template <>
-inline constexpr auto kAlways<api::RaftForm> =
+inline constexpr auto kAlways<daemon::api::RaftForm> =
     std::array{"SnapshotInterval", "KeepOldSnapshots", "LogEntriesForSlowFollowers", "ElectionTick",
                "HeartbeatTick"};
 template <>
-inline constexpr auto kRefused<api::CaConfigForm> = std::array{
+inline constexpr auto kRefused<daemon::api::CaConfigForm> = std::array{
     Refused{"ExternalCAs", "external certificate authorities are not supported yet"},
     Refused{"SigningCACert", "a custom CA is not supported; omit it to generate a new one"},
     Refused{"SigningCAKey", "a custom CA is not supported; omit it to generate a new one"}};
 template <>
-inline constexpr auto kAlways<api::EncryptionForm> = std::array{"AutoLockManagers"};
+inline constexpr auto kAlways<daemon::api::EncryptionForm> = std::array{"AutoLockManagers"};
 template <>
-inline constexpr auto kRefused<api::TaskDefaultsForm> = std::array{
+inline constexpr auto kRefused<daemon::api::TaskDefaultsForm> = std::array{
     Refused{"LogDriver", "a default log driver is not supported yet; set it for each service"}};
 template <>
-inline constexpr auto kAlways<api::ClusterSpecForm> =
+inline constexpr auto kAlways<daemon::api::ClusterSpecForm> =
     std::array{"Name",       "Labels",   "Orchestration", "Raft",
                "Dispatcher", "CAConfig", "TaskDefaults",  "EncryptionConfig"};
 
 template <>
 struct Shape<ClusterSpec> {
-  using Form = api::ClusterSpecForm;
+  using Form = daemon::api::ClusterSpecForm;
   static Form to_form(const ClusterSpec& spec) {
     Form form;
     form.name = spec.name;
@@ -120,7 +120,7 @@ struct Shape<ClusterSpec> {
     return form;
   }
   static Result<ClusterSpec> from_form(Form form) {
-    if (!api::is_default_or_zero(form.raft))
+    if (!daemon::api::is_default_or_zero(form.raft))
       return unsupported("Raft: these settings cannot be changed");
     ClusterSpec spec;
     if (form.dispatcher.heartbeat_period != Duration{})
@@ -137,7 +137,7 @@ struct Shape<ClusterSpec> {
 
 }  // namespace es::json
 
-namespace es::api {
+namespace es::daemon::api {
 
 Json cluster_spec_document(const ClusterSpec& spec) { return json::write(spec); }
 
@@ -156,4 +156,4 @@ Json cluster_document(const Cluster& cluster, const Json& tls_info) {
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

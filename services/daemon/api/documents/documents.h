@@ -15,7 +15,7 @@
 #include "services/shared/json/json.h"
 #include "services/shared/json/path.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using json::Json;
 
@@ -60,4 +60,4 @@ Json image_document(const ports::Image& image);
 // Descriptor and platforms, as returned by GET /distribution/{name}/json.
 Json distribution_document(const ports::RegistryEntry& entry);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include "services/daemon/api/lookup.h"
 #include "services/shared/json/write.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -136,4 +136,4 @@ json::Json event_document(const DockerEvent& event) {
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

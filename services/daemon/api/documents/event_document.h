@@ -11,7 +11,7 @@
 #include "services/daemon/api/notification.h"
 #include "services/shared/json/json.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 struct DockerEvent {
   std::string type;    // "service", "node", "container", "image"
@@ -43,4 +43,4 @@ DockerEvent image_event(std::string action, const ports::Image& image, std::stri
 std::string_view scope_of(const DockerEvent& event);
 json::Json event_document(const DockerEvent& event);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include "services/shared/json/time_text.h"
 #include "services/shared/json/write.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 using json::Json;
 
@@ -89,4 +89,4 @@ Json distribution_document(const ports::RegistryEntry& entry) {
       {"Platforms", std::move(platforms)}};
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include <array>
 #include <cstdio>
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -72,4 +72,4 @@ std::string MetricList::text() const {
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -10,7 +10,7 @@
 #include "core/base/histogram.h"
 #include "core/model/meta.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 class MetricList {
  public:
@@ -46,4 +46,4 @@ inline std::optional<double> in_seconds(std::optional<int64_t> ns) {
   return ns ? std::optional(static_cast<double>(*ns) / 1e9) : std::nullopt;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -10,7 +10,7 @@
 #include "core/model/ipv6.h"
 #include "services/daemon/api/documents/shapes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -51,29 +51,29 @@ struct NetworkForm {
 
 }  // namespace
 
-}  // namespace es::api
+}  // namespace es::daemon::api
 
 namespace es::json {
 
 template <>
-inline constexpr auto kRefused<api::RangeForm> =
+inline constexpr auto kRefused<daemon::api::RangeForm> =
     std::array{Refused{"AuxiliaryAddresses", "reserved addresses are not supported yet"}};
 
 template <>
-inline constexpr auto kRefused<api::IpamForm> =
+inline constexpr auto kRefused<daemon::api::IpamForm> =
     std::array{Refused{"Options", "IPAM options are not supported"}};
 
 template <>
-inline constexpr auto kIgnored<api::NetworkForm> = std::array{"CheckDuplicate"};
+inline constexpr auto kIgnored<daemon::api::NetworkForm> = std::array{"CheckDuplicate"};
 template <>
-inline constexpr auto kRefused<api::NetworkForm> =
+inline constexpr auto kRefused<daemon::api::NetworkForm> =
     std::array{Refused{"Ingress", "the ingress network exists already"},
                Refused{"ConfigOnly", "config-only networks are not supported"},
                Refused{"ConfigFrom", "config-only networks are not supported"}};
 
 }  // namespace es::json
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -156,4 +156,4 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   return spec;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -6,7 +6,7 @@
 #include "services/shared/json/json_fwd.h"
 #include "services/shared/json/path.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Docker's names for options of overlay networks.
 constexpr const char* kMtuOption = "com.docker.network.driver.mtu";
@@ -15,4 +15,4 @@ constexpr const char* kEncryptedOption = "encrypted";
 // Ignores unknown members, and adds their names to `unknown`. Errors: kInvalid, kUnsupported.
 Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& unknown);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

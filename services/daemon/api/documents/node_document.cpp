@@ -9,7 +9,7 @@ inline constexpr auto kAlways<NodeSpec> = std::array{"Labels", "Role", "Availabi
 
 }  // namespace es::json
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -68,4 +68,4 @@ Result<NodeSpec> read_node_spec(const Json& in) {
   return spec;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -10,7 +10,7 @@
 #include "core/state/volume_bindings.h"
 #include "services/daemon/api/views.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -163,4 +163,4 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
   return stacks;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -5,7 +5,7 @@
 #include "services/shared/schema/overview.h"
 #include "services/shared/schema/stack.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Describes the releases of a request, with all their services. If `stack` is not empty, only that
 // stack counts; if `request_id` is, its services as they are. Errors: kNotFound.
@@ -17,4 +17,4 @@ std::vector<schema::Release> release_history(const Backends& backends, const std
 
 std::vector<schema::StackOverview> stack_overviews(const Backends& backends);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

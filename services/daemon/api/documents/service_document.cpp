@@ -3,7 +3,7 @@
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/shapes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -157,4 +157,4 @@ Json task_document(const Task& task) {
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

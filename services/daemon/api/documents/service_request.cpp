@@ -4,7 +4,7 @@
 
 #include "core/model/api_mount.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -75,4 +75,4 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
   return warnings;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

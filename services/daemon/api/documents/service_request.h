@@ -9,7 +9,7 @@
 #include "core/model/service.h"
 #include "core/ports/images.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Completes the specification:
 // - Replaces the beginning of an image's ID by the whole ID, which every node understands, unless
@@ -24,4 +24,4 @@ void complete_service_spec(const ports::Images& images, const ServiceSpec* previ
 // previous specification had the same setting, and one if the service binds the API.
 std::vector<std::string> setting_warnings(const ServiceSpec* previous, const ServiceSpec& spec);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -16,7 +16,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -242,4 +242,4 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -8,7 +8,7 @@
 #include "services/daemon/api/backends.h"
 #include "services/shared/schema/overview.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Counts the slots of one service that do not simply run. `tasks` have their current status.
 void count_slots(schema::ServiceOverview& out, const std::vector<Task>& tasks,
@@ -17,4 +17,4 @@ void count_slots(schema::ServiceOverview& out, const std::vector<Task>& tasks,
 // Pre: this node is a manager.
 schema::ServiceOverview service_overview(const Backends& backends, const Service& service);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -9,21 +9,22 @@ namespace {
 constexpr double kMillion = 1e6;
 }  // namespace
 
-api::MountForm Shape<Mount>::to_form(const Mount& mount) {
-  api::MountForm form;
+daemon::api::MountForm Shape<Mount>::to_form(const Mount& mount) {
+  daemon::api::MountForm form;
   form.type = to_string(mount.type);
   form.source = mount.source;
   form.target = mount.target;
   form.read_only = mount.read_only;
   form.volume = mount.volume;
-  if (mount.propagation) form.bind = api::BindOptionsForm{mount.propagation};
+  if (mount.propagation) form.bind = daemon::api::BindOptionsForm{mount.propagation};
   if (mount.tmpfs_size_bytes != 0 || mount.tmpfs_mode) {
-    form.tmpfs = api::TmpfsOptionsForm{mount.tmpfs_size_bytes, mount.tmpfs_mode.value_or(0)};
+    form.tmpfs =
+        daemon::api::TmpfsOptionsForm{mount.tmpfs_size_bytes, mount.tmpfs_mode.value_or(0)};
   }
   return form;
 }
 
-Result<Mount> Shape<Mount>::from_form(api::MountForm form) {
+Result<Mount> Shape<Mount>::from_form(daemon::api::MountForm form) {
   Mount mount;
   if (form.type == "npipe" || form.type == "cluster" || form.type == "image")
     return unsupported("mounts of type " + form.type +
@@ -48,17 +49,17 @@ Result<Mount> Shape<Mount>::from_form(api::MountForm form) {
   return mount;
 }
 
-api::ResourcesForm Shape<Resources>::to_form(const Resources& resources) {
-  api::ResourcesForm form{resources.cpu_nano, resources.memory_bytes, resources.pids, {}};
+daemon::api::ResourcesForm Shape<Resources>::to_form(const Resources& resources) {
+  daemon::api::ResourcesForm form{resources.cpu_nano, resources.memory_bytes, resources.pids, {}};
   for (const auto& [kind, value] : resources.generic) {
-    form.generic.push_back({api::DiscreteResourceForm{kind, value}});
+    form.generic.push_back({daemon::api::DiscreteResourceForm{kind, value}});
   }
   return form;
 }
 
-Result<Resources> Shape<Resources>::from_form(const api::ResourcesForm& form) {
+Result<Resources> Shape<Resources>::from_form(const daemon::api::ResourcesForm& form) {
   Resources resources{form.cpu_nano, form.memory_bytes, form.pids, {}};
-  for (const api::GenericResourceForm& one : form.generic) {
+  for (const daemon::api::GenericResourceForm& one : form.generic) {
     if (!one.discrete || one.discrete->kind.empty())
       return invalid("a generic resource must have a kind and a value");
     if (!resources.generic.emplace(one.discrete->kind, one.discrete->value).second)
@@ -67,9 +68,9 @@ Result<Resources> Shape<Resources>::from_form(const api::ResourcesForm& form) {
   return resources;
 }
 
-api::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
+daemon::api::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
     const ResourceRequirements& resources) {
-  api::ResourceRequirementsForm form;
+  daemon::api::ResourceRequirementsForm form;
   if (resources.has_empty_limits || !(resources.limits == Resources{}))
     form.limits = resources.limits;
   if (resources.has_empty_reservations || !(resources.reservations == Resources{}))
@@ -78,7 +79,7 @@ api::ResourceRequirementsForm Shape<ResourceRequirements>::to_form(
 }
 
 Result<ResourceRequirements> Shape<ResourceRequirements>::from_form(
-    api::ResourceRequirementsForm form) {
+    daemon::api::ResourceRequirementsForm form) {
   const bool has_empty_limits = form.limits == Resources{};
   const bool has_empty_reservations = form.reservations == Resources{};
   return ResourceRequirements{std::move(form.limits).value_or(Resources{}),
@@ -86,7 +87,7 @@ Result<ResourceRequirements> Shape<ResourceRequirements>::from_form(
                               has_empty_reservations};
 }
 
-api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
+daemon::api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
   return {config.parallelism,
           config.delay,
           config.failure_action,
@@ -95,7 +96,7 @@ api::UpdateConfigForm Shape<UpdateConfig>::to_form(const UpdateConfig& config) {
           config.order};
 }
 
-Result<UpdateConfig> Shape<UpdateConfig>::from_form(api::UpdateConfigForm form) {
+Result<UpdateConfig> Shape<UpdateConfig>::from_form(daemon::api::UpdateConfigForm form) {
   if (!(form.max_failure_ratio >= 0 && form.max_failure_ratio <= 1))
     return invalid("MaxFailureRatio must be between 0 and 1");
   UpdateConfig config;

@@ -2,7 +2,7 @@
 
 #include "core/state/volume_bindings.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -68,4 +68,4 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   return out;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

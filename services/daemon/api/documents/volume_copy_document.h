@@ -4,8 +4,8 @@
 #include "core/state/tables.h"
 #include "services/shared/schema/volume_copy.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 schema::VolumeOverview volume_overview(const state::Tables& tables, const VolumeCopy& copy);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -9,7 +9,7 @@
 #include "services/shared/images/reference.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -158,4 +158,4 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
   });
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

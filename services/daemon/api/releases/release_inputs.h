@@ -4,7 +4,7 @@
 #include "services/daemon/api/call.h"
 #include "services/shared/schema/stack.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 struct ReleaseInputs {
   schema::ReleaseRequest request;    // its services have their images, pinned as far as possible
@@ -18,4 +18,4 @@ struct ReleaseInputs {
 void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
                    std::function<void(const std::shared_ptr<ReleaseInputs>&)> done);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

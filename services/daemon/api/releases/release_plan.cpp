@@ -16,7 +16,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -318,4 +318,4 @@ Result<ReleasePlan> plan_release(const Call& call, const ReleaseInputs& inputs) 
   return ReleasePlanner(call, inputs).run();
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

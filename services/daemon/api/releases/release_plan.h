@@ -4,7 +4,7 @@
 
 #include "services/daemon/api/releases/release_inputs.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 struct ReleasePlan {
   // These create and update networks, secrets and configs. The release has made-up IDs for those, so
@@ -18,4 +18,4 @@ struct ReleasePlan {
 // Pre: this node is a manager. Errors: those of the commands, with the location in the file.
 Result<ReleasePlan> plan_release(const Call& call, const ReleaseInputs& inputs);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -5,7 +5,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/json/write.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -112,4 +112,4 @@ std::vector<schema::AlertOverview> alert_overviews(const Backends& backends) {
 
 std::span<const Route> alert_routes() { return kAlertRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -11,7 +11,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/restore.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -160,4 +160,4 @@ constexpr std::array kBackupRoutes{
 
 std::span<const Route> backup_routes() { return kBackupRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -12,7 +12,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/backup.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -94,4 +94,4 @@ std::optional<schema::BackupOverview> backup_overview(const state::Tables& table
 
 std::span<const Route> backup_schedule_routes() { return kBackupScheduleRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -8,7 +8,7 @@
 #include "services/daemon/api/routes/containers.h"
 #include "services/shared/json/json.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -137,4 +137,4 @@ bool ContainerFilters::matches(const Backends& backends, const Task& task,
          matches_ports(summary["Ports"]) && matches_usage(backends, summary);
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

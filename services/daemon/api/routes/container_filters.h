@@ -8,7 +8,7 @@
 #include "services/daemon/api/call.h"
 #include "services/daemon/api/filters.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 class ContainerFilters {
  public:
@@ -43,4 +43,4 @@ class ContainerFilters {
 // The order of `docker ps`. Tasks of one batch have the same time.
 bool is_newer_container(const Task& a, const Task& b);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -21,7 +21,7 @@
 #include "services/shared/json/json_fwd.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -355,4 +355,4 @@ void await_container(const CallPtr& call, TaskId task, ContainerAction action,
 
 std::span<const Route> container_routes() { return kContainerRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -5,7 +5,7 @@
 
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Finds a container by its ID, a prefix of its ID, or its name. Errors: kNotFound; kInvalid if
 // several match.
@@ -28,4 +28,4 @@ void attach_output(const CallPtr& call);
 void await_container(const CallPtr& call, TaskId task, ContainerAction action,
                      std::function<void(int64_t exit_code)> then);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -11,7 +11,7 @@
 #include "services/shared/schema/checks.h"
 #include "services/shared/schema/join.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -179,4 +179,4 @@ constexpr std::array kEdgeswarmRoutes{
 
 std::span<const Route> edgeswarm_routes() { return kEdgeswarmRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

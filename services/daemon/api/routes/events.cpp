@@ -7,7 +7,7 @@
 #include "services/daemon/api/filters.h"
 #include "services/daemon/api/routes/routes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -93,4 +93,4 @@ constexpr std::array kEventRoutes{Route{"GET", "/events", Access::kAnyNode, stre
 
 std::span<const Route> event_routes() { return kEventRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

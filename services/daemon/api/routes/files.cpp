@@ -13,7 +13,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/streams/list_response.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -182,4 +182,4 @@ void resolve_files(const state::Draft& draft, ServiceSpec& spec) {
 
 std::span<const Route> file_routes() { return kFileRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

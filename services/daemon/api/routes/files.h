@@ -4,7 +4,7 @@
 #include "core/state/tables.h"
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Adds the IDs to references that only have names. The leader refuses those that remain without
 // one.
@@ -18,4 +18,4 @@ Result<std::vector<orchestrator::Command>> file_update(const state::Tables& tabl
                                                        const StoredFile& file, Version version,
                                                        FileSpec spec);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

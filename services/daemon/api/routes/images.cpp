@@ -21,7 +21,7 @@
 #include "services/shared/images/image_digests.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 // Handles POST /images/load.
@@ -309,4 +309,4 @@ constexpr std::array kImageRoutes{
 
 std::span<const Route> image_routes() { return kImageRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -12,7 +12,7 @@
 #include "services/shared/schema/checks.h"
 #include "services/shared/schema/stack.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -257,4 +257,4 @@ std::optional<std::string> loaded_image_origin(const Call& call, const std::stri
 
 std::span<const Route> loaded_image_routes() { return kLoadedImageRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

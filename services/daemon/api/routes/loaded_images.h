@@ -7,7 +7,7 @@
 
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Returns what a user has loaded under this name on this node, if anything.
 std::optional<ports::RegistryEntry> find_own_image(const Call& call, const std::string& reference);
@@ -30,4 +30,4 @@ std::optional<std::string> loaded_image_warning(const Call& call, const std::str
 // loaded under it. Pre: this node is a manager.
 std::optional<std::string> loaded_image_origin(const Call& call, const std::string& name);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

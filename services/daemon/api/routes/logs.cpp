@@ -7,7 +7,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/streams/log_follow.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -29,7 +29,7 @@ Result<wire::LogRequest> read_request(const CallPtr& call) {
 
 void stream_logs(const CallPtr& call, const LogFollow::Subject& subject, bool has_terminal) {
   ES_REPLY_TRY(const wire::LogRequest request, call, read_request(call));
-  logs::DockerFormat format;
+  log_format::DockerFormat format;
   format.framed = !has_terminal;
   format.timestamps = call->flag("timestamps");
   std::make_shared<LogFollow>(call, subject, request, format, call->flag("details"))->start();
@@ -83,4 +83,4 @@ void attach_output(const CallPtr& call) {
 
 std::span<const Route> log_routes() { return kLogRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -21,7 +21,7 @@
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/routes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -311,4 +311,4 @@ Status resolve_networks(const state::Draft& draft, ServiceSpec& spec) {
 
 std::span<const Route> network_routes() { return kNetworkRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

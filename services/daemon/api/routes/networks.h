@@ -6,10 +6,10 @@
 #include "core/state/draft.h"
 #include "core/state/tables.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Replaces the names of networks by their IDs. Predefined ones keep their name. Errors: kNotFound,
 // kInvalid.
 Status resolve_networks(const state::Draft& draft, ServiceSpec& spec);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

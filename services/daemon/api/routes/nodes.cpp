@@ -11,7 +11,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/views.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -109,4 +109,4 @@ constexpr std::array kNodeRoutes{
 
 std::span<const Route> node_routes() { return kNodeRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

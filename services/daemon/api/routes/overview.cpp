@@ -21,7 +21,7 @@
 #include "services/shared/json/read.h"
 #include "services/shared/schema/bundle.h"
 
-namespace es::api {
+namespace es::daemon::api {
 namespace {
 
 // The problems with bundles that managers have recorded in the cluster's labels.
@@ -227,4 +227,4 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
 
 std::span<const Route> overview_routes() { return kOverviewRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

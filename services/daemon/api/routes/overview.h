@@ -4,7 +4,7 @@
 #include "services/daemon/api/backends.h"
 #include "services/shared/schema/overview.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // It has no readings and no problems. `with_tasks` adds the tasks of each node, and all bound
 // volumes. Pre: this node has tables.
@@ -19,4 +19,4 @@ schema::UpgradeOverview upgrade_overview(const Backends& call);
 // Returns nothing if there is no schedule.
 std::optional<schema::BackupOverview> backup_overview(const state::Tables& tables, WallTime now);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

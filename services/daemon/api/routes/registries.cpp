@@ -11,7 +11,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/images/reference.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -201,4 +201,4 @@ Result<RegistryLogin> decode_login(std::string text, const std::string& image) {
 
 std::span<const Route> registry_routes() { return kRegistryRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -5,7 +5,7 @@
 
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Reads the header X-Registry-Auth, which is meant for the registry of `image`. The result is empty
 // if the header is. Errors: kInvalid, kLimit.
@@ -19,4 +19,4 @@ Result<RegistryLogin> decode_login(std::string text, const std::string& image);
 void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin login,
                    Done<ports::RegistryEntry> done);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -5,7 +5,7 @@
 
 #include "services/daemon/api/router.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 std::span<const Route> system_routes();
 std::span<const Route> swarm_routes();
@@ -36,4 +36,4 @@ std::span<const Route> unsupported_routes();
 // of Docker's API, maybe with an alternative. kNotFound "page not found" for all others.
 Error no_route_error(std::string_view method, std::string_view path);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -20,7 +20,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -212,4 +212,4 @@ std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames&
   return warnings;
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -4,7 +4,7 @@
 #include "services/daemon/api/call.h"
 #include "services/shared/json/path.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Reads the specification in a request, and completes it as the cluster would store it. `existing`:
 // null for a new service. Adds the names of unknown members to `unknown`. Errors: kInvalid,
@@ -17,4 +17,4 @@ Result<ServiceSpec> read_requested_spec(const Call& call, const state::Draft& dr
 std::vector<std::string> warnings_of(const Call& call, const json::UnknownNames& unknown,
                                      const ServiceSpec* previous, const ServiceSpec& spec);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

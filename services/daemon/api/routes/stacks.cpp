@@ -9,7 +9,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/json/write.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -164,4 +164,4 @@ constexpr std::array kStackRoutes{
 
 std::span<const Route> stack_routes() { return kStackRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -13,7 +13,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -232,4 +232,4 @@ constexpr std::array kSwarmRoutes{
 
 std::span<const Route> swarm_routes() { return kSwarmRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -7,7 +7,7 @@
 #include "services/daemon/api/views.h"
 #include "services/shared/json/time_text.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -209,4 +209,4 @@ constexpr std::array kSystemRoutes{
 
 std::span<const Route> system_routes() { return kSystemRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

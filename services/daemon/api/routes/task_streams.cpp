@@ -16,7 +16,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/running_task.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -139,4 +139,4 @@ constexpr std::array kTaskStreamRoutes{
 
 std::span<const Route> task_stream_routes() { return kTaskStreamRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -9,7 +9,7 @@
 #include "services/daemon/api/streams/list_response.h"
 #include "services/daemon/api/views.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -95,4 +95,4 @@ constexpr std::array kTaskRoutes{
 
 std::span<const Route> task_routes() { return kTaskRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

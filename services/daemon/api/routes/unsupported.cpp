@@ -6,7 +6,7 @@
 #include "core/base/utf8.h"
 #include "services/daemon/api/routes/routes.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -85,4 +85,4 @@ Error no_route_error(std::string_view method, std::string_view path) {
   return not_found("page not found");
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -8,7 +8,7 @@
 #include "services/shared/json/write.h"
 #include "services/shared/schema/upgrade.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -118,4 +118,4 @@ schema::UpgradeOverview upgrade_overview(const Backends& call) {
 
 std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -16,7 +16,7 @@
 #include "services/daemon/api/routes/routes.h"
 #include "services/shared/json/lenient.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -271,4 +271,4 @@ Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes)
 
 std::span<const Route> volume_routes() { return kVolumeRoutes; }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

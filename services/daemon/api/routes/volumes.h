@@ -5,10 +5,10 @@
 
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Returns the volumes in the format of `docker system df`, but without sizes. Pre:
 // storage.volumes() is not null.
 Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

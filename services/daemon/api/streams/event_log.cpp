@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace es::api {
+namespace es::daemon::api {
 
 EventLog::EventLog(const Backends& backends) : backends_(backends) {
   subscription_ = backends.cluster.watch([this](const Notification& notification) {
@@ -81,4 +81,4 @@ void EventLog::handle(const ContainerNotification& notification) {
   add(std::move(event));
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -9,7 +9,7 @@
 #include "services/daemon/api/backends.h"
 #include "services/daemon/api/documents/event_document.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 constexpr size_t kMaxPastEvents = 256;  // as in Docker; older events are dropped
 
@@ -45,4 +45,4 @@ class EventLog {
   std::unique_ptr<Subscription> subscription_;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -62,4 +62,4 @@ void reply_list(const CallPtr& call, size_t count, std::function<Json(size_t)> d
   std::make_shared<ListResponse>(call, count, std::move(document))->begin();
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

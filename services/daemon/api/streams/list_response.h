@@ -8,11 +8,11 @@
 
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // `document` creates the document with an index, from 0. It is called in order, maybe long after
 // reply_list() has returned. A short list is sent as a whole, with its length; a longer one is sent
 // in chunks.
 void reply_list(const CallPtr& call, size_t count, std::function<Json(size_t)> document);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

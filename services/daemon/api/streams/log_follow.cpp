@@ -7,7 +7,7 @@
 #include "core/model/log_driver.h"
 #include "core/orchestrator/releases/history.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 namespace {
 
@@ -64,7 +64,7 @@ std::vector<state::Ref<Service>> LogFollow::Stack::services(const state::Tables&
 }
 
 LogFollow::LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
-                     logs::DockerFormat format, bool with_details)
+                     log_format::DockerFormat format, bool with_details)
     : call_(std::move(call)),
       subject_(std::move(subject)),
       request_(request),
@@ -165,7 +165,7 @@ void LogFollow::write_merged() {
     while (frames.size() < kMaxWriteBytes) {
       const auto next = merge_.pop();
       if (!next) break;
-      frames += logs::docker_frame(next->record, sources_.at(next->task).format);
+      frames += log_format::docker_frame(next->record, sources_.at(next->task).format);
     }
     if (frames.empty()) return;
     call_->responder.write(frames);
@@ -204,7 +204,7 @@ void LogFollow::limit_waiting() {
 }
 
 void LogFollow::open(const Task& task) {
-  logs::DockerFormat format = format_;
+  log_format::DockerFormat format = format_;
   if (with_details_) {
     format.details = {{"com.docker.swarm.node.id", task.node_id.to_string()},
                       {"com.docker.swarm.service.id", task.service_id.to_string()},
@@ -279,4 +279,4 @@ void LogFollow::on_batch(TaskId task, wire::LogBatch batch) {
   advance();
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

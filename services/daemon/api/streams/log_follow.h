@@ -16,7 +16,7 @@
 #include "services/daemon/log_format/docker_stream.h"
 #include "services/daemon/log_format/log_merge.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 class LogFollow : public std::enable_shared_from_this<LogFollow> {
  public:
@@ -27,8 +27,8 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   // A state::Ref<Task> stands for a container of this node, which need not be a manager.
   using Subject = std::variant<ServiceId, TaskId, state::Ref<Task>, Stack>;
 
-  LogFollow(CallPtr call, Subject subject, wire::LogRequest request, logs::DockerFormat format,
-            bool with_details);
+  LogFollow(CallPtr call, Subject subject, wire::LogRequest request,
+            log_format::DockerFormat format, bool with_details);
 
   // Starts the response. Pre: this node is a manager, if the subject is not a container.
   void start();
@@ -50,7 +50,7 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   struct Source {
     std::unique_ptr<LogStream> stream;    // null while it is being opened, or interrupted
     std::unique_ptr<Subscription> retry;  // while it is interrupted
-    logs::DockerFormat format;
+    log_format::DockerFormat format;
     WallTime newest;              // time of the last record received; 0: none
     bool is_interrupted = false;  // and the client was notified
     bool has_ended = false;
@@ -59,16 +59,16 @@ class LogFollow : public std::enable_shared_from_this<LogFollow> {
   CallPtr call_;
   Subject subject_;
   wire::LogRequest request_;
-  logs::DockerFormat format_;
+  log_format::DockerFormat format_;
   bool with_details_;
   bool is_advancing_ = false;
   bool needs_round_ = false;
   bool is_paused_ = false;                // the client is slow
   std::deque<state::Ref<Task>> waiting_;  // tasks whose logs are not open yet
   std::map<TaskId, Source> sources_;      // until they have ended, and their records are written
-  logs::LogMerge merge_;
+  log_format::LogMerge merge_;
   std::unique_ptr<Subscription> merge_timer_;
   std::unique_ptr<Subscription> subscription_;  // while the client follows
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api

@@ -3,7 +3,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/socket_pair.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 void reply_with_stream(const CallPtr& call, NodeId node, const wire::StreamTarget& target,
                        const std::string& subject) {
@@ -28,4 +28,4 @@ Result<os::FileHandle> dial(const loop::Job& job, ClusterBackend& cluster, NodeI
   });
 }
 
-}  // namespace es::api
+}  // namespace es::daemon::api

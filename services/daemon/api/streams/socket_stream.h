@@ -6,7 +6,7 @@
 #include "platform/linux/loop/jobs.h"
 #include "services/daemon/api/call.h"
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Responds with status 101 once `node` has accepted the stream; the client must send nothing before.
 // An error has `subject` before its message.
@@ -18,4 +18,4 @@ void reply_with_stream(const CallPtr& call, NodeId node, const wire::StreamTarge
 Result<os::FileHandle> dial(const loop::Job& job, ClusterBackend& cluster, NodeId node,
                             const wire::StreamTarget& target);
 
-}  // namespace es::api
+}  // namespace es::daemon::api

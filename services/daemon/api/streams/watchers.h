@@ -8,7 +8,7 @@
 #include <memory>
 #include <utility>
 
-namespace es::api {
+namespace es::daemon::api {
 
 // Keep this object as long as you want to receive calls. Destroying it ends the calls, and is
 // allowed during a call.
@@ -51,4 +51,4 @@ class Watchers {
   uint64_t last_number_ = 0;
 };
 
-}  // namespace es::api
+}  // namespace es::daemon::api
