@@ -1,7 +1,7 @@
 """Fixtures of all tests with real daemons.
 
-The tests of one file share a lab and run in the order of the file; a test may rely on those before it. A file
-prepares its cluster by overriding the fixture `lab`.
+The tests of one file share a lab and run in the order of the file. Each gets what it needs from fixtures, and so also runs
+alone, unless it is part of a story (stories.py). A file prepares its cluster by overriding the fixture `lab`.
 """
 import os
 import pathlib
@@ -14,6 +14,8 @@ pytest.register_assert_rewrite("lib", "guests")
 
 from lib.lab import CACHE, Lab, missing_requirement  # noqa: E402
 from lib.cleanup import reset_cluster  # noqa: E402
+
+pytest_plugins = ["stories"]
 
 LOG_LINES = int(os.environ.get("ES_LOG_LINES", "10"))  # from each board, after a failed test
 LOG_SIZES = pytest.StashKey()  # of each board, when a test began
@@ -43,10 +45,10 @@ def docker_version(config):
     return subprocess.run([client, "--version"], capture_output=True, text=True, check=True).stdout.strip()
 
 
-def pytest_collection_modifyitems(config, items):
-    version = docker_version(config)
+def pytest_collection_finish(session):
+    version = docker_version(session.config)
     found = re.search(r"version (\d+)\.", version)
-    for item in items:
+    for item in session.items:
         for (needed,) in (mark.args for mark in item.iter_markers("docker")):
             if not found or int(found[1]) < needed:
                 item.add_marker(pytest.mark.skip(reason=f"needs Docker's client {needed} or later, not: {version}"))
