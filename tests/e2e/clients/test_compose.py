@@ -25,10 +25,15 @@ def specifications(board):
     return flatten({one["Spec"]["Name"]: one["Spec"] for kind in ("services", "secrets", "configs") for one in board.get("/" + kind)})
 
 
-def test_same_specs_as_docker(lab):
+@pytest.fixture(scope="module")
+def stack(lab):
+    """Docker's client has deployed the stack `s`, which has every key."""
+    lab["m1"].docker("stack", "deploy", "-d", "-c", lab.file, "s")
+
+
+def test_same_specs_as_docker(lab, stack):
     """Both clients make the same of every key, and so does the output of `stack config`."""
     board = lab["m1"]
-    board.docker("stack", "deploy", "-d", "-c", lab.file, "s")
     wanted, tasks = specifications(board), board.wait_running("s_small", 1)
     for path in (lab.file, lab.write("ours.yaml", board.es("stack", "config", "-c", lab.file)),
                  lab.write("theirs.yaml", board.docker("stack", "config", "--skip-interpolation", "-c", lab.file))):
@@ -43,7 +48,7 @@ def test_same_specs_as_docker(lab):
         assert sorted(board.es("stack", *args).split()) == sorted(board.docker("stack", *args).split())
 
 
-def test_incomplete_stack_refused(lab):
+def test_incomplete_stack_refused(lab, stack):
     """A stack that lacks something changes nothing."""
     board = lab["m1"]
     before = specifications(board), board.es("network", "ls")
@@ -65,7 +70,7 @@ def test_replace(lab):
     board.es("stack", "rm", "once")
 
 
-def test_prune(lab):
+def test_prune(lab, stack):
     """.env, several files, --prune and rm."""
     board = lab["m1"]
     lab.write("two/.env", "export COUNT='2' # tasks\n")

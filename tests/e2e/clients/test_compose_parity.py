@@ -13,6 +13,8 @@ from lib.docker_engine import laptop_engine
 from lib.lab import CACHE, ROOT
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 STEPS = ("deploy", "edit", "crash", "update", "second board")
 
 

@@ -9,7 +9,7 @@ import pytest
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
-pytestmark = pytest.mark.docker(20)
+pytestmark = [pytest.mark.story, pytest.mark.docker(20)]
 
 
 @pytest.fixture(scope="module")

@@ -8,6 +8,8 @@ import pytest
 from lib.registry import PASSWORD, USER, Registry
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 docker = pytest.importorskip("docker", reason="no Python module `docker` here (apt-get install python3-docker)")
 
 SLEEP_SCRIPT = "trap exit TERM; sleep 1d & wait"

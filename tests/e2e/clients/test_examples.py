@@ -14,7 +14,7 @@ from lib.registry import Registry
 from lib.tasks import output_of
 from lib.waiting import wait_for
 
-pytestmark = pytest.mark.docker(26)
+pytestmark = [pytest.mark.story, pytest.mark.docker(26)]
 
 DOCKER_STACKS = ("backup", "shop", "proxy", "metrics")
 FLOATING_ADDRESS = f"{PREFIX}.50"

@@ -15,6 +15,8 @@ from lib.status import problems
 from lib.tasks import stop
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 # Stores notes through each board, and prints each response, or what went wrong. The pause keeps a request open most of the time.
 CLIENT = """
 import http.client, itertools, signal, sys, time

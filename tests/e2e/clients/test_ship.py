@@ -47,6 +47,7 @@ def history(lab, stack="hello"):
     return lab["m1"].es("stack", "history", "--format", "{{.Number}} {{.Outcome}}", stack).splitlines()
 
 
+@pytest.mark.story
 def test_build_and_edit(lab):
     status, said = deploy(lab)
     assert status == 1 and "--build" in said, said
@@ -54,6 +55,7 @@ def test_build_and_edit(lab):
     assert "Updating service hello_web" in ship(lab, "two")
 
 
+@pytest.mark.story
 def test_unchanged(lab):
     tasks = {task["ID"] for task in lab["m1"].running("hello_web")}
     for flags in ((), ("--build",)):
@@ -62,6 +64,7 @@ def test_unchanged(lab):
     assert {task["ID"] for task in lab["m1"].running("hello_web")} == tasks
 
 
+@pytest.mark.story
 def test_bad_builds_go_back(lab):
     """The deploy fails with the task's last words, and the last working build serves, also after a second bad one."""
     dockerfile = lab.project / "Dockerfile"
@@ -77,6 +80,7 @@ def test_bad_builds_go_back(lab):
     dockerfile.write_text(good)
 
 
+@pytest.mark.story
 def test_rollback(lab):
     assert history(lab) == ["1 succeeded", "2 succeeded", "3 failed", "4 failed"]
     lab["m1"].expect_refusal("never succeeded", "stack", "rollback", "hello", "3")
@@ -158,7 +162,12 @@ def test_service_as_context_is_refused(lab):
     lab["m1"].expect_refusal("cannot use another service as a context", "stack", "deploy", "--build", "-c", path, "chain")
 
 
-def test_after_compose_up(lab):
+@pytest.fixture(scope="module")
+def busybox(lab):
+    lab.load_everywhere(lab.image())
+
+
+def test_after_compose_up(lab, busybox):
     """`docker compose up` is refused with advice, and what it has created does not block the deploy."""
     path = lab.write("left/compose.yaml", "services: {app: {image: busybox, command: sleep 1d, init: true}}")
     result = lab["m1"].machine.run("docker-compose", "-H", f"unix://{lab['m1'].socket_path}", "-f", path, "up", "-d", check=False)
@@ -167,11 +176,11 @@ def test_after_compose_up(lab):
     assert lab["m1"].es("exec", "left_app", "echo", "ok") == "ok"
 
 
-def test_logs_and_restart_take_a_service(lab):
+def test_logs_and_restart_take_a_service(lab, busybox):
     manager = lab["m1"]
     manager.es("service", "create", "--name", "far", "--constraint", "node.hostname==w1", "--stop-grace-period", "0s", "busybox",
                "sh", "-c", "echo started; sleep 1d")
-    assert "started" in manager.es("logs", "far")
+    wait_for("its output", lambda: "started" in manager.es("logs", "far"))
     (before,) = manager.running("far")
     manager.es("restart", "far")
     wait_for("another task", lambda: [task for task in manager.running("far") if task["ID"] != before["ID"]])

@@ -11,7 +11,7 @@ from lib.outside import Outside
 from lib.registry import PASSWORD, Registry
 from lib.waiting import wait_for
 
-pytestmark = pytest.mark.docker(26)
+pytestmark = [pytest.mark.story, pytest.mark.docker(26)]
 
 # A web server needs a second to start. It responds with its version, its config and the response of the database.
 STACK = """

@@ -13,6 +13,8 @@ from lib.programs import SLEEPER, shell
 from lib.tasks import output_of
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 SECRET = "the-password-of-the-database"
 WORKERS = ("w1", "w2", "late")
 

@@ -10,6 +10,8 @@ from lib.programs import shell
 from lib.volume_copies import copies_of, mount, wait_for_copies, wait_for_pending
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 # Each start adds a word, so a log that begins with another one is that of a volume that was created empty.
 WRITER = shell("trap exit TERM; [ -s /data/log ] && echo again >>/data/log || echo first >/data/log; sleep 1d & wait", "app:1")
 SMALL_WAIT_S = 15  # for boards that are up, and at their old addresses

@@ -17,6 +17,8 @@ from lib.volume_copies import copies_of
 from lib.waiting import expect_unchanged, wait_for
 from lib.wrong_clock import restart_with_clock
 
+pytestmark = pytest.mark.story
+
 RCLONE = f"{CACHE}/bin/rclone"
 SECRET = "a secret that no task has"
 DATA = "words-in-the-volume"

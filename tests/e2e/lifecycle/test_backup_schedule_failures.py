@@ -56,6 +56,7 @@ def test_leader_loses_power(lab):
 
 def test_board_of_the_disk_loses_power(lab):
     leader, board = lab.leader(), lab["w1"]
+    (last,) = lab.disk.numbers()
     pid = stop_in_the_middle(leader, lab.disk)
     board.machine.run(sys.executable, "-c", STOP_FILE_SYSTEM, lab.disk.mount_point)
     board.power_off()
@@ -66,7 +67,7 @@ def test_board_of_the_disk_loses_power(lab):
     inspect(lab, *lab.disk.files("*.backup"))
     lab.wait_ready(lab.boards, 3)
     leader.es("backup", "run", timeout=COMMAND_TIMEOUT_S)
-    assert (lab.disk.numbers(), len(lab.disk.files())) == ([3], 1)
+    assert (lab.disk.numbers(), len(lab.disk.files())) == ([last + 1], 1)
 
 
 def test_process_is_killed(lab):

@@ -17,6 +17,8 @@ from lib.upgrades import UPGRADE_TIMEOUT, Builds, years
 from lib.volume_copies import wait_for_pending
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 THREE = ("pi-1", "pi-2", "pi-3")
 VOLUME = "demo_data"
 BULK_ROWS = 50_000  # so that the index has several levels

@@ -15,6 +15,7 @@ import urllib.parse
 
 import pytest
 
+from lib.outages import flush
 from lib.programs import shell
 from lib.waiting import wait_for
 
@@ -105,12 +106,20 @@ def test_round_trip(lab, tree, archive, node):
     assert describe(unpacked) == describe(tree)
 
 
-def test_pipes(lab, tree):
+@pytest.fixture(scope="module")
+def imported(lab, archive):
+    """Each node has the tree as the volume of-NODE."""
+    for node in lab.boards:
+        lab["m1"].es("volume", "import", "--node", node, f"of-{node}", archive)
+        wait_for("the volume's record", lambda: lab["m1"].get(f"/edgeswarm/v1/volumes/of-{node}/copies"))
+
+
+def test_pipes(lab, tree, imported):
     """Standard streams and compressed archives work, and a worker handles its own volumes."""
     es = f"{lab.binary} --run-dir {lab['w1'].run_dir} volume"
-    subprocess.run(["bash", "-eo", "pipefail", "-c", f"{es} export on-w1 - | gzip | {es} import piped"], check=True)
+    subprocess.run(["bash", "-eo", "pipefail", "-c", f"{es} export of-w1 - | gzip | {es} import piped"], check=True)
     assert describe(data_of(lab["w1"], "piped")) == describe(tree)
-    lab["w1"].expect_refusal("manager", "volume", "export", "--node", "m1", "on-m1")
+    lab["w1"].expect_refusal("manager", "volume", "export", "--node", "m1", "of-m1")
 
 
 def archive_of(*members):
@@ -124,11 +133,11 @@ def archive_of(*members):
 
 
 @pytest.mark.parametrize("node", ["m1", "w1"])
-def test_refusals(lab, archive, node):
+def test_refusals(lab, archive, node, imported):
     """An import that fails changes nothing."""
     manager, whole = lab["m1"], pathlib.Path(archive).read_bytes()
     for name, body, labels, status, words in (
-            (f"on-{node}", whole, {}, 409, "already exists"),
+            (f"of-{node}", whole, {}, 409, "already exists"),
             ("new", whole[:1_000_000], {}, 400, "not a complete tar archive"),
             ("new", archive_of(("file", ""))[:512], {}, 400, "its end is missing"),
             ("new", b"no archive" * 200, {}, 400, "not a complete tar archive"),
@@ -234,7 +243,13 @@ def test_freeze_timeout_of_the_cluster(lab, writer):
     expect_unharmed(lab, writer)
 
 
-def test_daemon_stopped_during_freeze(lab, writer):
+@pytest.fixture(scope="module")
+def freeze_timeout(lab, writer):
+    lab["m1"].es("volume", "update", "--label-add", f"edgeswarm.volume.freeze-timeout={FREEZE_TIMEOUT_S}s", "busy")
+    flush(lab, "w1")
+
+
+def test_daemon_stopped_during_freeze(lab, writer, freeze_timeout):
     """The task runs again after the timeout, fails no health check, and the export names the label."""
     worker = lab["w1"]
     with exporting(worker, "busy", f"{lab.directory}/stopped.tar") as export:
@@ -251,7 +266,7 @@ def test_daemon_stopped_during_freeze(lab, writer):
     expect_unharmed(lab, writer)
 
 
-def test_daemon_killed_during_freeze(lab, writer):
+def test_daemon_killed_during_freeze(lab, writer, freeze_timeout):
     """The task runs again at once, and the next daemon removes the copy."""
     worker = lab["w1"]
     with exporting(lab["m1"], "busy", f"{lab.directory}/killed.tar") as export:
