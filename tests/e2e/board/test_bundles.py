@@ -91,6 +91,7 @@ def wait_for_version(lab, version):
     wait_for(f"app:{version} on all boards", lambda: all(map(runs, lab.boards.values())), 40)
 
 
+@pytest.mark.story
 def test_apply(lab):
     """One bundle on one manager: the stack runs everywhere; a second time writes nothing."""
     manager, path = lab["m1"], release(lab, "1")
@@ -108,6 +109,7 @@ def test_apply(lab):
     wait_for_version(lab, "1")
 
 
+@pytest.mark.story
 def test_older_sequence_refused(lab):
     """A newer bundle updates the stack; then no manager takes the older one."""
     path = release(lab, "2")
@@ -153,6 +155,7 @@ def test_invalid_content_not_packed(lab):
     assert not os.path.exists(path)
 
 
+@pytest.mark.story
 def test_program_upgrade(lab):
     """The program is replaced by a newer one for this processor, and tasks keep running."""
     board = lab["w1"]
@@ -178,6 +181,7 @@ def test_program_upgrade(lab):
 
 @pytest.mark.parametrize("year, fault, error",
                          [(2201, "a refused stack", "secret"), (2202, "no quorum", "leader"), (2203, "no daemon", "daemon")])
+@pytest.mark.story
 def test_repair(lab, year, fault, error):
     """The program is installed even if the rest of the bundle cannot be applied."""
     board, mark = lab["m2"], b"edgeswarm commit time: "

@@ -116,7 +116,13 @@ def test_stopped_daemon(lab):
     assert f"{manager.ip}:2377: Connection refused" in found["managers"]
 
 
-def test_disk(lab):
+@pytest.fixture
+def no_daemon(lab):
+    if lab["w1"].is_running:
+        lab["w1"].stop_daemon()
+
+
+def test_disk(lab, no_daemon):
     """A data directory in memory, or read-only."""
     board = lab["w1"]
     directory = os.path.join(board.directory, "other")
@@ -127,7 +133,7 @@ def test_disk(lab):
         assert text in run_doctor(board, "--config", file, ignored=())["disk"]
 
 
-def test_settings(lab):
+def test_settings(lab, no_daemon):
     """Wrong lines are listed; --fix hides a password from other users."""
     board = lab["w1"]
     file = lab.write("w1.conf", "hostnam = a\n")

@@ -4,8 +4,12 @@ import pathlib
 import shutil
 import socket
 
+import pytest
+
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
+
+pytestmark = pytest.mark.story
 
 
 class Systemd:

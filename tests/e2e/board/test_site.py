@@ -163,6 +163,7 @@ def test_files(lab, laptop):
     assert [path for path in first if files()[path] != first[path]] == [".config/edgeswarm/contexts.json"]
 
 
+@pytest.mark.story
 def test_first_card_last(lab, laptop):
     """The cluster forms and serves, no card keeps a secret of it, and the laptop can operate it."""
     names = ["a1", "a2", "a3", "a4"]
@@ -181,12 +182,14 @@ def test_first_card_last(lab, laptop):
     assert ("site-pending", "default") not in problems(boards[0])
 
 
+@pytest.mark.story
 def test_update_with_the_laptops_key(laptop):
     laptop.sh("edgeswarm bundle create -k .config/edgeswarm/a.key -s shop=v2.yaml v2.bundle")
     laptop.sh("edgeswarm -H ssh://root@a2.local bundle apply v2.bundle")
     wait_serving(laptop, ["a1", "a2", "a3", "a4"], "v2")
 
 
+@pytest.mark.story
 def test_first_card_flashed_again(lab, laptop):
     """It creates nothing while the managers are off, also beside a worker and a new board. Then it joins, and deploys nothing."""
     first, cluster = lab["a1"], lab["a2"].swarm()["Cluster"]["ID"]

@@ -24,6 +24,7 @@ def lab(lab):
         board.chrony = Chrony(board.machine, board.directory).start()
         board.start_daemon()
     lab.form(MANAGERS, ("w1",), with_image=False)
+    wait_all_follow_the_leader(lab)
     return lab
 
 
@@ -59,7 +60,8 @@ def test_all_follow_the_leader(lab):
 
 
 def test_only_managers_answer_and_only_members(lab):
-    assert all(lab[name].chrony.allows(lab["w1"].ip) and not lab[name].chrony.allows(SWITCH_ADDRESS) for name in MANAGERS)
+    wait_for("all managers to answer", lambda: all(lab[name].chrony.allows(lab["w1"].ip) for name in MANAGERS))
+    assert not any(lab[name].chrony.allows(SWITCH_ADDRESS) for name in MANAGERS)
     assert ":123 " not in lab["w1"].machine.run("ss", "-uln").stdout
 
 
@@ -78,24 +80,30 @@ def test_another_leader(lab):
     wait_all_follow_the_leader(lab)
 
 
-def test_own_server_replaces_the_managers(lab):
+@pytest.fixture(scope="module")
+def server(lab):
+    """A time server on the LAN, which each test starts and stops."""
+    return Chrony(lab.lan.machine, lab.directory)
+
+
+def test_own_server_replaces_the_managers(lab, server):
     """The managers fill in only while the user's server does not answer, and it is never removed."""
     worker = lab["w1"]
     worker.chrony.stop()
     worker.chrony.start(OWN_SERVER)
     without_server = {SWITCH_ADDRESS: "?", lab.leader().ip: "*"}
     wait_sources(worker, without_server)
-    lab.server = Chrony(lab.lan.machine, lab.directory).start("local stratum 10", "allow")
+    server.start("local stratum 10", "allow")
     wait_sources(worker, {SWITCH_ADDRESS: "*"})
     wait_source(lab, "w1", "server")
-    lab.server.stop()
+    server.stop()
     wait_for("the leader again", lambda: worker.chrony.sources().get(lab.leader().ip) == "*", 90, 0.5)
 
 
-def test_leader_follows_a_manager_with_a_server(lab):
+def test_leader_follows_a_manager_with_a_server(lab, server):
     leader = lab.leader()
     manager = next(lab[name] for name in MANAGERS if name != leader.name)
-    lab.server.start("local stratum 2", "allow")
+    server.start("local stratum 2", "allow")
     manager.chrony.stop()
     manager.chrony.start(OWN_SERVER)
     wait_for("the leader to follow", lambda: leader.chrony.sources()[manager.ip] == "*", 240, 0.5)
@@ -104,7 +112,7 @@ def test_leader_follows_a_manager_with_a_server(lab):
     assert "No clock is set" in leader.call("time", "set").stderr
     result = leader.call("time", "set", "2040-01-01T00:00:00Z")
     assert result.returncode == 1 and "follows a time server" in result.stderr, result.stderr
-    lab.server.stop()
+    server.stop()
     manager.chrony.stop()
     manager.chrony.start()
     wait_for("no server", lambda: all(row["Source"] != "server" for row in clocks(leader).values()), 90, 0.5)
@@ -139,6 +147,7 @@ def test_set_reports_each_board_that_it_cannot_set(lab):
     assert all(f"{name}: its clock could not be set" in result.stderr for name in MANAGERS), result.stderr
     assert "w1: it is" in result.stderr, result.stderr
     wait_problem(lab["m1"], "clock-error", "m2")
+    lab["w1"].chrony.start()
 
 
 def test_demoted_manager_stops_answering(lab):
@@ -151,6 +160,7 @@ def test_demoted_manager_stops_answering(lab):
 def test_setting_and_leaving(lab):
     worker = lab["w1"]
     worker.stop_daemon()
+    worker.chrony.stop()
     worker.chrony.start()
     worker.start_daemon(flags=("--chrony", "no"))
     expect_unchanged("no sources", worker.chrony.sources, 2 * CHECK_INTERVAL_S)

@@ -59,6 +59,7 @@ def undisturbed(lab):
     assert tasks() == before
 
 
+@pytest.mark.story
 def test_upgrade_under_traffic(lab, undisturbed):
     """One board after the other gets the program for its processor: the followers, the leader, the workers."""
     leader = lab.leader().name
@@ -99,6 +100,7 @@ def test_broken_program(lab, undisturbed, fault, reason):
     assert not list(pathlib.Path(lab.directory).glob("*/*.next"))
 
 
+@pytest.mark.story
 def test_refused_bundles(lab):
     """Nothing changes for a bundle that is not trusted, damaged, older, for other processors, or not of programs."""
     builds, manager = lab.builds, lab["m1"]

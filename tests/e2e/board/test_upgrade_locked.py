@@ -34,11 +34,11 @@ def test_unlocked_after_going_back(lab):
 
 def test_program_without_a_leader(lab):
     """A program that runs, but does not find the leader that the old one had, is not kept."""
-    bundle = lab.builds.bundle(lab.builds.broken("no network"))
+    before, bundle = years(lab), lab.builds.bundle(lab.builds.broken("no network"))
     result = lab["w1"].on_board("bundle", "apply", "--local", "--config", lab.builds.config, bundle)
     assert result.returncode == 1 and "had no leader" in result.stderr, result
     lab.wait_ready(list(lab.boards), 1)
-    assert set(years(lab).values()) == {lab.builds.year}
+    assert years(lab) == before
 
 
 def test_file_reaches_all_boards(lab):

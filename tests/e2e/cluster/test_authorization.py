@@ -81,13 +81,14 @@ def test_many_small_fields(lab):
     """Messages with a million small fields cost little memory, from any sender."""
     manager = lab["m1"]
     machine = lab.lan.machine
+    nodes, managers = manager.nodes(), lab.managers()
     unauthenticated = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "many-fields", manager.ip, "64000", timeout=300))
     identity = os.path.join(lab.directory, "w2.pem")
     shutil.copy2(os.path.join(lab["w2"].data_dir, "node.pem"), identity)
     member = peak_growth(manager, lambda: machine.run(sys.executable, IMPOSTOR, "many-fields", manager.ip, "3500000", identity,
                                                       timeout=300))
     assert manager.is_responding(), ("m1 to respond", manager.log_tail(5))
-    lab.wait_ready([name for name in lab.boards if name != "m3"], 2)
+    lab.wait_ready(nodes, len(managers))
     assert unauthenticated < 4 and member < 32, (unauthenticated, member)
     print(f"an unauthenticated peer {unauthenticated:.1f} MB, a worker {member:.1f} MB")
 

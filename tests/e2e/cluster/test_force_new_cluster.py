@@ -6,6 +6,8 @@ from lib.outages import STARTUP_GRACE_S
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 
 @pytest.fixture(scope="module")
 def lab(lab):

@@ -3,6 +3,8 @@ host."""
 import os
 import subprocess
 
+import pytest
+
 from lib.namespaces import Machine
 from lib.programs import SLEEPER
 from lib.waiting import Failed, wait_for
@@ -23,11 +25,13 @@ def test_inactive_node(lab):
     assert status == 503, str(status)
 
 
-def test_by_token(lab):
-    """Three managers and two workers by token alone."""
-    for name in ("m2", "m3", "w1", "w2"):
-        lab.board(name)
+@pytest.fixture(scope="module")
+def cluster(lab):
     lab.form()
+
+
+def test_by_token(lab, cluster):
+    """Three managers and two workers by token alone."""
     nodes = lab["m1"].nodes()
     assert len(nodes) == 5, sorted(nodes)
     managers = sorted(name for name, node in nodes.items() if node["ManagerStatus"])
@@ -37,7 +41,7 @@ def test_by_token(lab):
     assert addresses == {board.name: board.ip for board in lab.boards.values()}
 
 
-def test_managers_agree(lab):
+def test_managers_agree(lab, cluster):
     """All managers show the same state, a worker says that it is not a manager."""
     node_lists = {name: sorted(lab[name].nodes()) for name in ("m1", "m2", "m3")}
     assert len({tuple(names) for names in node_lists.values()}) == 1, node_lists
@@ -46,7 +50,7 @@ def test_managers_agree(lab):
     assert len(refused.stderr.strip().splitlines()) == 1 and "manager" in refused.stderr
 
 
-def test_member_cannot_init_or_join(lab):
+def test_member_cannot_init_or_join(lab, cluster):
     """A board that belongs to a cluster does not join or found another."""
     token = lab["m1"].es("join-token", "-q", "worker")
     for args in (["init"], ["join", token]):
@@ -55,7 +59,7 @@ def test_member_cannot_init_or_join(lab):
     assert len(lab["m1"].nodes()) == 5, sorted(lab["m1"].nodes())
 
 
-def test_join_through_worker(lab):
+def test_join_through_worker(lab, cluster):
     """A joiner that is given the address of a worker falls back to the managers in its token."""
     joiner = lab.board("late")
     joiner.es("join", lab.manager().es("join-token", "-q", "worker"), f"{lab['w1'].ip}:2377")
@@ -66,7 +70,7 @@ def test_join_through_worker(lab):
     del lab.boards["late"]
 
 
-def test_leave_and_join(lab):
+def test_leave_and_join(lab, cluster):
     """A worker leaves and joins again as another node."""
     manager = lab["m1"]
     old = manager.nodes()["w2"]["ID"]
@@ -112,7 +116,7 @@ def has_socket(pid):
     return any(is_socket(os.path.join(directory, name)) for name in os.listdir(directory))
 
 
-def test_token_not_in_process_list(lab):
+def test_token_not_in_process_list(lab, cluster):
     """A join token never shows in the process list."""
     manager, board = lab["m1"], lab["w2"]
     token = manager.es("join-token", "-q", "worker")
@@ -131,7 +135,7 @@ def test_token_not_in_process_list(lab):
                  lambda: manager.nodes().get("w2", {}).get("Status") == "Ready", 15)
 
 
-def test_blackout(lab):
+def test_blackout(lab, cluster):
     """The whole cluster loses power and comes back, with the same tasks on the same boards."""
     lab["m1"].es("service", "create", "--detach", "--name", "before", "--replicas", "3", *SLEEPER)
     lab["m1"].wait_running("before", 3)
@@ -149,6 +153,7 @@ def test_blackout(lab):
     assert len(lab.leader().tasks("before")) == 3, "expected no failed task"
 
 
+@pytest.mark.story
 def test_stale_token(lab):
     """A board whose token has old addresses finds the cluster on the LAN."""
     power_off_all(lab)
@@ -167,6 +172,7 @@ def test_stale_token(lab):
     assert fresh != token
 
 
+@pytest.mark.story
 def test_no_cluster(lab):
     """A token with old addresses gives one clear error if no cluster is on the LAN."""
     token = lab["old"].es("join-token", "-q", "worker")

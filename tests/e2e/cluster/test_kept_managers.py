@@ -1,5 +1,9 @@
 """With --managers 3, real daemons promote candidates and replace a dead manager by themselves."""
+import pytest
+
 from lib.waiting import wait_for
+
+pytestmark = pytest.mark.story
 
 
 def wait_for_managers(lab, *names):

@@ -17,6 +17,7 @@ def manager_states(board):
     return sorted(node["ManagerStatus"] for node in board.nodes().values() if node["ManagerStatus"])
 
 
+@pytest.mark.story
 def test_promote(lab):
     """A worker is promoted and responds as a manager."""
     lab["m1"].es("node", "promote", "w1")
@@ -27,6 +28,7 @@ def test_promote(lab):
     lab["w1"].wait_running("byw1", 1)
 
 
+@pytest.mark.story
 def test_demote(lab):
     """A manager is demoted, keeps its tasks and refuses as a worker."""
     lab["m1"].es("service", "create", "--detach", "--name", "all", "--mode", "global", *SLEEPER)
@@ -61,6 +63,7 @@ def test_rm_refused(lab):
     assert len(lab["m1"].nodes()) == 5, sorted(lab["m1"].nodes())
 
 
+@pytest.mark.story
 def test_rm_force(lab):
     """A node removed with --force leaves at once, and its tasks run elsewhere."""
     manager = lab["m1"]
@@ -74,6 +77,7 @@ def test_rm_force(lab):
     wait_for("w2 to run nothing", lambda: not lab["w2"].shims(), 20)
 
 
+@pytest.mark.story
 def test_rm_rejoin(lab):
     """A removed node joins again as a new node."""
     manager = lab["m1"]

@@ -1,5 +1,9 @@
 """Warnings before the quorum is at risk, and the way out when it is lost."""
+import pytest
+
 from lib.waiting import wait_for
+
+pytestmark = pytest.mark.story
 
 WARNING = "the managers tolerate no failure"
 

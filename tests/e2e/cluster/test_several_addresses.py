@@ -10,6 +10,8 @@ from lib.programs import HOSTNAME_SERVER
 from lib.tasks import address_of, fetch_from, start_everywhere
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 WIFI = {"m1": "192.168.7.1", "w2": "192.168.7.3"}
 DOCKER_BRIDGE = "ip link add docker0 type veth peer name port; ip addr add 172.17.0.1/16 dev docker0; " \
                 "ip link set port up; ip link set docker0 up"

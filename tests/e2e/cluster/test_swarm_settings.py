@@ -8,6 +8,8 @@ from lib.programs import HOSTNAME_SERVER
 from lib.tasks import address_of, fetch_from, start_everywhere
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 MANAGERS = ("m1", "m2", "m3")
 
 

@@ -17,7 +17,7 @@ def start(board, *args, stdout=subprocess.PIPE):
 
 def test_output_fails(lab):
     """A client that cannot print the key changes nothing."""
-    board = lab.board("m1")
+    board = lab.board("first")
 
     def run_without_output(*args):
         with open("/dev/full", "w") as full:
@@ -32,12 +32,20 @@ def test_output_fails(lab):
     run_without_output("unlock-key", "--rotate")
     assert restart(board) == "locked"
     board.es("unlock", input=key)
+    lab.wait_ready(["first"], 1)
+    board.power_off()
+
+
+@pytest.fixture(scope="module")
+def board(lab):
+    """An only manager with autolock."""
+    lab.board("m1").es("init", "--autolock")
     lab.wait_ready(["m1"], 1)
+    return lab["m1"]
 
 
-def test_kill_after_success(lab):
+def test_kill_after_success(lab, board):
     """When the client has succeeded, the disk has the new lock."""
-    board = lab["m1"]
     for _ in range(5):
         key = board.es("unlock-key", "--rotate", "-q")
         assert restart(board) == "locked"
@@ -46,9 +54,8 @@ def test_kill_after_success(lab):
 
 
 @pytest.mark.parametrize("moment", ["printed", "locked"])
-def test_kill_during_rotation(lab, moment):
+def test_kill_during_rotation(lab, moment, board):
     """After a kill of the client and the daemon, the old key or the printed one unlocks."""
-    board = lab["m1"]
     for _ in range(4):
         keys, before = [board.es("unlock-key", "-q")], key_file(board)
         with start(board, "unlock-key", "--rotate", "-q") as client:

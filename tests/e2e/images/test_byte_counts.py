@@ -11,6 +11,8 @@ from lib.archives import busybox_layer, gzip_layer
 from lib.releases import received_bytes, release_layer, roll_out, text_files
 from lib.scripted_registry import ScriptedRegistry
 
+pytestmark = pytest.mark.story
+
 NODES = 4
 
 

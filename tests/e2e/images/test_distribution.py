@@ -22,6 +22,7 @@ def lab(lab):
     lab.base = busybox_layer(lab)
     lab.form(("m1",), [f"w{number}" for number in range(1, 10)], with_image=False,
              flags=("--insecure-registry", lab.registry.address, "--image-share-rate", str(RATE_BYTES_PER_S)))
+    start_everywhere(lab, "all", lab.registry.add("1", lab.base), *SLEEPER[1:])
     return lab
 
 
@@ -39,16 +40,17 @@ def read_note_on(lab, board, image):
 
 def test_registry_pulled_once(lab):
     """Ten nodes cost the registry one copy."""
-    start_everywhere(lab, "all", lab.registry.add("1", lab.base), *SLEEPER[1:])
     assert len(lab.registry.requests_for(lab.base[0])) == 1
 
 
+@pytest.mark.story
 def test_from_worker(lab):
     """`image load` on one worker is enough."""
     load(lab, ["w1"], "notes:1", note_layer("first"))
     assert [read_note_on(lab, name, "notes:1") for name in ("w2", "m1")] == ["first", "first"]
 
 
+@pytest.mark.story
 def test_tag_precedence(lab):
     """A manager's image replaces the copies of a name; a worker's image does not."""
     load(lab, ["w1"], "notes:1", note_layer("forged"))

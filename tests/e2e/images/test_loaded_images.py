@@ -5,6 +5,8 @@ from lib.archives import archive_of_layers, busybox_layer, gzip_layer, member, t
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 QUICK = ("--update-monitor", "100ms", "--rollback-monitor", "100ms", "--stop-grace-period", "0s")
 
 

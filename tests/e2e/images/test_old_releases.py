@@ -1,11 +1,17 @@
 """Old releases leave nothing behind, and a card can run out of inodes. `./dev bench releases` has the long form."""
+import pytest
+
 from lib.many_releases import ManyReleases
 from lib.status import status
 from lib.waiting import wait_for
 
 
-def test_nothing_grows(lab):
-    releases = ManyReleases(lab)
+@pytest.fixture(scope="module")
+def releases(lab):
+    return ManyReleases(lab)
+
+
+def test_nothing_grows(lab, releases):
     releases.ship(7)
     early = releases.sizes()
     releases.ship(7)
@@ -17,7 +23,7 @@ def test_nothing_grows(lab):
     lab["m1"].es("image", "inspect", "app:golden")
 
 
-def test_no_inodes(lab):
+def test_no_inodes(lab, releases):
     volumes = f"{lab['m1'].data_dir}/volumes"
     lab["m1"].machine.run("sh", "-ec", f"mount -t tmpfs -o nr_inodes=1000 none {volumes}; mkdir -p {volumes}/logs/_data; "
                                        f"cd {volumes}/logs/_data; touch $(seq 950)")

@@ -58,10 +58,14 @@ def test_login(lab):
     expect_no_pull(lab, "manifest unknown", image + "0")
     board.es("logout", lab.real.address)
     expect_no_pull(lab, "pull access denied", image)
-    lab.real.log_in(board.docker)
 
 
-def test_credentials_only_on_assigned_nodes(lab):
+@pytest.fixture(scope="module")
+def logged_in(lab):
+    lab.real.log_in(lab["m1"].docker)
+
+
+def test_credentials_only_on_assigned_nodes(lab, logged_in):
     """A login goes only to the nodes of its tasks."""
     manager = lab["m1"]
     near, far = (lab.board(name, *lab.real.daemon_flags) for name in ("near", "far"))
@@ -77,7 +81,7 @@ def test_credentials_only_on_assigned_nodes(lab):
         manager.es("node", "rm", "--force", board.name)
 
 
-def test_formats(lab):
+def test_formats(lab, logged_in):
     """OCI and Docker manifests, gzip and zstd, by tag and by digest."""
     board = lab["m1"]
     for flags in (("--format", "v2s2"), ("--dest-compress-format", "zstd"), ()):
