@@ -50,26 +50,31 @@ def test_without_services(lab):
         wait_for(f"no devices and rules on {name}", lambda: not lab[name].task_leftovers())
 
 
-def test_isolated_node(lab):
+@pytest.fixture(scope="module")
+def ids(lab):
+    """Starts the service `web`, and returns the short ID of its task on each board."""
+    tasks = start_everywhere(lab, "web", "--publish", "8080:80", *HOSTNAME_SERVER)
+    return {name: task["ID"][:12] for name, task in tasks.items()}
+
+
+def test_isolated_node(lab, ids):
     """A node whose firewall drops the tunnel keeps its task, but gets no traffic and no new tasks that need it."""
     manager = lab["m1"]
-    tasks = start_everywhere(lab, "web", "--publish", "8080:80", *HOSTNAME_SERVER)
-    lab.ids = {name: task["ID"][:12] for name, task in tasks.items()}
     with firewall(lab["w2"].machine, "input", "udp dport 4789 drop"):
         wait_for("the warning", lambda: "gets no new tasks" in manager.call("node", "ls").stderr, 30)
         wait_failed(lab, "w2")
         assert wait_problem(manager, "data-path-failed", "w2")["Command"] == "on w2: sudo edgeswarm doctor"
-        wait_for("only m1 and w1", lambda: answers(lab, "m1") == {lab.ids["m1"], lab.ids["w1"]}, 30)
-        assert answers(lab, "w2") == {lab.ids["w2"]}
+        wait_for("only m1 and w1", lambda: answers(lab, "m1") == {ids["m1"], ids["w1"]}, 30)
+        assert answers(lab, "w2") == {ids["w2"]}
         manager.es("service", "create", "-d", "--name", "new", "--replicas", "3", "--publish", "8081:80", *SLEEPER)
         manager.wait_running("new", 3)
         assert "w2" not in manager.placement("new")
         manager.es("service", "rm", "new")
     wait_failed(lab)
-    wait_for("all tasks", lambda: answers(lab, "m1") == set(lab.ids.values()), 30)
+    wait_for("all tasks", lambda: answers(lab, "m1") == set(ids.values()), 30)
 
 
-def test_forwarding_dropped(lab):
+def test_forwarding_dropped(lab, ids):
     """A firewall that forwards nothing, as Docker's, fails the paths to the LAN and to the other nodes."""
     with firewall(lab["w1"].machine, "forward", "drop"):
         errors = doctor(lab["w1"], "WRONG")
@@ -77,7 +82,7 @@ def test_forwarding_dropped(lab):
     wait_failed(lab)
 
 
-def test_no_false_alarm(lab):
+def test_no_false_alarm(lab, ids):
     """A gateway and a node that ignore pings have no failed path."""
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} icmp type echo-request drop"), \
             firewall(lab["w2"].machine, "input", "icmp type echo-request drop"):
@@ -85,12 +90,12 @@ def test_no_false_alarm(lab):
         assert doctor(lab["w1"], "ok") == "tasks reach the LAN and 2 other nodes"
 
 
-def test_black_hole_between_two_nodes(lab):
+def test_black_hole_between_two_nodes(lab, ids):
     """Large packets are lost between two nodes. Only their traffic to each other stops."""
     with firewall(lab["w2"].machine, "input", f"ip saddr {lab['w1'].ip} udp dport 4789 meta length gt 1400 drop"):
         assert "drops full-size packets" in doctor(lab["w1"], "WRONG")
         wait_failed(lab, "w1", "w2")
-        wait_for("only m1 and w1", lambda: answers(lab, "w1") == {lab.ids["m1"], lab.ids["w1"]}, 30)
-        assert answers(lab, "m1") == set(lab.ids.values())
+        wait_for("only m1 and w1", lambda: answers(lab, "w1") == {ids["m1"], ids["w1"]}, 30)
+        assert answers(lab, "m1") == set(ids.values())
     wait_failed(lab)
-    assert {task["ID"][:12] for task in lab["m1"].running("web")} == set(lab.ids.values())
+    assert {task["ID"][:12] for task in lab["m1"].running("web")} == set(ids.values())

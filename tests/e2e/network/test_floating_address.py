@@ -65,9 +65,14 @@ def test_refusals(lab):
         lab["m1"].expect_refusal(reason, "swarm", "update", "--floating-addr", address)
 
 
-def test_mesh_answers(lab):
-    """TCP and UDP work, and the address is not the holder's own."""
+@pytest.fixture(scope="module")
+def floating_address(lab):
     lab["m1"].es("swarm", "update", "--floating-addr", ADDRESS + "/24")
+    wait_for_holder(lab)
+
+
+def test_mesh_answers(lab, floating_address):
+    """TCP and UDP work, and the address is not the holder's own."""
     holder = wait_for_holder(lab)
     wait_for("the holder in info", lambda: f"held by {holder.name}" in lab["m1"].es("info"))
     assert holder.get("/info")["Swarm"]["NodeAddr"] == holder.ip
@@ -79,7 +84,7 @@ def test_mesh_answers(lab):
         stop(server)
 
 
-def test_orderly_reboot(lab):
+def test_orderly_reboot(lab, floating_address):
     """No connection fails, although the client opens one after the other."""
     holder = wait_for_holder(lab)
     with tempfile.NamedTemporaryFile("a") as log:
@@ -97,7 +102,7 @@ def test_orderly_reboot(lab):
     wait_for_cluster(lab)
 
 
-def test_power_cut(lab):
+def test_power_cut(lab, floating_address):
     """The board does not take the address back."""
     holder = wait_for_holder(lab)
     holder.power_off()
@@ -107,14 +112,14 @@ def test_power_cut(lab):
     wait_for_cluster(lab)
 
 
-def test_hung_daemon(lab):
+def test_hung_daemon(lab, floating_address):
     holder = wait_for_holder(lab)
     with holder.frozen():
         wait_for_holder(lab, holder.name)
     wait_for_cluster(lab)
 
 
-def test_partition(lab):
+def test_partition(lab, floating_address):
     """The holder keeps its carrier, so there are two until the partition heals."""
     holder = wait_for_holder(lab)
     lab.lan.machine.run("ip", "link", "set", holder.port, "nomaster")
@@ -124,7 +129,7 @@ def test_partition(lab):
     wait_for_cluster(lab)
 
 
-def test_site_without_a_manager(lab):
+def test_site_without_a_manager(lab, floating_address):
     power_off_site(lab)
     lab["w2"].power_on()
     wait_for("the address", lambda: holders(lab) == ["w2"], 5)
@@ -133,7 +138,7 @@ def test_site_without_a_manager(lab):
     wait_for_cluster(lab)
 
 
-def test_removal(lab):
+def test_removal(lab, floating_address):
     lab["m1"].es("swarm", "update", "--floating-addr", "none")
     wait_for("no holder", lambda: holders(lab) == [], 5)
     assert "edgeswarm.floating-addr" not in lab["m1"].get("/swarm")["Spec"]["Labels"]

@@ -79,5 +79,6 @@ def test_change_without_a_daemon(lab):
 
 
 def test_mounted_file(lab):
+    on_board(lab, "touch /etc/resolv.conf")
     with replaced_resolv_conf(lab["m1"], text(12) + "\n"):
         expect(lab, 12)

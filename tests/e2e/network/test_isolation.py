@@ -62,6 +62,7 @@ def lab(lab):
         board.machine.start(*enter_netns(board, task), "python3", "-c", RECEIVER, output=lab.log)
         lab.targets += addresses_on(board.machine, "eth0", *enter_netns(board, task))
         lab.node_addresses += [board.ip, *addresses_on(board.machine, "edgeswarm")]
+    expect_only_members(lab)  # A receiver that does not listen yet would hide an open path.
     return lab
 
 

@@ -8,6 +8,8 @@ from lib.programs import HOSTNAME_SERVER
 from lib.tasks import address_of, addresses_of, run_in_netns, vips_of
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 
 @pytest.fixture(scope="module")
 def lab(lab):

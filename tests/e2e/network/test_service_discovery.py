@@ -19,6 +19,7 @@ def lab(lab):
     lab.form(managers=NODES[:1], workers=NODES[1:])
     lab["m1"].es("network", "create", "front")
     lab["m1"].es("network", "create", "back")
+    lab["m1"].es("network", "create", "--internal", "inner")
     lab.lan.machine.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
     return lab
 
@@ -133,7 +134,6 @@ def test_servers_in_tasks(lab):
     def serve(name, task, address):
         lab[name].machine.start(*enter_netns(lab[name], task), "python3", "-c", NAME_SERVER, address,
                                 output=subprocess.DEVNULL)
-    lab["m1"].es("network", "create", "--internal", "inner")
     for name, task in run_everywhere(lab, "dns", "--network", "inner", program=SLEEPER).items():
         serve(name, task, address_of(task))
     far = run_everywhere(lab, "far", "--network", "inner", "--dns",

@@ -69,6 +69,7 @@ def test_dns_query_survives_restart(lab):
     assert response == address
 
 
+@pytest.mark.story
 def test_leader_power_loss(lab):
     """No connection through another node fails when the leader loses its power."""
     lost = lab.leader()
@@ -81,6 +82,7 @@ def test_leader_power_loss(lab):
     print(traffic.summary())
 
 
+@pytest.mark.story
 def test_worker_power_loss(lab):
     """Connections avoid a board that has lost its power, even without a leader."""
     lab.leader().power_off()

@@ -10,6 +10,8 @@ from lib.programs import shell
 from lib.tasks import run_in_netns
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 WORKERS = ("w1", "w2")
 # Port 80 sends the name of this task, and port 81 those of the tasks that have responded to it.
 PEER_RECORDER = shell("trap exit TERM; : > /tmp/peers; nc -ll -p 80 -e hostname & "

@@ -51,11 +51,16 @@ def test_bad_input(lab, hooks):
     assert lab["m1"].json_lines("alert", "ls") == []
 
 
-def test_add_and_test(lab, hooks):
-    """The URL and the headers reach the receiver, and nobody else."""
+@pytest.fixture(scope="module")
+def team(lab, hooks):
+    """The alert `team` sends to the path TEAM."""
     lab["m2"].es("alert", "add", "team", "--site", "farm", "--after", f"{DELAY_S}s",
                  "--url", "@" + lab.write("url", hooks.url + TEAM + "\n"),
                  "--header", f"Authorization: Bearer {TOKEN}")
+
+
+def test_add_and_test(lab, hooks, team):
+    """The URL and the headers reach the receiver, and nobody else."""
     lab["m3"].es("alert", "test")
     request = hooks.wait_for(TEAM, "this is a test")
     assert request.headers["Authorization"] == f"Bearer {TOKEN}" and request.headers["Content-Type"] == "application/json"
@@ -71,7 +76,8 @@ def test_add_and_test(lab, hooks):
 
 
 @pytest.mark.parametrize("role", ("worker", "leader"))
-def test_power_cut(lab, hooks, role):
+@pytest.mark.story
+def test_power_cut(lab, hooks, role, team):
     """One message comes within the set time and 15 s, and one when the board is back."""
     wait_quiet(lab)
     board = lab.leader() if role == "leader" else lab["w1"]
@@ -86,7 +92,8 @@ def test_power_cut(lab, hooks, role):
     assert sum(f"node {board.name}: " in text for text in hooks.texts(TEAM, cut_at)) == 2
 
 
-def test_history(lab, hooks):
+@pytest.mark.story
+def test_history(lab, hooks, team):
     """Each manager knows what came and went, and asks any board for its readings."""
     wait_quiet(lab)
     for name in MANAGERS:
@@ -96,7 +103,7 @@ def test_history(lab, hooks):
         assert 0 < lab["m2"].get(f"/edgeswarm/v1/readings/{node['ID']}/history")["MemoryPermille"][-1] < 1000
 
 
-def test_alert_outlasts_leader_and_site(lab, hooks):
+def test_alert_outlasts_leader_and_site(lab, hooks, team):
     """Neither a new leader nor a power cut of the site repeats an alert, or loses its end."""
     since = wait_quiet(lab)
     lab["m1"].es("service", "create", "-d", "--name", "nowhere", *on("nobody"), *SLEEPER)
@@ -118,7 +125,7 @@ def test_alert_outlasts_leader_and_site(lab, hooks):
     assert sum("nowhere: " in text for text in hooks.texts(TEAM, since)) == 2
 
 
-def test_without_quorum(lab, hooks):
+def test_without_quorum(lab, hooks, team):
     since = wait_quiet(lab)
     last = next(lab[name] for name in reversed(MANAGERS) if lab[name] is not lab.leader())
     lost = [lab[name] for name in MANAGERS if lab[name] is not last]
@@ -131,7 +138,7 @@ def test_without_quorum(lab, hooks):
     hooks.wait_for(TEAM, f"RESOLVED as {last.name} sees it, no quorum", since, 120)
 
 
-def test_only_one_manager_returns(lab, hooks):
+def test_only_one_manager_returns(lab, hooks, team):
     """After a power cut of the site, it knows its receivers without a quorum."""
     since = wait_quiet(lab)
     power_off_site(lab)
@@ -142,7 +149,7 @@ def test_only_one_manager_returns(lab, hooks):
     hooks.wait_for(TEAM, "RESOLVED as m2 sees it, no quorum", since, 120)
 
 
-def test_failed_test_is_repeated(lab, hooks):
+def test_failed_test_is_repeated(lab, hooks, team):
     since = wait_quiet(lab)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab.leader().expect_refusal("has got nothing", "alert", "test", "team")
@@ -151,7 +158,7 @@ def test_failed_test_is_repeated(lab, hooks):
     wait_for("the end of the problem", lambda: ("alert-failed", "team") not in problems(lab["m1"]))
 
 
-def test_update_that_goes_back(lab, hooks):
+def test_update_that_goes_back(lab, hooks, team):
     since = wait_quiet(lab)
     lab["m1"].es("service", "create", "--name", "web", "--update-failure-action", "rollback", "--update-monitor", "1s", *SLEEPER)
     lab["m1"].call("service", "update", "--args", "false", "web")
@@ -159,7 +166,7 @@ def test_update_that_goes_back(lab, hooks):
     lab["m1"].es("service", "rm", "web")
 
 
-def test_receiver_that_hangs(lab, hooks):
+def test_receiver_that_hangs(lab, hooks, team):
     """It delays no other receiver, which is told of it, and each manager reports it."""
     since = wait_quiet(lab)
     lab["m1"].es("alert", "add", "dead", "--after", "0s", "--url", hooks.url + "/hang")
@@ -174,7 +181,7 @@ def test_receiver_that_hangs(lab, hooks):
     assert ("alert-failed", "dead") not in problems(lab["m1"])
 
 
-def test_summary_after_uplink_outage(lab, hooks):
+def test_summary_after_uplink_outage(lab, hooks, team):
     since = wait_quiet(lab)
     with firewall(lab.lan.machine, "input", f"ip daddr {SWITCH_ADDRESS} tcp dport {PORT} reject with tcp reset"):
         lab["m1"].es("service", "create", "-d", "--name", "brief", *on("nobody"), *SLEEPER)
@@ -186,7 +193,7 @@ def test_summary_after_uplink_outage(lab, hooks):
     assert "This is a summary" in hooks.wait_for(TEAM, "RESOLVED service brief: ", since, 90).body
 
 
-def test_heartbeats_and_silence(lab, hooks):
+def test_heartbeats_and_silence(lab, hooks, team):
     since = wait_quiet(lab)
     for name, path in (("checks", "/ping/a"), ("kuma", "/api/push/a?status=up&msg=OK&ping=")):
         lab["m1"].es("alert", "add", name, "--heartbeat", "5s", "--after", "5s", "--url", hooks.url + path)
@@ -204,7 +211,7 @@ def test_heartbeats_and_silence(lab, hooks):
     lab["m1"].es("alert", "rm", "checks", "kuma")
 
 
-def test_ntfy(lab, hooks):
+def test_ntfy(lab, hooks, team):
     """The real server shows the message of the guide's template."""
     if shutil.which("ntfy") is None:
         pytest.skip("no ntfy here (./dev tools e2e)")
@@ -216,7 +223,8 @@ def test_ntfy(lab, hooks):
     lab["m1"].es("alert", "rm", "phone")
 
 
-def test_manager_is_replaced(lab, hooks):
+@pytest.mark.story
+def test_manager_is_replaced(lab, hooks, team):
     since = wait_quiet(lab)
     lab["m1"].es("node", "update", "--label-add", "edgeswarm.manager-candidate=true", "w1")
     lab["m1"].es("swarm", "update", "--managers", "3", "--manager-replace-delay", "10s")

@@ -13,6 +13,8 @@ from lib.status import problems
 from lib.waiting import wait_for
 from lib.webhooks import Webhooks
 
+pytestmark = pytest.mark.story
+
 PAGE = "before-you-leave.md"
 THREE = ("pi-1", "pi-2", "pi-3")
 PASSPHRASE = "a long passphrase, kept elsewhere"

@@ -17,6 +17,8 @@ from lib.browser import Browser
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 MARKUP = "<b id=injected>bold</b>"
 
 

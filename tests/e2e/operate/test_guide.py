@@ -10,6 +10,8 @@ from lib.guide import Reader
 from lib.outages import STARTUP_GRACE_S
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 START, DATA, BOARD, QUORUM, VOLUME, LOCK = PAGES = (
     "getting-started.md", "data.md", "lost-board.md", "lost-quorum.md", "stranded-volume.md", "locked-manager.md")
 THREE = ("pi-1", "pi-2", "pi-3")

@@ -12,6 +12,8 @@ from lib.laptop import PASSWORD, FreshBoard, Laptop, missing_for_logins
 from lib.releases import received_bytes
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 NODES = "node ls --format '{{.Hostname}} {{.Status}} {{.ManagerStatus}}'"
 CLUSTER = ["pi-1 Ready Leader", "pi-2 Ready Reachable", "pi-3 Ready"]
 

@@ -79,11 +79,17 @@ def test_rules():
     promtool("test", "rules", f"{ROOT}/tests/e2e/operate/alerts_test.yml")
 
 
-def test_tasks(lab):
-    """A node reports the processor time and the memory of its tasks, and the leader their number."""
+@pytest.fixture(scope="module")
+def services(lab):
     lab["m1"].es("service", "create", "-d", "--name", "web", "--replicas", "2", *SLEEPER)
     hog = shell("trap exit TERM; head -c 20000000 /dev/zero > /dev/shm/file; sleep 1d & wait")
     lab["m1"].es("service", "create", "-d", "--name", "hog", "--limit-memory", "64M", "--constraint", "node.hostname==m1", *hog)
+    lab["m1"].wait_running("web", 2)
+    lab["m1"].wait_running("hog", 1)
+
+
+def test_tasks(lab, services):
+    """A node reports the processor time and the memory of its tasks, and the leader their number."""
     (task,) = lab["m1"].wait_running("hog", 1)
     labels = f'{{service="hog",slot="1",task_id="{task["ID"]}"}}'
     wait_for("20 MB", lambda: 20e6 < samples(lab["m1"]).get(f"edgeswarm_task_memory_bytes{labels}", 0) < 30e6)
@@ -95,7 +101,7 @@ def test_tasks(lab):
     assert total(lab, 'edgeswarm_managers{state="reachable"}') == 3
 
 
-def test_format(lab):
+def test_format(lab, services):
     """promtool has no complaint about what the port of any node sends."""
     for board in lab.boards.values():
         status, text = request(lab, board.ip)
@@ -103,7 +109,7 @@ def test_format(lab):
         promtool("check", "metrics", input=text)
 
 
-def test_guide(lab):
+def test_guide(lab, services):
     """The guide lists what the daemons have. Only sensors and the card image may be missing here; the sources show their names."""
     def served():
         return {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
@@ -153,7 +159,7 @@ def test_histograms(lab):
     wait_for("flushes", lambda: all(now > before for now, before in zip(counts("store_flush"), flushes)))
 
 
-def test_failures(lab):
+def test_failures(lab, services):
     """Restarts and OOM kills are counted once in the cluster. An update is no restart."""
     manager = lab["m1"]
     retry = ("--restart-delay", "100ms", "--restart-max-attempts", "2")
@@ -249,7 +255,7 @@ def test_alert(lab, query):
     wait_for("the end of the alert", lambda: query(down) == [] and len(query("edgeswarm_node_ready == 1")) == 4, 90, 1)
 
 
-def test_without_a_quorum(lab):
+def test_without_a_quorum(lab, services):
     """A leader that is cut off stops reporting on the cluster. Without a quorum, no node has a leader or such figures."""
     cut_off = lab.leader()
     lab.lan.unplug(cut_off.port)

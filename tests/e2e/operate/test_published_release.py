@@ -16,6 +16,8 @@ from lib.upgrades import Builds, upgrade_state
 from lib.waiting import wait_for
 from lib.web_servers import WebServers
 
+pytestmark = pytest.mark.story
+
 COMPOSE = """
 services:
   web:

@@ -31,14 +31,20 @@ def test_outside_a_cluster(lab):
     assert [row["Hostname"] for row in board.json_lines("node", "stats")] == ["m1"]
 
 
-def test_healthy(lab):
-    """The leader and a follower get the readings of all nodes; a worker shows itself."""
+@pytest.fixture(scope="module")
+def cluster(lab):
+    """Three managers and a worker run the service `web`."""
     manager = lab.form(("m1", "m2", "m3"), ("w1",))
     manager.es("service", "create", "-d", "--name", "web", "--replicas", "4", "--reserve-cpu", "0.25", *SLEEPER)
     manager.wait_running("web", 4)
+    wait_healthy(manager)
+
+
+def test_healthy(lab, cluster):
+    """The leader and a follower get the readings of all nodes; a worker shows itself."""
     with open("/proc/meminfo") as file:
         memory_bytes = int(file.readline().split()[1]) * 1024
-    for board in (manager, lab["m2"]):
+    for board in (lab["m1"], lab["m2"]):
         wait_healthy(board)
         assert {node["Name"]: node["Readings"]["MemoryTotalBytes"] for node in status(board)["Nodes"]} == \
             dict.fromkeys(lab.boards, memory_bytes)
@@ -48,7 +54,7 @@ def test_healthy(lab):
     assert "A worker sees only itself" in screen(lab["w1"])
 
 
-def test_readings_of_tasks(lab):
+def test_readings_of_tasks(lab, cluster):
     """Each node reads the cgroups of its tasks, and nothing of it enters the log."""
     manager = lab["m1"]
     index = manager.metric("edgeswarm_raft_commit_index")
@@ -59,7 +65,7 @@ def test_readings_of_tasks(lab):
     assert manager.request("GET", "/edgeswarm/v1/readings?timeout=9000")[0] == 400
 
 
-def test_node_stats(lab):
+def test_node_stats(lab, cluster):
     """Use stands beside reservations; what a board cannot measure is not shown as 0."""
     manager = lab["m1"]
     text = manager.es("node", "stats")
@@ -73,7 +79,7 @@ def test_node_stats(lab):
     manager.expect_refusal("node w9 not found", "node", "stats", "w9")
 
 
-def test_broken_services(lab):
+def test_broken_services(lab, cluster):
     """Each cause is named, and the command that is offered works."""
     manager = lab["m1"]
     failing = ["busybox", "sh", "-c", "echo no database; exit 3"]
@@ -95,7 +101,7 @@ def test_broken_services(lab):
     wait_healthy(manager)
 
 
-def test_silent_board(lab):
+def test_silent_board(lab, cluster):
     """A board that hangs is a problem at once, before the cluster regards it as down."""
     with lab["w1"].frozen():
         assert {("node-silent", "w1"), ("node-disconnected", "w1")} & set(problems(lab["m1"]))
@@ -104,7 +110,7 @@ def test_silent_board(lab):
     wait_healthy(lab["m1"])
 
 
-def test_watch_and_a_dead_manager(lab):
+def test_watch_and_a_dead_manager(lab, cluster):
     """--watch reports the death of a board, and the loss of fault tolerance."""
     with subprocess.Popen([lab.binary, "--run-dir", lab["m1"].run_dir, "status", "--watch", "--format", "json"],
                           stdout=subprocess.PIPE, text=True) as watch:
@@ -118,9 +124,10 @@ def test_watch_and_a_dead_manager(lab):
     assert "node m3: down" in screen(lab["m1"])
 
 
-def test_no_quorum(lab):
+def test_no_quorum(lab, cluster):
     """The remaining manager and the worker both say that the cluster is broken."""
-    lab["m2"].power_off()
+    for name in ("m2", "m3"):
+        lab[name].power_off()
     assert "--force-new-cluster" in wait_problem(lab["m1"], "no-quorum")["Command"]
     assert " s old" in " ".join(screen(lab["m1"]).split())
     assert [node["Name"] for node in status(lab["m1"])["Nodes"] if node["Readings"]] == ["m1", "w1"]
@@ -132,7 +139,7 @@ def test_no_quorum(lab):
     wait_healthy(lab["w1"])
 
 
-def test_locked_manager(lab):
+def test_locked_manager(lab, cluster):
     """A locked manager says how to unlock it."""
     lab["m1"].es("swarm", "update", "--autolock=true")
 
