@@ -82,6 +82,7 @@ def test_unhealthy(lab):
     assert wait_for_web(lab) == started
 
 
+@pytest.mark.story
 def test_limits_of_the_policy(lab):
     """The restart condition and the maximum of attempts hold."""
     kill(lab, "once")
@@ -93,6 +94,7 @@ def test_limits_of_the_policy(lab):
     assert starts(lab, "limited") == 2
 
 
+@pytest.mark.story
 def test_reboot(lab):
     """After a power cut, a task that fails at its first start runs, and crashes are still repaired."""
     before = wait_for_web(lab)
@@ -106,6 +108,7 @@ def test_reboot(lab):
     wait_for_web(lab, other_than=after)
 
 
+@pytest.mark.story
 def test_leader_returns(lab):
     """The leader learns of the restarts, and restarts nothing that is healthy."""
     manager, before = lab["m1"], wait_for_web(lab)

@@ -12,6 +12,8 @@ from lib.namespaces import Machine
 from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 ON_M1 = {"placement": {"constraints": ["node.hostname==m1"]}}
 
 

@@ -17,6 +17,8 @@ MANAGERS = ("m1", "m2", "m3")
 def lab(lab):
     use_faulty_disks(lab)
     lab.form(MANAGERS, ("w1",))
+    lab.leader().es("service", "create", "--detach", "--name", "web", "--mode", "global", *SLEEPER)
+    lab.leader().wait_running("web", 4)
     return lab
 
 
@@ -67,12 +69,6 @@ def check_failure_and_recovery(lab, tag, fault, reason, leads):
     wait_for("a write through it", lambda: create(bad, f"after-{tag}"), 10)
     assert sorted(bad.shims()) == shims
     return f"said after {noticed:.1f} s, back after {healed:.1f} s, {len(acknowledged)} acknowledged services"
-
-
-def test_start_tasks(lab):
-    """A task on every board."""
-    lab.leader().es("service", "create", "--detach", "--name", "web", "--mode", "global", *SLEEPER)
-    lab.leader().wait_running("web", 4)
 
 
 @pytest.mark.parametrize("leads", [False, True], ids=["follower", "leader"])

@@ -31,6 +31,7 @@ def expect_services(board, starts):
         "busybox", "wget", "-qY", "off", "-O-", f"http://{board.ip}:8080/starts", check=False).stdout == starts * "image secret config\n")
 
 
+@pytest.mark.story
 def test_on_trial(lab):
     """During its trial, a program keeps the feature level of the one before it."""
     board = board_with_data(lab, "m1", 1, "level-11")
@@ -40,6 +41,7 @@ def test_on_trial(lab):
     assert upgrade_state(board)["FeatureLevel"] == OLDEST_FEATURE_LEVEL
 
 
+@pytest.mark.story
 def test_services_and_volumes(lab):
     board = lab["m1"]
     board.power_off()

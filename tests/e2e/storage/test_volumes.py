@@ -127,7 +127,8 @@ def test_refusals(lab):
 def test_no_prune_without_records(lab):
     """A node that cannot read the records of its tasks prunes nothing."""
     board = lab["m1"]
+    board.es("volume", "create", "unused")
     os.remove(f"{board.data_dir}/data.key")
     assert board.call("init", "--force-new-cluster").returncode != 0, "expected a failure"
     output = board.call("volume", "prune", "-a", "-f").stderr
-    assert "cannot tell which volumes are in use" in output and "named" in names(board)
+    assert "cannot tell which volumes are in use" in output and "unused" in names(board)

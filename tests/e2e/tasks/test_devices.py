@@ -1,6 +1,6 @@
 """A task waits for its device, and follows it to another number and to another board.
 
-Nodes for /dev/zero, /dev/full and /dev/urandom stand for one stick under three numbers. The tests build on each other.
+Nodes for /dev/zero, /dev/full and /dev/urandom stand for one stick under three numbers.
 """
 import pytest
 
@@ -37,6 +37,7 @@ def expect_stick(lab, name, minor):
     ] == [(name, f"{lab.devices}/stick{minor}", "zigbee.1")])
 
 
+@pytest.mark.story
 def test_task_waits_for_its_device(lab):
     manager = lab["m1"]
     manager.es("service", "create", "-d", "--name", "zigbee", "--device", f"{lab.stick}:/dev/stick",
@@ -48,6 +49,7 @@ def test_task_waits_for_its_device(lab):
     assert lab.stick not in manager.es("device", "ls", "m1")
 
 
+@pytest.mark.story
 def test_task_follows_to_another_number(lab):
     """Meanwhile, `status` says that the task runs without its device."""
     pull_out(lab, "w1")
@@ -57,6 +59,7 @@ def test_task_follows_to_another_number(lab):
     wait_for("the end of the problem", lambda: ("device-missing", "zigbee") not in problems(lab["m1"]))
 
 
+@pytest.mark.story
 def test_task_follows_to_another_board(lab):
     pull_out(lab, "w1")
     plug_in(lab, "m1", 9)

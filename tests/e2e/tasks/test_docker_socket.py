@@ -78,7 +78,7 @@ def test_restarts(lab):
 def test_connection_limit(lab):
     """Tasks that use up their connections do not lock the operator out."""
     board = lab["m1"]
-    pid = pid_of(board, board.running("tool0")[0])
+    pid = pid_of(board, start(board, "greedy", *bind(SOURCES[0])))
     clients = [socket.socket(socket.AF_UNIX) for _ in range(150)]
     for client in clients:
         client.connect(f"/proc/{pid}/root/api.sock")

@@ -4,6 +4,8 @@ import pytest
 from lib.programs import SLEEPER
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 JOB = (SLEEPER[0], "true")
 
 
