@@ -79,20 +79,24 @@ def test_traffic(lab):
                      at_most(0, written, "bytes written a second"))))
 
 
-def test_memory(lab):
-    """The memory of an idle manager and worker."""
+@pytest.fixture(scope="module")
+def worker(lab):
     worker = lab.board("w1")
     worker.es("join", lab["m1"].es("join-token", "-q", "worker"))
     worker.es("load", "-i", lab.image())
+    return worker
+
+
+def test_memory(lab, worker):
+    """The memory of an idle manager and worker."""
     # A daemon gives memory back every ten seconds.
     print(wait_for("little memory", lambda: ", ".join((
        at_most(MAX_MANAGER_MIB, max(pss_mib(lab[name].pid) for name in MANAGERS), "MiB"),
        at_most(MAX_WORKER_MIB, pss_mib(worker.pid), "MiB"))), 30))
 
 
-def test_fifty_tasks(lab):
+def test_fifty_tasks(lab, worker):
     """The memory of a worker with 50 tasks, and of their shims."""
-    worker = lab["w1"]
     lab["m1"].es("service", "create", "-d", "--name", "fifty", "--replicas", "50", "--constraint", "node.role==worker", *SLEEPER)
     lab["m1"].wait_running("fifty", 50, timeout=180)
     print(at_most(MAX_FIFTY_TASKS_MIB, sum(map(pss_mib, [worker.pid, *worker.shims()])), "MiB"))

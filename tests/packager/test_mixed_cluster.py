@@ -25,11 +25,11 @@ def lab(request):
             lab.board(name)
         lab.binary = first
         lab.form(MANAGERS, WORKERS, with_image=False)
+        lab["m1"].es("load", "-i", lab.image())
         yield lab
 
 
 def test_image_reaches_all_nodes(lab):
-    lab["m1"].es("load", "-i", lab.image())
     lab["m2"].es("service", "create", "-d", "--name", "all", "--mode", "global", *SLEEPER)
     lab["m1"].wait_running("all", 4, 60)
 

@@ -14,6 +14,8 @@ from lib.outages import firewall
 from lib.outside import Outside
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 BOARDS = {"n1": "aarch64", "n2": "aarch64", "n3": "armv7"}
 IDLE_PERIOD_S = 20
 # Sends each client the name of its board and its processor.

@@ -70,6 +70,7 @@ def test_camera(lab):
     assert log_of(lab, "camera") == ["user 1000, 4096 bytes", "/dev/video0", "yes", "no", "no"]
 
 
+@pytest.mark.story
 def test_stick_is_plugged_in(lab):
     """A task waits for a USB serial stick, and reads it when it is plugged in."""
     first = lab["n1"]
@@ -81,6 +82,7 @@ def test_stick_is_plugged_in(lab):
     plug_in_and_read(lab, "n1")
 
 
+@pytest.mark.story
 def test_stick_is_moved(lab):
     """The task follows the stick to the second board."""
     lab["n1"].pull_out_stick()

@@ -15,6 +15,8 @@ from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.outside import Outside
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 SERVER = "nc -ll -p 80 -e uname -m"
 # QEMU's network device has another MAC after each boot, so the board gets another address.
 DHCP = """interface br0

@@ -5,6 +5,8 @@ from guests.power_loss import PowerLoss
 from guests.virt import DATA_DIR, PRESETS, VirtGuest, busybox_of, image_for
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 TASK = "sleep 100000"
 
 

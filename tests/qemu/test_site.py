@@ -13,6 +13,8 @@ from lib.lan import PREFIX
 from lib.laptop import Laptop
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 ADDRESS = f"{PREFIX}.50"
 NAMES = ("pi-1", "pi-2")
 COMPOSE = """services:

@@ -9,6 +9,8 @@ import pytest
 from guests.virt import VirtGuest, image_for
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 MIB = 1 << 20
 TASK = "sleep 100000"
 SERVICE = ("--name", "kept", "--restart-delay", "0s", "--stop-grace-period", "0s",

@@ -11,6 +11,8 @@ from lib.lan import SWITCH_ADDRESS
 from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
+pytestmark = pytest.mark.story
+
 PRESET = "aarch64"
 DAY_S = 86400
 YEAR_S = 365 * DAY_S

@@ -2,8 +2,12 @@
 import os
 import subprocess
 
+import pytest
+
 from lib.lab import ROOT
 from lib.waiting import wait_for
+
+pytestmark = pytest.mark.story
 
 PACKAGE = ROOT + "/build/aarch64/version-{}.deb"
 SETTING = "label = room=kitchen"
