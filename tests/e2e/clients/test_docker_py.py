@@ -157,7 +157,8 @@ def test_generic_resource(lab):
         **script(f"echo $DOCKER_RESOURCE_RADIO; {SLEEP_SCRIPT}"), name="listener", mode=docker.types.ServiceMode("replicated", 2),
         resources=docker.types.Resources(generic_resources={"radio": 1}))
     wait_for("one task that runs and one that waits", lambda: sorted(states(service)) == ["pending", "running"])
-    waiting, = [task for task in service.tasks() if task["Status"]["State"] == "pending"]
+    waiting, = wait_for("its reason", lambda: [task for task in service.tasks()
+                                               if task["Status"]["State"] == "pending" and task["Status"].get("Err")])
     assert "insufficient resources on 2 nodes" in waiting["Status"]["Err"], waiting["Status"]
     wait_for("the log", lambda: b"".join(service.logs(stdout=True)) == b"1\n")
     service.remove()

@@ -149,10 +149,11 @@ def log_numbers(board, task):
 def test_task_fails_while_daemon_down(lab):
     """A task ends while its daemon is down: service ps shows the right exit code."""
     manager = lab["m1"]
-    waits = shell("trap 'exit 7' USR1; while :; do sleep 0.05; done")
+    waits = shell("trap 'exit 7' USR1; echo ready; while :; do sleep 0.05; done")
     manager.es("service", "create", "--detach", "--name", "ends", "--restart-condition", "none",
                "--constraint", "node.hostname==w1", *waits)
     task = manager.wait_running("ends", 1)[0]
+    wait_for("its trap", lambda: "ready" in manager.es("service", "logs", "ends"))
     board = lab["w1"]
     board.kill_daemon()
     board.machine.run("kill", "-USR1", str(task["Status"]["ContainerStatus"]["PID"]))

@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from lib.outages import flush
 from lib.outside import Outside
 from lib.programs import HOSTNAME_SERVER, NETSTAT_SERVER, clients_in
 from lib.tasks import addresses_of, fetch_from, run_in_netns, start_everywhere
@@ -118,7 +119,7 @@ def test_lan_range(lab):
     """No network gets the range of a network to which a node is connected."""
     lab["w2"].kill_daemon()
     lab["w2"].start_daemon()
-    wait_for("its return", lambda: "w2" in lab["m1"].node_names().values())
+    flush(lab, "w2")  # The leader then has the ranges that the new daemon has found.
     error = lab["m1"].call("network", "create", "--ipv6", "--subnet", f"{LAN}:/64", "clash").stderr
     assert any(f"of node {name}" in error for name in NODES), ("a node with this range", error)
 

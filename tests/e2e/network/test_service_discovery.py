@@ -21,6 +21,7 @@ def lab(lab):
     lab["m1"].es("network", "create", "back")
     lab["m1"].es("network", "create", "--internal", "inner")
     lab.lan.machine.start("python3", "-c", NAME_SERVER, SWITCH_ADDRESS, output=subprocess.DEVNULL)
+    wait_for("the name server", lambda: lab.lan.machine.run("ss", "-Huln", "sport = 53").stdout)
     return lab
 
 
@@ -123,7 +124,7 @@ def test_own_servers(lab):
                             program=shell("trap exit TERM; cat /etc/resolv.conf; sleep 1d & wait"))
     found = dig(lab["w1"], client["w1"], "example.org")
     assert found == ["192.0.2.1"]
-    text = lab["m1"].es("service", "logs", "--raw", "--tail", "5", "client")
+    text = wait_for("its output", lambda: lab["m1"].es("service", "logs", "--raw", "--tail", "5", "client"))
     for line in ("nameserver 127.0.0.11", "search example.org", "options timeout:1",
                  "options ndots:0"):
         assert line in text.splitlines()

@@ -111,7 +111,7 @@ def test_other_sources(lab):
             assert "root" not in board.call("service", "create", "-d", "--name", f"other{number}", "--restart-condition", "none",
                                             *bind(source), *SLEEPER).stderr
             wait_for("the error", lambda number=number, source=source: f"does not exist: {source}"
-                     in board.tasks(f"other{number}")[0]["Status"].get("Err", ""))
+                     in "".join(task["Status"].get("Err", "") for task in board.tasks(f"other{number}")))
     finally:
         board.machine.run("umount", "/var/lib")
     stack = lab.write("stack.yaml", "services: {a: {image: busybox, deploy: {replicas: 0}, volumes: [/run/docker.sock:/s:ro]}}")

@@ -65,7 +65,7 @@ def test_no_memory_controller(lab):
     manager.wait_running("limited", 1)
     reserving = manager.call(*create, "reserving", "--reserve-memory", "16m", *SLEEPER)
     assert "memory cannot be reserved on 1 node (m1): its memory controller is off\n" in reserving.stderr
-    reason = wait_for("a reason", lambda: manager.tasks("reserving")[0]["Status"].get("Err"))
+    reason = wait_for("a reason", lambda: next((task["Status"].get("Err") for task in manager.tasks("reserving")), None))
     assert reason == "no suitable node (memory controller off on 1 node)"
     manager.es("service", "rm", "limited", "reserving")
 
@@ -77,5 +77,5 @@ def test_no_cgroups(lab):
     warnings = [warning for warning in manager.get("/info")["Warnings"] if "cgroup" in warning]
     assert len(warnings) == 1 and NO_CGROUPS in warnings[0]
     manager.es("service", "create", "--detach", "--name", "web", "--restart-condition", "none", *SLEEPER)
-    reason = wait_for("a reason", lambda: manager.tasks("web")[0]["Status"].get("Err"))
+    reason = wait_for("a reason", lambda: next((task["Status"].get("Err") for task in manager.tasks("web")), None))
     assert NO_CGROUPS in reason
