@@ -9,7 +9,7 @@ import pytest
 from .postgresql import RowWriter, check_integrity, query, start_database
 from .slow_card import boards_on_cards, missing_requirement
 from .status import problems
-from .waiting import wait_for
+from .waiting import regardless_of_load, wait_for
 
 BOARDS = ("m1", "m2", "m3")
 ARCHIVED_ROWS = 2000
@@ -94,9 +94,8 @@ class Site:
         return wait_for(f"the problem {kind} with {words}", find, 180, 1)
 
     def wait_for_commit(self, timeout):
-        wait_for("a commit",
-                 lambda: query(self.third, "INSERT INTO readings VALUES (0) ON CONFLICT (number) DO UPDATE SET number = 0", 3) == [],
-                 timeout, 1)
+        statement = "INSERT INTO readings VALUES (0) ON CONFLICT (number) DO UPDATE SET number = 0"
+        wait_for("a commit", lambda: query(self.third, statement, regardless_of_load(3)) == [], timeout, 1)
 
     def check_data(self):
         self.wait_for_commit(180)

@@ -6,7 +6,7 @@ import threading
 
 from .debian_images import POSTGRES, library_path, make_image
 from .lab import CACHE
-from .waiting import TIMEOUT_SCALE, Failed, wait_for
+from .waiting import TIMEOUT_SCALE, Failed, regardless_of_load, wait_for
 
 PASSWORD = "hush"
 VOLUME = "db"
@@ -77,7 +77,7 @@ class RowWriter:
         while not self._stopping.wait(INSERT_INTERVAL_S * len(self._threads)):
             number = next(self._numbers)
             try:
-                query(board, f"INSERT INTO readings VALUES ({number})")
+                query(board, f"INSERT INTO readings VALUES ({number})", regardless_of_load(10))
                 self.committed[board.name].append(number)
             except Failed as error:  # the row may exist or not
                 self._last_errors[board.name] = str(error)

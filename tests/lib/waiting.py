@@ -2,11 +2,19 @@
 import os
 import time
 
-TIMEOUT_SCALE = float(os.environ.get("ES_TIMEOUT_SCALE", "1"))  # above 1 on a slow machine
+SLOWDOWN = float(os.environ.get("ES_TIMEOUT_SCALE", "1"))  # It is above 1 with a sanitizer, an emulator or a slow machine.
+LOAD = float(os.environ.get("ES_LABS_PER_CPU", "1"))  # The suite sets it, unless the test runs alone.
+TIMEOUT_SCALE = SLOWDOWN * LOAD  # The factor for each timeout and each upper bound on wall time.
 
 
 class Failed(AssertionError):
     """What was expected, and what was seen."""
+
+
+def regardless_of_load(timeout):
+    """A timeout for the functions of this library that the load does not lengthen. It is for one that is expected to expire, or
+    that must stay below a timer of the daemon."""
+    return timeout / LOAD
 
 
 def wait_for(what, condition, timeout=20, interval=0.05):

@@ -3,7 +3,7 @@ acknowledged."""
 import threading
 import time
 
-from .waiting import Failed
+from .waiting import TIMEOUT_SCALE, Failed
 
 REQUEST_TIMEOUT_S = 20  # must exceed the 15 s of a forwarded request, so that its error arrives
 
@@ -55,6 +55,7 @@ class Writer(threading.Thread):
 
     def seconds_until_write_after(self, moment, timeout=20):
         """Seconds from `moment` until the first response to a write that began after it."""
+        timeout *= TIMEOUT_SCALE
         deadline = time.monotonic() + timeout
         while time.monotonic() < deadline:
             times = [end for begin, end in list(self.accepted_at) if begin >= moment]

@@ -145,5 +145,16 @@ foreach(name pi site)
   es_test(qemu.${name} ${qemu} build.x86_64 COMMAND ${dev} qemu ${name})
 endforeach()
 
+# --- exact targets for wall time, which the other tiers multiply by their load
+
+set(tier release.alone)
+foreach(test clients.https:power_cut cluster.address_changes:gossip_blocked cluster.join_and_leave:leave_kills
+        network.floating_address:power_cut network.published_ports:rules_restored operate.alerts:power_cut outages.failover:power_cut
+        storage.dying_owner:card_stops tasks.devices:follows)
+  string(REPLACE : ";" test ${test})
+  list(POP_FRONT test file keyword)
+  es_e2e_test(alone.${file} ${file} dev -k ${keyword} ALONE NEEDS tools.e2e)
+endforeach()
+
 # `./dev test arm` runs these for each change.
 set_property(TEST products.aarch64 qemu.smoke.aarch64 APPEND PROPERTY LABELS arm)

@@ -10,7 +10,7 @@ import pytest
 from lib.debian_images import make_image
 from lib.docker_engine import laptop_engine
 from lib.lab import CACHE, ROOT
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 pytestmark = pytest.mark.story
 
@@ -40,7 +40,8 @@ def sh(lab):
         def run(script, code=0):
             script = f'edgeswarm() {{ {lab.binary} -H unix://{board.socket_path} "$@"; }}; ' + script
             script = script.replace("docker compose", "docker-compose")
-            result = subprocess.run(["bash", "-ec", script.replace("sudo ", "")], cwd=project, env=environment, text=True, timeout=180,
+            result = subprocess.run(["bash", "-ec", script.replace("sudo ", "")], cwd=project, env=environment, text=True,
+                                    timeout=180 * TIMEOUT_SCALE,
                                     stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
             assert result.returncode == code, result.stdout
             return result.stdout.strip()

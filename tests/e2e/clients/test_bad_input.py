@@ -12,7 +12,7 @@ from lib import archives
 from lib.lab import ROOT
 from lib.programs import SLEEPER
 from lib.tasks import output_of
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 # Runs on the switch, as any machine on the LAN could.
 UNAUTHENTICATED_PEER = os.path.join(ROOT, "tests/lib/unauthenticated_peer.py")
@@ -249,15 +249,15 @@ def test_large_bodies_do_not_block(lab):
             status, response = board.request(method, path, body)
             seconds = time.monotonic() - begin
             message = response.get("message", "") if isinstance(response, dict) else ""
-            if not 400 <= status < 500 or not message or len(message) > 400 or seconds > 10:
+            if not 400 <= status < 500 or not message or len(message) > 400 or seconds > 10 * TIMEOUT_SCALE:
                 failures.append(f"{name}: expected 4xx and one sentence, saw {status} after "
                                 f"{seconds:.1f} s: {str(response)[:200]}")
     finally:
         stopping.set()
         poller.join()
-    # One second allows for other programs on a busy machine. The stall was once 22 s.
+    # The stall was once 22 s.
     assert not failures, ("every body to be refused", "\n     ".join(failures))
-    assert not failed and max(latencies) < 2, ("every other request to complete within 2 s", f"{max(latencies):.1f} s; {failed}")
+    assert not failed and max(latencies) < 2 * TIMEOUT_SCALE, ("every other request to be quick", f"{max(latencies):.1f} s; {failed}")
     expect_unchanged(lab)
 
 

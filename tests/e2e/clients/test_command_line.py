@@ -9,7 +9,7 @@ import time
 import pytest
 
 from lib.programs import SLEEPER
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -184,7 +184,7 @@ def test_progress(lab):
                                env={**os.environ, "COLUMNS": "80", "TERM": "xterm"})
     os.close(child)
     output = b""
-    deadline = time.monotonic() + 60
+    deadline = time.monotonic() + 60 * TIMEOUT_SCALE
     while time.monotonic() < deadline:
         try:
             chunk = os.read(parent, 4096)
@@ -194,7 +194,7 @@ def test_progress(lab):
             break
         output += chunk
     os.close(parent)
-    assert process.wait(10) == 0, str(process.returncode)
+    assert process.wait(10 * TIMEOUT_SCALE) == 0, str(process.returncode)
     text = output.decode()
     assert "\x1b[" in text and "6/6" in text, text[-300:]
     plain = re.sub(r"\x1b\[[0-9;]*[A-Za-z]", "", text)

@@ -11,7 +11,7 @@ import pytest
 
 from lib.docker_engine import laptop_engine
 from lib.lab import CACHE, ROOT
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 pytestmark = pytest.mark.story
 
@@ -116,7 +116,7 @@ class Side:
 
 class Compose(Side):
     def call(self, *words):
-        return subprocess.run(["docker-compose", *words], cwd=self.directory, capture_output=True, text=True, timeout=180,
+        return subprocess.run(["docker-compose", *words], cwd=self.directory, capture_output=True, text=True, timeout=180 * TIMEOUT_SCALE,
                               stdin=subprocess.DEVNULL, check=False)
 
     def run(self, script):

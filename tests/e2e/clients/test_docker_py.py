@@ -6,7 +6,7 @@ import time
 import pytest
 
 from lib.registry import PASSWORD, USER, Registry
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 pytestmark = pytest.mark.story
 
@@ -23,7 +23,7 @@ def lab(lab):
 
 
 def client_of(board):
-    return docker.DockerClient(base_url=f"unix://{board.socket_path}", timeout=30)
+    return docker.DockerClient(base_url=f"unix://{board.socket_path}", timeout=30 * TIMEOUT_SCALE)
 
 
 def script(text):

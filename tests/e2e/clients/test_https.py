@@ -12,7 +12,7 @@ import pytest
 
 from lib.lab import CACHE, ROOT
 from lib.lan import PREFIX
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 CADDY = f"{CACHE}/bin/caddy"
 SITE = f"{PREFIX}.50"
@@ -99,4 +99,4 @@ def test_power_cut(lab, name):
     lab.wait_ready(list(lab.boards), 3)
     lab[name].wait_running("site_caddy", 3, 90)
     lab[name].wait_running("site_web", 2, 90)
-    assert gap_s <= MAX_GAP_S
+    assert gap_s <= MAX_GAP_S * TIMEOUT_SCALE

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from lib import archives
+from lib.waiting import TIMEOUT_SCALE
 
 # The daemon's loop also sends heartbeats, and a leader that stalls for an election timeout (0.75 to
 # 1.5 s) is replaced.
@@ -111,4 +112,4 @@ def test_image_labels(lab):
     board.stop_daemon()
     began = time.monotonic()
     board.start_daemon()
-    assert time.monotonic() - began < 5, f"{time.monotonic() - began:.1f} s"
+    assert time.monotonic() - began < 5 * TIMEOUT_SCALE, f"{time.monotonic() - began:.1f} s"

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from lib.status import problems, wait_problem
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
@@ -36,7 +36,7 @@ def start_client(board, *args, until):
 
 
 def expect_end(client, status, text=""):
-    said = client.communicate(timeout=120)[0]
+    said = client.communicate(timeout=120 * TIMEOUT_SCALE)[0]
     assert client.returncode == status and text in said, said
 
 
@@ -152,7 +152,7 @@ def test_run_leaves_nothing(lab, victim):
     client = start_client(lab["m2"], "stack", "run", "k_app", "sh", "-c", "echo started; sleep 1d", until="started")
     assert len(lab["w1"].shims()) == 2
     (client.kill if victim == "client" else lab["m2"].stop_daemon)()
-    client.communicate(timeout=60)
+    client.communicate(timeout=60 * TIMEOUT_SCALE)
     assert client.returncode != 0
     wait_for("the end of the container", lambda: len(lab["w1"].shims()) == 1 and len(lab["m1"].get("/services")) == 1, 90, 0.5)
     if victim == "manager":

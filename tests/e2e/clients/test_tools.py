@@ -7,7 +7,7 @@ import urllib.request
 
 import pytest
 
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 PROMETHEUS_PORT = 19_090  # on loopback
 
@@ -28,7 +28,7 @@ def run_playbook(lab, tasks):
     path = os.path.join(lab.directory, "playbook.json")
     with open(path, "w") as file:
         json.dump([{"hosts": "localhost", "connection": "local", "gather_facts": False, "tasks": tasks}], file)
-    result = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120,
+    result = subprocess.run(["ansible-playbook", "-i", "localhost,", path], capture_output=True, text=True, timeout=120 * TIMEOUT_SCALE,
                             env={**os.environ, "HOME": lab.directory, "ANSIBLE_PYTHON_INTERPRETER": "/usr/bin/python3",
                                  "ANSIBLE_LOCALHOST_WARNING": "false"})
     assert result.returncode == 0, (result.stdout + result.stderr)[-2000:]

@@ -6,7 +6,7 @@ import pytest
 
 from lib.outages import STARTUP_GRACE_S
 from lib.programs import SLEEPER
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 NAMES = ("m1", "m2", "m3", "w1", "w2")
 RECOVERY_TIMEOUT_S = 60
@@ -100,5 +100,5 @@ def test_gossip_blocked(lab):
     took = wait_status(lab, {"w2": "Down"}, 15)
     worker.power_on()
     wait_all_ready(lab)
-    assert took <= 13
+    assert took <= 13 * TIMEOUT_SCALE
     print(f"Down after {took:.1f} s")

@@ -10,7 +10,7 @@ import pytest
 
 from lib.lab import ROOT
 from lib.programs import SLEEPER
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 IMPOSTOR = os.path.join(ROOT, "tests/lib/impostor.py")
 
@@ -97,7 +97,7 @@ def test_connection_flood(lab):
     """An unauthenticated peer that holds as many connections as possible keeps no board from joining."""
     manager = lab["m1"]
     token = manager.es("join-token", "-q", "worker")
-    process = lab.lan.machine.start(sys.executable, IMPOSTOR, "flood", manager.ip, "100", "40",
+    process = lab.lan.machine.start(sys.executable, IMPOSTOR, "flood", manager.ip, "100", str(round(40 * TIMEOUT_SCALE)),
                                     output=subprocess.DEVNULL)
     try:
         time.sleep(2)  # until the connections are open
@@ -112,5 +112,5 @@ def test_connection_flood(lab):
         process.wait()
     wait_for("the new boards to be ready",
              lambda: all(manager.nodes().get(f"late{n}", {}).get("Status") == "Ready" for n in range(3)), 20)
-    assert max(times) < 10
+    assert max(times) < 10 * TIMEOUT_SCALE
     print(f"joined in {', '.join(f'{one:.2f}' for one in times)} s")

@@ -4,7 +4,7 @@ import base64
 import pytest
 
 from lib.programs import SLEEPER
-from lib.waiting import Failed, wait_for
+from lib.waiting import Failed, regardless_of_load, wait_for
 
 # For each manager to which the worker has connections, these must stall (12 s), and then a new one (5 s), before the worker
 # tries the next as its relay. After the last, its session times out (8 s), and the leader's own dial stalls (7 s).
@@ -37,7 +37,7 @@ def test_leader(lab):
     def write():
         config = {"Name": next(names), "Data": base64.b64encode(b"x" * 3000).decode()}
         try:
-            return leader.request("POST", "/configs/create", config, timeout=3)[0] == 201
+            return leader.request("POST", "/configs/create", config, timeout=regardless_of_load(3))[0] == 201
         except (Failed, OSError):
             return False
     wait_for("a large write", write, 25)

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 EVENT_TIMEOUT_S = 10
 # The files that leaving removes, in this order.
@@ -22,7 +22,7 @@ def lab(lab):
 def kill_when(board, what, has_happened, delay_s=0):
     """Kills the daemon `later_s` after something has happened. It polls without sleeping, because the
     work takes only a few milliseconds."""
-    deadline = time.monotonic() + EVENT_TIMEOUT_S
+    deadline = time.monotonic() + EVENT_TIMEOUT_S * TIMEOUT_SCALE
     while not has_happened():
         if time.monotonic() > deadline:
             raise Failed(f"expected {what}")

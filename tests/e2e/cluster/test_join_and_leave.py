@@ -9,7 +9,7 @@ import pytest
 
 from lib.faulty_disk import set_disk_fault, use_faulty_disks
 from lib.programs import SLEEPER, shell
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 # Docker's default grace period of 10 s, and some time for the cleanup.
 MAX_LEAVE_S = 15
@@ -57,7 +57,7 @@ def test_leave_kills_containers(lab):
     began = time.monotonic()
     worker.es("leave")
     took = time.monotonic() - began
-    assert took < MAX_LEAVE_S
+    assert took < MAX_LEAVE_S * TIMEOUT_SCALE
     expect_clean(worker)
     print(f"{took:.1f} s")
 

@@ -8,7 +8,7 @@ from lib.backups import back_up, destroy, inspect, key_flags, restore
 from lib.outages import placing_on, set_failover
 from lib.programs import shell
 from lib.volume_copies import copies_of, mount, wait_for_copies, wait_for_pending
-from lib.waiting import wait_for
+from lib.waiting import regardless_of_load, wait_for
 
 pytestmark = pytest.mark.story
 
@@ -142,7 +142,7 @@ def test_all_boards_are_lost(lab):
 
     manager = lab.board("n4")
     with pytest.raises(AssertionError, match="has not ended"):
-        manager.call("restore", *key_flags(lab), "--wait", "1h", lab.backup, timeout=40)
+        manager.call("restore", *key_flags(lab), "--wait", "1h", lab.backup, timeout=regardless_of_load(40))
     manager.power_off()
     manager.power_on()
     wait_for("a leader", manager.has_leader)

@@ -4,7 +4,7 @@ import pytest
 from lib.backups import back_up, destroy, key_flags, restore
 from lib.programs import shell
 from lib.volume_copies import copies_of, mount, wait_for_copies
-from lib.waiting import wait_for
+from lib.waiting import regardless_of_load, wait_for
 
 
 def test_unused_import_of_another_replica(lab):
@@ -19,7 +19,7 @@ def test_unused_import_of_another_replica(lab):
 
     manager = lab.board("n1")
     with pytest.raises(AssertionError, match="has not ended"):
-        manager.call("restore", *key_flags(lab), "--wait", "1h", path, timeout=20)
+        manager.call("restore", *key_flags(lab), "--wait", "1h", path, timeout=regardless_of_load(20))
     wait_for("the survivor", lambda: manager.get("/edgeswarm/v1/restore").get("Confirmed") == ["w1"], 60)
     manager.es("volume", "import", "--node", "n1", "db", archive)
     wait_for("the record of the import", lambda: len(manager.get("/edgeswarm/v1/volumes/db/copies")) == 3)

@@ -4,7 +4,7 @@ import subprocess
 import pytest
 
 from lib.backups import inspect, key_flags
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -22,6 +22,6 @@ def test_silent_board(lab):
         backup = subprocess.Popen([lab.binary, "--run-dir", lab["m1"].run_dir, "backup", "create", *key_flags(lab), path],
                                   stderr=subprocess.PIPE, text=True)
         first_line = backup.stderr.readline()
-    _, rest = backup.communicate(timeout=60)
+    _, rest = backup.communicate(timeout=60 * TIMEOUT_SCALE)
     assert (first_line, backup.returncode) == ("w1 does not answer; trying again\n", 0), rest
     assert ["volume", "db", "w1"] in [line.split()[:3] for line in inspect(lab, path)]

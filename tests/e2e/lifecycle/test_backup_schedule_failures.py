@@ -11,7 +11,7 @@ from lib.backup_disk import BackupDisk, backup_process, outcome, stop_in_the_mid
 from lib.backups import COMMAND_TIMEOUT_S, inspect, key_flags
 from lib.card import STOP_FILE_SYSTEM
 from lib.status import wait_problem
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 from lib.wrong_clock import restart_with_clock
 
 
@@ -47,7 +47,7 @@ def test_leader_loses_power(lab):
         assert "Making a backup" in waiting.stderr.readline()
         leader.power_off()
         assert lab.disk.numbers() == [1]
-        _, errors = waiting.communicate(timeout=COMMAND_TIMEOUT_S)
+        _, errors = waiting.communicate(timeout=COMMAND_TIMEOUT_S * TIMEOUT_SCALE)
     assert waiting.returncode == 0, errors
     assert (lab.disk.numbers(), len(lab.disk.files())) == ([2], 1)
     leader.power_on()
@@ -91,4 +91,4 @@ def test_due_time_on_the_system_disk_of_the_leader(lab):
     leader.es("backup", "schedule", *key_flags(lab), "--node", leader.name, "--dir", directory, "--allow-system-disk", "* * * * *",
               timeout=COMMAND_TIMEOUT_S)
     names = wait_for("a second backup", lambda: [name for name in os.listdir(directory) if "-000002-" in name], 180, 0.5)
-    assert int(names[0].removesuffix("Z.backup")[-2:]) < 10, "it begins at a whole minute"
+    assert int(names[0].removesuffix("Z.backup")[-2:]) < 10 * TIMEOUT_SCALE, "it begins at a whole minute"

@@ -17,7 +17,7 @@ import pytest
 
 from lib.outages import flush
 from lib.programs import shell
-from lib.waiting import wait_for
+from lib.waiting import regardless_of_load, wait_for
 
 XATTRS = ("--xattrs", "--xattrs-include=*", "--numeric-owner")
 FREEZE_TIMEOUT_S = 5
@@ -272,7 +272,7 @@ def test_daemon_killed_during_freeze(lab, writer, freeze_timeout):
     with exporting(lab["m1"], "busy", f"{lab.directory}/killed.tar") as export:
         wait_for("the freeze", lambda: is_frozen(lab, writer), 120, 0.002)
         worker.kill_daemon(signal.SIGKILL)
-        wait_for("the thaw", lambda: not is_frozen(lab, writer), 2, 0.02)
+        wait_for("the thaw", lambda: not is_frozen(lab, writer), regardless_of_load(2), 0.02)
         assert export.wait(60) != 0 and not os.path.exists(f"{lab.directory}/killed.tar")
     worker.start_daemon()
     wait_for("the removal of the copy", lambda: leftovers(worker) == [])

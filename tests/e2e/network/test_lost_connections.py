@@ -7,7 +7,7 @@ import pytest
 from lib.namespaces import LIBC
 from lib.programs import SLEEPER, shell
 from lib.tasks import addresses_of, vips_of
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 ECHO_SERVER = shell("trap exit TERM; nc -ll -p 80 -e cat & sleep 1d & wait")
 LOST_NODE_TIMEOUT_S = 30
@@ -97,7 +97,7 @@ def test_short_outage(lab):
         lab.lan.replug(lab["w1"].port)
     for name, client in pinned.items():
         with client:
-            client.settimeout(30)
+            client.settimeout(30 * TIMEOUT_SCALE)
             assert client.recv(1) == b"x" and echoes(client), name
     lab.wait_ready(("m1", "w1", "w2"), 1)
 
@@ -121,4 +121,4 @@ def test_long_outage(lab):
     keep_sending(clients)
     expect_resets(dict([clients.popitem()]), 2 * LOST_NODE_TIMEOUT_S)
     assert time.monotonic() - lost_at >= LOST_NODE_TIMEOUT_S
-    expect_resets(clients, 10)
+    expect_resets(clients, 10 * TIMEOUT_SCALE)

@@ -10,7 +10,7 @@ import pytest
 from lib.archives import archive_of_layers, gzip_layer, member, tar_of
 from lib.laptop import PASSWORD, FreshBoard, Laptop, missing_for_logins
 from lib.releases import received_bytes
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 pytestmark = pytest.mark.story
 
@@ -325,13 +325,14 @@ def test_dead_boards(lab, laptop):
     for board in ("pi-1", "pi-2"):
         open_login(laptop, board)
     lab.lan.unplug(lab["pi-1"].port)
-    name = "timeout 8 edgeswarm info --format '{{.Name}}'"
+    in_time = f"timeout {min(8 * TIMEOUT_SCALE, 15):g}"
+    name = in_time + " edgeswarm info --format '{{.Name}}'"
     assert laptop.sh(name) == "pi-2"
     lab["pi-2"].power_off()
     assert laptop.sh(name) == "pi-3"
-    error = laptop.error_of("timeout 8 edgeswarm node ls")
+    error = laptop.error_of(f"{in_time} edgeswarm node ls")
     assert "no manager of the context cluster answers" in error and error.count("ssh://") == 3, error
-    assert "nothing was changed" in laptop.error_of("timeout 8 edgeswarm node add pi@pi-4")
+    assert "nothing was changed" in laptop.error_of(f"{in_time} edgeswarm node add pi@pi-4")
     lab["pi-3"].systemctl("stop", "edgeswarm")
     error = laptop.error_of("edgeswarm node ls")
     assert error.startswith("edgeswarm: no board of the context cluster answers: ") and error.count("ssh://") == 3, error

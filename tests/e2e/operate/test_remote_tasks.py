@@ -16,7 +16,7 @@ import threading
 
 import pytest
 
-from lib.waiting import Failed, wait_for
+from lib.waiting import Failed, regardless_of_load, wait_for
 
 SERVER = ("busybox", "sh", "-c", "nc -ll -p 7 -e cat & exec httpd -f -p 127.0.0.1:80 -h /etc")
 DATA = random.Random(1).randbytes(6 << 20)  # many windows of a stream
@@ -72,7 +72,7 @@ def test_lost_output_is_an_error(lab):
     words = command(manager, "exec", "web.1", "sh", "-c", f"head -c {size} /dev/zero; touch /tmp/written")
     with started(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as client:
         with contextlib.suppress(Failed):  # with smaller buffers, the command is cut off instead
-            wait_for("its end", lambda: lab["w1"].call("exec", "web.1", "ls", "/tmp/written").returncode == 0, 5)
+            wait_for("its end", lambda: lab["w1"].call("exec", "web.1", "ls", "/tmp/written").returncode == 0, regardless_of_load(5))
         manager.machine.run("ss", "--kill", "--tcp", "dst", manager.get("/nodes/w1")["Status"]["Addr"], check=False)
         output, errors = client.communicate(timeout=60)
     wait_for("a new link", lambda: manager.es("exec", "web.1", "true") == "")

@@ -8,7 +8,7 @@ import pytest
 from lib.outages import unplugged
 from lib.postgresql import check_integrity, query, start_database
 from lib.slow_card import boards_on_cards, missing_requirement
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, regardless_of_load, wait_for
 
 BOARDS = ("m1", "m2", "m3")
 MAX_OUTAGE_S, MAX_LOSS_S = 45, 20
@@ -47,7 +47,7 @@ class Client(threading.Thread):
         while not self._is_over.wait(0.5):
             number = time.monotonic_ns() // 10_000_000 % 100_000_000 * 10 + BOARDS.index(self.board.name)
             try:
-                query(self.board, f"INSERT INTO readings VALUES ({number})", timeout=3, machine=self.board.machine)
+                query(self.board, f"INSERT INTO readings VALUES ({number})", timeout=regardless_of_load(3), machine=self.board.machine)
                 self.acknowledged[number] = time.monotonic()
             except Failed:
                 pass
@@ -82,7 +82,7 @@ def test_power_cut(lab):
     owner.power_on()
     wait_for("the old copy", lambda: "copy from before a failover" in " ".join(third.call("status").stdout.split()), 90, 0.5)
     assert wait_until_armed(lab)[0] is mirror
-    assert outage_s <= MAX_OUTAGE_S and loss_s <= MAX_LOSS_S
+    assert outage_s <= MAX_OUTAGE_S * TIMEOUT_SCALE and loss_s <= MAX_LOSS_S * TIMEOUT_SCALE
 
 
 @pytest.mark.parametrize("daemon", ["runs", "is dead"])

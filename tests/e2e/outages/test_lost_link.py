@@ -7,7 +7,7 @@ import pytest
 from lib.outages import placing_on, set_failover, start_web, tasks_by_board, unplugged, wait_for_only, wait_for_responders
 from lib.outside import Outside
 from lib.programs import SLEEPER
-from lib.waiting import TIMEOUT_SCALE, expect_unchanged, wait_for
+from lib.waiting import SLOWDOWN, expect_unchanged, wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
@@ -72,7 +72,7 @@ def test_long_outage(lab):
 
 def test_stateful_tasks_wait(lab):
     """Tasks that can write to a directory that all boards share or to an anonymous volume are replaced only after the stateful delay."""
-    manager, delay_s = lab["m1"], 10 * TIMEOUT_SCALE
+    manager, delay_s = lab["m1"], 10 * SLOWDOWN
     set_failover(manager, stateful_delay=delay_s)
     file = lab.write("host/file", "")
     directory = f"type=bind,src={os.path.dirname(file)},dst=/host"

@@ -7,12 +7,12 @@ from lib.outages import (flush, on, placing_on, power_off_site, set_failover, st
                          wait_for_responders)
 from lib.outside import Outside
 from lib.programs import SLEEPER
-from lib.waiting import TIMEOUT_SCALE, expect_unchanged, wait_for
+from lib.waiting import SLOWDOWN, expect_unchanged, wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
 WORKERS = ("w1", "w2")
-GRACE_S = 8 * TIMEOUT_SCALE  # above the time after which a silent node is down
+GRACE_S = 8 * SLOWDOWN  # above the time after which a silent node is down
 
 
 @pytest.fixture(scope="module")

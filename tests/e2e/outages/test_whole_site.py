@@ -27,7 +27,7 @@ from lib.programs import shell
 from lib.slow_card import boards_on_cards, missing_requirement
 from lib.status import problems, status
 from lib.unauthenticated_peer import CONTROL, GOSSIP
-from lib.waiting import Failed, wait_for
+from lib.waiting import Failed, regardless_of_load, wait_for
 
 SEED = int(os.environ.get("ES_SITE_SEED") or random.SystemRandom().randrange(1 << 32))
 ROUNDS = int(os.environ.get("ES_SITE_ROUNDS", "6"))
@@ -82,7 +82,7 @@ def command(lab, rng, *words):
     """Gives the command to a random board that runs. It may fail while faults last."""
     boards = [board for board in lab.boards.values() if board.is_running]
     with contextlib.suppress(Failed):
-        return bool(boards) and rng.choice(boards).call(*words, timeout=15).returncode == 0
+        return bool(boards) and rng.choice(boards).call(*words, timeout=regardless_of_load(15)).returncode == 0
     return False
 
 

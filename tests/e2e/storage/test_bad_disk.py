@@ -8,7 +8,7 @@ import pytest
 
 from lib.faulty_disk import set_disk_fault, use_faulty_disks
 from lib.programs import SLEEPER
-from lib.waiting import Failed, wait_for
+from lib.waiting import TIMEOUT_SCALE, Failed, wait_for
 
 MANAGERS = ("m1", "m2", "m3")
 
@@ -93,7 +93,7 @@ def test_follower_stalls(lab):
             assert create(writer, f"slow-{number}"), ("a write", number)
             longest = max(longest, time.monotonic() - began)
             acknowledged.append(f"slow-{number}")
-        assert longest < 2
+        assert longest < min(2 * TIMEOUT_SCALE, 4.5)  # A write that waits for the follower takes 5 s.
         wait_for("`info` to say why", lambda: "the data disk is not responding" in slow.call("info").stdout, 15)
     finally:
         set_disk_fault(slow, "")

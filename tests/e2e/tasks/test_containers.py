@@ -15,7 +15,7 @@ import pytest
 
 from lib.programs import shell
 from lib.tasks import start_everywhere
-from lib.waiting import wait_for
+from lib.waiting import TIMEOUT_SCALE, wait_for
 
 SCRIPT = "trap exit TERM; trap 'echo signalled' USR1; echo begun; sleep 1d & while true; do wait; done"
 
@@ -36,7 +36,7 @@ class Client:
         self.command = [program, "-H", f"unix://{board.socket_path}"]
 
     def __call__(self, *args, status=0, input=b""):
-        result = subprocess.run([*self.command, *args], input=input, capture_output=True, timeout=60, check=False)
+        result = subprocess.run([*self.command, *args], input=input, capture_output=True, timeout=60 * TIMEOUT_SCALE, check=False)
         assert result.returncode == status
         return (result.stdout + result.stderr).decode("latin-1")
 
@@ -179,7 +179,7 @@ def test_stop(lab, client):
         task = manager.wait_running(service, 1)[0]["ID"]
         waiter = client.start("wait", task)
         client(*args, task)
-        assert waiter.communicate(timeout=20)[0] == b"137\n"
+        assert waiter.communicate(timeout=20 * TIMEOUT_SCALE)[0] == b"137\n"
         wait_for("the failure", lambda: manager.get(f"/tasks/{task}")["Status"]["State"] == "failed")
         assert "is not running" in client("exec", task, "true", status=1)
     newest = manager.wait_running(service, 1)[0]["ID"]
