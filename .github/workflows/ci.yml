@@ -34,7 +34,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [asan, tsan, fuzz, mutants, tidy, separate, products, toolchain, series, bare, systems, boards, features, image, alone]
+        part: [asan, tsan, fuzz, mutants, tidy, separate, products, toolchain, series, bare, systems, boards, features, image, alone, update]
     uses: ./.github/workflows/dev.yml
     with:
       command: test release ${{ matrix.part }}

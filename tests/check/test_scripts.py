@@ -41,6 +41,13 @@ def test_toolchain_tests_are_registered():
     assert [path.name for path in pathlib.Path(ROOT, "tests/toolchain").glob("test_*.py") if path.name not in SUITE] == []
 
 
+def test_each_test_of_virtual_boards_is_in_a_tier():
+    single = re.findall(r"\$\{dev\} qemu (\w+)", SUITE)
+    loops = re.findall(r"foreach\(name ([\w ]+)\)\n.*\$\{dev\} qemu \$\{name\}", SUITE)
+    files = pathlib.Path(ROOT, "tests/qemu").rglob("test_*.py")
+    assert {path.stem.removeprefix("test_") for path in files} == set(" ".join(single + loops).split())
+
+
 def test_each_part_of_the_release_tier_can_be_named():
     """`./dev test release`, its help and the workflow know the same parts as the suite."""
     script = pathlib.Path(ROOT, "toolchains/dev/test.sh").read_text()

@@ -1,4 +1,4 @@
-"""Measures three idle managers with both processors. It needs a quiet machine, so even `./dev test release` omits it."""
+"""Measures three idle managers with both processors. It needs a quiet machine, so the release tier runs it alone."""
 import time
 
 from guests.virt import VirtGuest

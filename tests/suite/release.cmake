@@ -145,6 +145,9 @@ foreach(name pi site)
   es_test(qemu.${name} ${qemu} build.x86_64 COMMAND ${dev} qemu ${name})
 endforeach()
 
+set(tier release.update)
+es_test(qemu.system ${qemu} build.x86_64 TIMEOUT 9000 COMMAND ${dev} qemu system)
+
 # --- exact targets for wall time, which the other tiers multiply by their load
 
 set(tier release.alone)
@@ -155,6 +158,7 @@ foreach(test clients.https:power_cut cluster.address_changes:gossip_blocked clus
   list(POP_FRONT test file keyword)
   es_e2e_test(alone.${file} ${file} dev -k ${keyword} ALONE NEEDS tools.e2e)
 endforeach()
+es_test(qemu.idle ${qemu} build.armv7 ALONE COMMAND ${dev} qemu idle)
 
 # `./dev test arm` runs these for each change.
 set_property(TEST products.aarch64 qemu.smoke.aarch64 APPEND PROPERTY LABELS arm)

@@ -6,7 +6,7 @@
 #   full             run the quick tier, all end-to-end tests, the slow unit tests, and random seeds
 #   resume           like `full`, but do not repeat the tests that have passed on this commit; local changes make it run all
 #   release [PART]   run all other tests, or some parts of them; it resumes in the same way. The parts are:
-#                    asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone
+#                    asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone update
 #   failed           run the tests that failed in the last run
 #   KIND[:PATTERN]   run the tests of any tier whose name begins with KIND; PATTERN is a regular expression: unit:raft, e2e:network
 #   -N               list the tests, and run none
@@ -17,7 +17,7 @@
 # were skipped. The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
-parts=(asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone)
+parts=(asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone update)
 kinds=(check unit scenario sim e2e series alone qemu products mutants fuzz costs asan tsan toolchain presets bare packager)
 selection=(--label-regex '^quick$')
 patterns=
