@@ -11,6 +11,7 @@ import sys
 from xml.etree import ElementTree
 
 FAILURE_LINES = 60
+ALLOWED_SKIPS = pathlib.Path(__file__).with_name("allowed_skips.txt")
 # The closing line of pytest, and of our own programs.
 TOTALS = re.compile(r"^(?:=+ )?((?:\d+ \w+(?:, )?)+)(?: in [\d.]+s.*=)?$", re.M)
 DOCTEST_TOTALS = re.compile(r"test cases: *\d+ \| *(\d+) passed \| *(\d+) failed.*\n(?:.*\n)*?(\d+) test cases skipped")
@@ -46,6 +47,10 @@ def failure_in(output):
     return lines[-FAILURE_LINES:] if first is None else lines[first:first + FAILURE_LINES]
 
 
+def is_allowed(reason):
+    return any(line in reason for line in ALLOWED_SKIPS.read_text().splitlines() if line.strip() and not line.startswith("#"))
+
+
 def main(results, log_directory):
     os.makedirs(log_directory, exist_ok=True)
     total, skips, failures = collections.Counter(), collections.defaultdict(list), []
@@ -55,16 +60,17 @@ def main(results, log_directory):
         log.write_text(output, encoding="utf-8")
         counts = counts_of(name, test.get("status") == "run", output)
         total += counts
-        for reason in set(SKIP_REASON.findall(output)) if counts["skipped"] else ():
+        for reason in set(SKIP_REASON.findall(output) or ["without a reason"]) if counts["skipped"] else ():
             skips[reason].append(name)
         if counts["failed"] and test.get("status") != "notrun":
             print(f"\n--- {name}", *(line[:300] for line in failure_in(output)), sep="\n")
         if counts["failed"]:
             failures.append(f"FAILED {name}: " + (output.strip() if test.get("status") == "notrun" else f"see {log}"))
     print("", *(f"SKIP {reason} ({', '.join(names)})" for reason, names in skips.items()), *failures, sep="\n")
-    if total["skipped"] and os.environ.get("ES_NO_SKIPS") == "1":
-        print("FAILED: ES_NO_SKIPS=1 allows no skipped test")
-        total["failed"] += 1
+    for reason in skips:
+        if os.environ.get("ES_NO_SKIPS") == "1" and not is_allowed(reason):
+            print(f"FAILED: tests/{ALLOWED_SKIPS.name} does not list this skip: {reason}")
+            total["failed"] += 1
     print(f"{total['passed']} passed, {total['failed']} failed" + (f", {total['skipped']} skipped" if total["skipped"] else ""))
     return 1 if total["failed"] else 0
 

@@ -59,6 +59,7 @@ jobs:
         run: echo "$COMMAND" | xargs ./dev
         env:
           COMMAND: ${{ inputs.command }}
+          ES_NO_SKIPS: 1 # A skip fails the job, unless tests/allowed_skips.txt lists it.
           ES_RELEASE_URL: ${{ inputs.command == 'release' && format('{0}/{1}/releases', github.server_url, github.repository) || '' }}
 
       # The GPL asks for these beside the images, and Debian's mirrors drop them with the next update.

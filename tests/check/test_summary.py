@@ -1,7 +1,7 @@
 """The last line of `./dev test` counts what has run, and nothing else."""
 import pytest
 
-from summary import counts_of
+from summary import counts_of, main
 
 DOCTEST = """[doctest] test cases: 12 | 11 passed | 1 failed | 3 skipped
 [doctest] assertions: 90 | 89 passed | 1 failed |
@@ -23,3 +23,18 @@ DOCTEST = """[doctest] test cases: 12 | 11 passed | 1 failed | 3 skipped
 def test_counts(name, has_passed, output, passed, failed, skipped):
     counts = counts_of(name, has_passed, output)
     assert (counts["passed"], counts["failed"], counts["skipped"]) == (passed, failed, skipped)
+
+
+@pytest.mark.parametrize("no_skips, reasons, status", [
+    ("", "SKIP: needs root", 0),
+    ("1", "SKIP: needs root", 1),
+    ("1", "SKIP a frozen task: needs cgroup v1", 0),
+    ("1", "SKIPPED [1] test_a.py:7: needs cgroup v1", 0),
+    ("1", "SKIPPED [1] test_a.py:7: needs cgroup v1\nSKIPPED [1] test_a.py: no rclone here", 1),
+    ("1", "", 1)])
+def test_only_listed_skips_are_allowed(tmp_path, monkeypatch, capsys, no_skips, reasons, status):
+    monkeypatch.setenv("ES_NO_SKIPS", no_skips)
+    results = tmp_path / "results.xml"
+    results.write_text(f'<testcase name="e2e.a" status="run"><system-out>{reasons}\n1 passed, 2 skipped</system-out></testcase>')
+    assert main(results, tmp_path) == status
+    assert capsys.readouterr().out.endswith(f"1 passed, {status} failed, 2 skipped\n")

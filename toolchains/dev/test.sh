@@ -14,7 +14,7 @@
 # tests/suite has the lists of the tests. Those that need root are skipped without it.
 #
 # The output of each test is in build/test-logs/. The last line is 'N passed, N failed', followed by ', N skipped' if tests
-# were skipped. The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if a test was skipped.
+# were skipped. The exit status is 1 if a test failed or, with ES_NO_SKIPS=1, if tests/allowed_skips.txt does not list a skip.
 source "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 parts=(asan tsan fuzz mutants tidy separate products toolchain series bare systems boards features image alone update)
