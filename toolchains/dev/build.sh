@@ -14,17 +14,28 @@ presets=(dev separate tidy asan tsan cov fuzz)
 products=(x86_64 aarch64 armv7)
 clients=(client-{linux,macos}-{amd64,arm64})
 
-# Copies ninja's output, but of its status lines only one for each fifth of the work, and none in the first seconds.
+# Copies ninja's output, but of its status lines only one for each fifth of the work, and none in the first seconds. The last steps
+# take longest, so it also prints the status when the last one is half a minute old.
 show_progress() { # preset
-  local line finished total shown=0 start=$SECONDS
-  while IFS= read -r line; do
-    if [[ $line =~ ^\[([0-9]+)/([0-9]+)\]\  ]]; then
-      finished=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]}
-      ((5 * finished / total > shown && SECONDS - start >= 3)) || continue
-      shown=$((5 * finished / total))
+  local part line='' finished=0 total='?' fifths=0 shown=0 start=$SECONDS shown_at=$SECONDS
+  while :; do
+    if IFS= read -r -t 5 part; then
+      line+=$part
+      if [[ $line =~ ^\[([0-9]+)/([0-9]+)\]\  ]]; then
+        finished=${BASH_REMATCH[1]} total=${BASH_REMATCH[2]}
+        fifths=$((5 * finished / total))
+      elif [[ $line != 'ninja: Entering directory'* && $line != 'ninja: no work to do.' ]]; then
+        say "$line"
+      fi
+      line=
+    elif (($? > 128)); then # The timeout may come in the middle of a line.
+      line+=$part
+    else
+      break
+    fi
+    if ((fifths > shown && SECONDS - start >= 3 || SECONDS - shown_at >= 30)); then
+      shown=$fifths shown_at=$SECONDS
       say "build $1: $finished of $total steps, $((SECONDS - start)) s"
-    elif [[ $line != 'ninja: Entering directory'* && $line != 'ninja: no work to do.' ]]; then
-      say "$line"
     fi
   done
 }
