@@ -3,6 +3,7 @@ import json
 import time
 
 from .board import Connection
+from .waiting import regardless_of_load
 
 REQUEST_TIMEOUT_S = 20  # must exceed the 15 s of a forwarded request, so that its error arrives
 WORKER_RETRY_DELAY_S = 1  # how long a worker is skipped; short, because it may be promoted
@@ -18,7 +19,7 @@ class NoResponse(Exception):
 
 def send_request(board, method, path, body=None, timeout=REQUEST_TIMEOUT_S):
     """Returns the status and the parsed body. Raises NoResponse. `timeout` is in seconds."""
-    connection = Connection(board.socket_path, timeout)
+    connection = Connection(board.socket_path, regardless_of_load(timeout))  # It expires when the board is frozen.
     try:
         connection.connect()
     except OSError:

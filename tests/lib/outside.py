@@ -2,7 +2,7 @@
 import subprocess
 
 from .lan import SWITCH_ADDRESS
-from .waiting import wait_for
+from .waiting import TIMEOUT_SCALE, wait_for
 
 PORT = 4000
 
@@ -27,7 +27,7 @@ class Outside:
         """Runs a program outside, and returns what it prints; "" if it fails."""
         result = subprocess.run(self.machine.inside(*command, new_process_tree=False),
                                 stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                timeout=timeout, check=False)
+                                timeout=timeout * TIMEOUT_SCALE, check=False)
         return result.stdout.strip() if result.returncode == 0 else ""
 
     def fetch(self, address, port, timeout_s=2):

@@ -8,7 +8,7 @@ from .board import Board
 from .lab import ROOT
 from .leftovers import try_remove
 from .namespaces import children_of, command_of
-from .waiting import wait_for
+from .waiting import TIMEOUT_SCALE, wait_for
 
 SYSTEMD = "/usr/lib/systemd/systemd"
 SYSTEM_UNITS = ("sysinit.target", "basic.target", "multi-user.target", "local-fs.target", "shutdown.target", "umount.target",
@@ -132,7 +132,7 @@ class SystemdBoard(Board):
     def run(self, *command):
         """Runs a program on the board, and returns its CompletedProcess."""
         return subprocess.run(["nsenter", "--target", str(self._init), "--mount", "--pid", "--net", "--", *command],
-                              capture_output=True, text=True, timeout=60, check=False)
+                              capture_output=True, text=True, timeout=60 * TIMEOUT_SCALE, check=False)
 
     def systemctl(self, *args):
         result = self.run("systemctl", *args)

@@ -3,9 +3,9 @@ acknowledged."""
 import threading
 import time
 
-from .waiting import TIMEOUT_SCALE, Failed
+from .waiting import TIMEOUT_SCALE, Failed, regardless_of_load
 
-REQUEST_TIMEOUT_S = 20  # must exceed the 15 s of a forwarded request, so that its error arrives
+REQUEST_TIMEOUT_S = regardless_of_load(20)  # must exceed the 15 s of a forwarded request, so that its error arrives
 
 
 def spec(name, value):
