@@ -89,6 +89,20 @@ def make_image(lab, name):
     return lab.write("debian.tar", archive_of_layers(layers, name.rpartition("/")[2], settings))
 
 
+def make_node_image(lab):
+    """Returns the path of an archive that stands in for "node:22-alpine", for `docker import`.
+
+    It has what config/examples/notes installs, so its `npm` does nothing.
+    """
+    dbmate = f"{CACHE}/bin/dbmate"
+    assert os.path.exists(dbmate), "dbmate is missing; run ./dev tools e2e"
+    archive = lab.write("node.tar", gzip.decompress(busybox_layer(lab)[0]))
+    with tarfile.open(archive, "a") as tar:
+        tar.add(dbmate, "/tools/node_modules/@dbmate/linux/bin/dbmate")
+        tar.addfile(member("bin/npm", mode=0o755)[0])  # an empty script
+    return archive
+
+
 def make_python_image(lab):
     """Returns the path of an archive with the files of "python:3-slim", for `docker import`.
 
@@ -97,7 +111,7 @@ def make_python_image(lab):
     root = os.path.realpath(f"{CACHE}/examples")
     standard, packages = sysconfig.get_path("stdlib"), "/usr/lib/python3/dist-packages"
     files = {"/bin/python3": "/usr/bin/python3", "/usr/bin/python3": "/usr/bin/python3", standard: standard, packages: root + packages,
-             "/bin/yoyo": f"{root}/usr/bin/yoyo", "/bin/pip": "/usr/bin/true"}
+             "/bin/pip": "/usr/bin/true"}
     modules = glob.glob(f"{standard}/lib-dynload/*.so") + glob.glob(f"{root}{packages}/psycopg2/*.so")
     files |= {path.removeprefix(root): path for path in libraries_of(["/usr/bin/python3", *modules])}
     archive = lab.write("python.tar", gzip.decompress(busybox_layer(lab)[0]))

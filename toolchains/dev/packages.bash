@@ -61,11 +61,23 @@ fetch_example_programs() {
   local libraries postgresql programs directory
   postgresql=$(apt-cache depends postgresql | awk '/Depends: postgresql-[0-9]/ { print $2 }')
   programs=(haproxy mosquitto mosquitto-clients nginx "$postgresql" "${postgresql/-/-client-}" prometheus-node-exporter redis-tools
-    python3-{importlib-metadata,more-itertools,pkg-resources,plyvel,psycopg2,sqlparse,tabulate,typing-extensions,yoyo,zipp} yoyo)
+    python3-{plyvel,psycopg2})
   mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install "${programs[@]}" |
     awk '/^Inst lib/ && !/llvm|z3|perl/ { print $2 }')
   directory=$EDGESWARM_CACHE/examples-$(b2sum --length=32 <<<"${programs[*]} ${libraries[*]}" | cut -c1-8)
   fetch_packages "$directory" "${programs[@]}" "${libraries[@]}" && ln -sfn "$directory" "$EDGESWARM_CACHE/examples"
+}
+
+# The migration tool of config/examples/notes, in the version of its Dockerfile. Neither Debian 12 nor conda-forge has it.
+fetch_dbmate() {
+  local package directory
+  package=$(grep -o 'dbmate@[0-9.]*' config/examples/notes/Dockerfile)
+  directory=$EDGESWARM_CACHE/$package
+  if [[ ! -d $directory/node_modules/@dbmate ]]; then
+    command -v npm >/dev/null || ./dev setup npm || return
+    npm install --silent --ignore-scripts --prefix "$directory" "$package" || return
+  fi
+  install -CD "$directory"/node_modules/@dbmate/*/bin/dbmate "$EDGESWARM_CACHE/bin/dbmate"
 }
 
 # Two servers that name their files after the host, and their clients.
@@ -178,6 +190,7 @@ fetch_e2e_tools() {
   command -v chromium >/dev/null || ./dev setup chromium fonts-dejavu-core || warn "cannot install Chromium"
   fetch_registry || warn "cannot fetch docker-registry"
   fetch_example_programs || warn "cannot fetch the programs of the examples"
+  fetch_dbmate || warn "cannot fetch dbmate"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
   fetch_chrony || warn "cannot fetch chrony"

@@ -5,6 +5,7 @@ services:
   web:
     build: .
     ports: ["8080:8000"]
+    deploy: {update_config: {order: start-first}}  # the old task serves until the new one is healthy
     secrets: [password]
     depends_on:
       migrate: {condition: service_completed_successfully}
@@ -13,7 +14,7 @@ services:
       interval: 5s
   migrate:
     build: .
-    command: yoyo apply --batch --database postgresql:///postgres migrations
+    command: dbmate --no-dump-schema migrate
     secrets: [password]
     depends_on:
       db: {condition: service_healthy}

@@ -1,4 +1,4 @@
-"""config/examples/notes, as docs/guide/your-program.md ships it: PostgreSQL, Yoyo, and a client that loses no request."""
+"""config/examples/notes, as docs/guide/your-program.md ships it: PostgreSQL, dbmate, and a client that loses no request."""
 import contextlib
 import pathlib
 import re
@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from lib.debian_images import make_image, make_python_image
+from lib.debian_images import make_image, make_node_image, make_python_image
 from lib.docker_engine import laptop_engine
 from lib.lab import ROOT
 from lib.status import problems
@@ -45,6 +45,7 @@ def lab(lab):
             patch.setenv(name, value)
         patch.delenv("SUDO_USER", raising=False)
         subprocess.run(["docker", "import", make_python_image(lab), "python:3-slim"], check=True)
+        subprocess.run(["docker", "import", make_node_image(lab), "node:22-alpine"], check=True)
         git(lab, "init")
         status, said = push(lab)
         assert status == 0 and said.count("Building") == 1, said
@@ -55,12 +56,12 @@ def git(lab, *args):
     return subprocess.check_output(["git", "-c", "user.name=ci", "-c", "user.email=ci@example.com", *args], cwd=lab.project, text=True)
 
 
-def push(lab):
+def push(lab, *flags):
     """Commits the project, and runs the deploy command of the guide's job for CI."""
     git(lab, "add", ".")
     git(lab, "commit", "--allow-empty", "-m", "edit")
     (command,) = re.findall(r"run: edgeswarm (.*)", pathlib.Path(ROOT, "docs/guide/your-program.md").read_text())
-    result = lab["m1"].call(*command.split(), cwd=lab.project, timeout=300)
+    result = lab["m1"].call(*command.split(), *flags, cwd=lab.project, timeout=300)
     return result.returncode, result.stdout + result.stderr
 
 
@@ -68,6 +69,15 @@ def edit_server(lab, **constants):
     path = lab.project / "server.py"
     for name, value in constants.items():
         path.write_text(re.sub(f"(?m)^{name} = .*", f"{name} = {value}", path.read_text()))
+
+
+def add_migration(lab, number, statements):
+    (lab.project / f"migrations/{number:04}.sql").write_text(f"-- migrate:up\n{statements}\n-- migrate:down\n")
+
+
+def query(lab, statement):
+    """Returns the words of the result."""
+    return lab["m1"].es("exec", "notes_db", "psql", "-h", "/tmp", "-U", "postgres", "-XAtqc", statement).split()
 
 
 @contextlib.contextmanager
@@ -100,7 +110,7 @@ def expect_failure(lab, *parts):
 
 def test_good_release(lab):
     edit_server(lab, VERSION=2)
-    (lab.project / "migrations/0002.sql").write_text("ALTER TABLE notes ADD COLUMN author text;")
+    add_migration(lab, 2, "ALTER TABLE notes ADD COLUMN author text;")
     with client(lab, "1", "2"):
         status, said = push(lab)
     assert status == 0, said
@@ -115,7 +125,7 @@ def test_unchanged_build_sends_nothing(lab):
 
 def test_failing_migration(lab):
     edit_server(lab, VERSION=3)
-    (lab.project / "migrations/0003.sql").write_text("ALTER TABLE ntoes ADD COLUMN title text;")
+    add_migration(lab, 3, "ALTER TABLE ntoes ADD COLUMN title text;")
     expect_failure(lab, "notes_migrate", 'relation "ntoes" does not exist')
 
 
@@ -135,5 +145,35 @@ def test_rollback(lab):
 
 
 def test_command_with_the_secrets_and_networks_of_a_service(lab):
-    listing = lab["m1"].es("stack", "run", "notes_migrate", "yoyo", "list", "--batch", "--database", "postgresql:///postgres", "migrations")
-    assert re.search(r"A +0001", listing), listing
+    listing = lab["m1"].es("stack", "run", "notes_migrate", "dbmate", "status")
+    assert "[X] 0001.sql" in listing and "0002.sql" not in listing, listing
+
+
+def test_older_build_accepts_a_newer_schema(lab):
+    lab["m1"].es("stack", "run", "notes_migrate", "dbmate", "--no-dump-schema", "migrate")
+    assert query(lab, "SELECT version FROM schema_migrations ORDER BY 1") == ["0001", "0002"]
+
+
+def test_migration_goes_on_after_a_power_cut(lab):
+    def wait_for_the_middle():
+        wait_for("a waiting migration", lambda: query(lab, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), 120, 0.5)
+
+    query(lab, "CREATE TABLE gate AS SELECT 'closed'")
+    edit_server(lab, VERSION=6)
+    add_migration(lab, 3, """
+        CREATE TABLE halves AS SELECT 1 AS half;
+        DO $$ BEGIN WHILE EXISTS (SELECT FROM gate) LOOP PERFORM pg_sleep(0.5); END LOOP; END $$;
+        INSERT INTO halves VALUES (2);""")
+    status, said = push(lab, "--detach")
+    assert status == 0, said
+    wait_for_the_middle()
+    for board in lab.boards.values():
+        board.power_off()
+    for board in lab.boards.values():
+        board.power_on()
+    wait_for_the_middle()
+    query(lab, "DELETE FROM gate")
+    wait_for("the release to succeed", lambda: lab["m1"].json_lines("stack", "history", "notes")[-1]["Outcome"] == "succeeded", 120, 0.5)
+    with client(lab, "6"):
+        assert query(lab, "SELECT half FROM halves ORDER BY 1") == ["1", "2"]
+        assert query(lab, "SELECT version FROM schema_migrations ORDER BY 1") == ["0001", "0002", "0003"]

@@ -1,1 +1,5 @@
+-- migrate:up
 CREATE TABLE notes (id serial PRIMARY KEY, text text NOT NULL);
+
+-- migrate:down
+DROP TABLE notes;
