@@ -81,6 +81,7 @@ def test_no_room_for_the_bundle(lab):
     assert (board.header(3), board.state()) == ({}, (2, 0, 0))
 
 
+@pytest.mark.story
 def test_power_cut_during_the_write(lab):
     """The board boots its old system, and gets the order again."""
     board = lab["m1"]
@@ -93,6 +94,7 @@ def test_power_cut_during_the_write(lab):
     assert f'edgeswarm_system_info{{version="{lab.systems.version}"}} 1' in str(board.request("GET", "/metrics")[1])
 
 
+@pytest.mark.story
 def test_power_cut_before_the_boot_state(lab):
     board = lab["m1"]
     before = begin(lab)

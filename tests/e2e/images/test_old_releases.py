@@ -25,6 +25,6 @@ def test_nothing_grows(lab, releases):
 
 def test_no_inodes(lab, releases):
     volumes = f"{lab['m1'].data_dir}/volumes"
-    lab["m1"].machine.run("sh", "-ec", f"mount -t tmpfs -o nr_inodes=1000 none {volumes}; mkdir -p {volumes}/logs/_data; "
+    lab["m1"].machine.run("sh", "-ec", f"mount --mkdir -t tmpfs -o nr_inodes=1000 none {volumes}; mkdir -p {volumes}/logs/_data; "
                                        f"cd {volumes}/logs/_data; touch $(seq 950)")
     wait_for("the problem", lambda: "volume logs holds 951 inodes" in str(status(lab["m1"])["Problems"]), 30, 1)
