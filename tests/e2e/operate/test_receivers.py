@@ -70,8 +70,9 @@ def test_job_has_failed_until_it_succeeds(lab, hooks):
 def test_only_manager_keeps_losing_its_power(lab, hooks):
     board = lab["m1"]
     board.es("alert", "add", "power", "--url", f"{hooks.url}/power")
+    starts = pathlib.Path(board.data_dir, "unclean-starts")
     for count in "123":
-        wait_for("the count", lambda count=count: pathlib.Path(board.data_dir, "unclean-starts").read_text() == count)
+        wait_for("the count", lambda count=count: starts.exists() and starts.read_text() == count)
         board.power_off()
         board.power_on()
     hooks.wait_for("/power", "check its power supply")

@@ -58,6 +58,7 @@ def test_restore(site):
 
 
 def test_export_without_a_manager(site):
+    site.write_rows()  # The first pass to the mirror may be older than the dump.
     for board in (site.owner, site.third, site.mirror):
         board.cut_power()
     site.mirror.power_on()
