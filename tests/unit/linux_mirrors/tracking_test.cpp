@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "tests/unit/linux_mirrors/trees.h"
+#include "tests/unit/skip.h"
 
 namespace es::mirrors {
 namespace {
@@ -26,7 +27,7 @@ struct TrackedTree : MirroredTree {
     full_read_reason = sent.full_read_reason;
     REQUIRE(pass() == "ok");
     REQUIRE(pass() == "ok");
-    if (!full_read_reason.empty()) MESSAGE("SKIP: writes cannot be tracked: ", full_read_reason);
+    skipped_unless(full_read_reason.empty(), "writes cannot be tracked: " + full_read_reason);
   }
   bool is_tracked() const { return full_read_reason.empty() && sent.full_read_reason.empty(); }
   bool is_equal() const {
