@@ -1,5 +1,5 @@
 #pragma once
-// StaleConnections: decides when a node ends the connections that it passes on to a task which can
+// StaleConnections: decides when a node ends the connections to and from a task which can
 // no longer end them itself. See decision 0013.
 //
 // Each decision is made once, for the connections that exist then. Later ones are left alone,

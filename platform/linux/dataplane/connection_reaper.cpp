@@ -43,6 +43,8 @@ void ConnectionReaper::reap() {
   deleted.unreplied.merge(due.unreplied);
   delete_conntrack_entries(netfilter_, deleted);
   ConntrackFilter marked;
+  // A server keeps the locks of a lost client for as long as it retransmits a reply to it.
+  marked.clients = due.lost;
   marked.tasks = std::move(due.lost);
   mark_conntrack_entries(netfilter_, marked, kResetMark);
   const Instant now = loop_.now();

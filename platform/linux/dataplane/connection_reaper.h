@@ -1,6 +1,6 @@
 #pragma once
-// ConnectionReaper: ends the connections that dns::StaleConnections selects. Their clients get a
-// TCP reset when they send. See decision 0013.
+// ConnectionReaper: ends the connections that dns::StaleConnections selects. The end that is
+// left gets a TCP reset when it sends. See decision 0013.
 
 #include <vector>
 

@@ -8,7 +8,7 @@
 
 namespace es::dataplane {
 
-// A bit of the conntrack mark: the firewall responds to the client's TCP packets with a reset.
+// A bit of the conntrack mark: the firewall responds to TCP packets for the tunnel with a reset.
 constexpr uint32_t kResetMark = 1u << 20;
 
 // Deletes the matching entries, so that the next packets are balanced again. Ignores errors.

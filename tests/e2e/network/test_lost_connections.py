@@ -37,17 +37,29 @@ def echoes(client):
     return client.recv(1) == b"x"
 
 
-def connect_all(lab, service):
-    """Connects to the service's task in each possible way, always through m1."""
-    board, port = lab["m1"], PORTS[service]
-
+def network_of(board, task):
+    """Returns a function that calls its argument in the task's network namespace."""
     def in_task(make):
         def enter():
-            with open(f"/proc/{board.machine.pid}/root{board.run_dir}/networks/{lab.client['ID']}") as namespace:
+            with open(f"/proc/{board.machine.pid}/root{board.run_dir}/networks/{task['ID']}") as namespace:
                 assert LIBC.setns(namespace.fileno(), 0) == 0
             return make()
         return board.machine.in_network(enter)
+    return in_task
 
+
+def accept_from(lab, task):
+    """Connects a task on w1 to a server on m1. Returns both ends."""
+    with network_of(lab["m1"], lab.client)(lambda: socket.create_server(("", 5432))) as server:
+        (vip,) = [address for address in vips_of(lab["m1"], "client") if address.startswith("10.9.5.")]
+        client = network_of(lab["w1"], task)(lambda: socket.create_connection((vip, 5432), 10 * TIMEOUT_SCALE))
+        return client, server.accept()[0]
+
+
+def connect_all(lab, service):
+    """Connects to the service's task in each possible way, always through m1."""
+    board, port = lab["m1"], PORTS[service]
+    in_task = network_of(board, lab.client)
     ways = {"outside": (lab.lan.machine.in_network, board.ip, port),
             "task to a published port": (in_task, board.ip, port)}
     for address in (board.ip, "127.0.0.1", "::1"):
@@ -113,12 +125,19 @@ def test_removed_task(lab):
 
 
 def test_long_outage(lab):
-    """Connections to a service's only task get a reset after the timeout."""
-    lab["m1"].wait_running("pinned", 1)
+    """Connections to a service's only task get a reset after the timeout.
+
+    So do those from it: Linux sends no keep-alive probe while a reply is unacknowledged, and PostgreSQL 15 would keep the client's locks.
+    """
+    (task,) = lab["m1"].wait_running("pinned", 1)
     clients = connect_all(lab, "pinned")
+    lost_client, server = accept_from(lab, task)
     lost_at = time.monotonic()
     lab.lan.unplug(lab["w1"].port)
+    server.sendall(b"reply")
     keep_sending(clients)
     expect_resets(dict([clients.popitem()]), 2 * LOST_NODE_TIMEOUT_S)
     assert time.monotonic() - lost_at >= LOST_NODE_TIMEOUT_S
     expect_resets(clients, 10 * TIMEOUT_SCALE)
+    with lost_client:
+        expect_resets({"the server": server}, lost_at + 90 * TIMEOUT_SCALE - time.monotonic())

@@ -232,11 +232,12 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
         attribute(attribute(attribute(entry->attributes, CTA_PROTOINFO), CTA_PROTOINFO_TCP),
                   CTA_PROTOINFO_TCP_STATE));
     if (tcp_state == TCP_CONNTRACK_TIME_WAIT || tcp_state == TCP_CONNTRACK_CLOSE) continue;
-    if (stale.tasks.contains(source_of(reply)) ||
+    const std::string_view original = attribute(entry->attributes, CTA_TUPLE_ORIG);
+    if (stale.tasks.contains(source_of(reply)) || stale.clients.contains(source_of(original)) ||
         (!has_reply && stale.unreplied.contains(source_of(reply))) ||
         (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
                            stale.ports.contains(source_port_of(reply)))))
-      found.emplace_back(attribute(entry->attributes, CTA_TUPLE_ORIG));
+      found.emplace_back(original);
   }
   return found;
 }
