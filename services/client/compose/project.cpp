@@ -94,9 +94,17 @@ std::string override_key(const Value& list, const Value& entry) {
              : entry.text;
 }
 
+// Compose has resources, too. The others are how a plain Compose file tunes a release, or asks for a
+// mirror, and that must not change its other rules.
+bool is_swarm_key(const Value& key) {
+  if (key.key == "labels")
+    return !std::ranges::all_of(
+        key.children, [](const Value& label) { return label.key.starts_with("edgeswarm."); });
+  return key.key != "resources" && key.key != "update_config" && key.key != "rollback_config";
+}
+
 bool has_swarm_keys(const Value& service) {
-  return std::ranges::any_of(service["deploy"].children,
-                             [](const Value& one) { return one.key != "resources"; });
+  return std::ranges::any_of(service["deploy"].children, is_swarm_key);
 }
 
 bool is_written_for_swarm(const Value& document) {

@@ -207,12 +207,12 @@ TEST_CASE("a changed secret gets a new version, and the one before it stays for 
         .out;
   };
   CHECK(deploy("one", "--dry-run") ==
-        "Service s_a follows Swarm\n"
+        "Service s_a follows Compose\n"
         "Would create network s_default\nWould create secret s_k\nWould create service s_a\n");
   deploy("one");
-  CHECK(deploy("one", "--dry-run") == "Service s_a follows Swarm\nNothing would change.\n");
+  CHECK(deploy("one", "--dry-run") == "Service s_a follows Compose\nNothing would change.\n");
   CHECK(deploy("two", "--dry-run") ==
-        "Service s_a follows Swarm\n"
+        "Service s_a follows Compose\n"
         "Would update secret s_k\n  new content\nWould update service s_a\n  secret s_k\n");
   CHECK(versions() == 1);
   deploy("two");
