@@ -2,6 +2,7 @@
 
 #include "core/base/base64.h"
 #include "core/model/task_devices.h"
+#include "core/orchestrator/crash_loop.h"
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
 #include "services/daemon/api/documents/shapes.h"
@@ -178,7 +179,7 @@ Json service_status(const Backends& backends, const Service& service) {
     const bool is_done = is_job && state == TaskState::kComplete;
     if (task->desired_state <= TaskState::kComplete && !is_done) {
       ++wanted_to_run;
-      if (status.restarts.failure_streak >= kMinCrashLoopFailures) ++crash_looping;
+      if (status.restarts.failure_streak >= orchestrator::kMinCrashLoopFailures) ++crash_looping;
     }
     // The last report of a node that is down may be outdated.
     if (state == TaskState::kRunning &&

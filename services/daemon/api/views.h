@@ -8,9 +8,6 @@
 
 namespace es::daemon::api {
 
-// One early failure may be an accident; a second one in a row is a crash loop.
-constexpr uint64_t kMinCrashLoopFailures = 2;
-
 // Returns how many managers Raft has, and how many of them are reachable; zeros without tables.
 std::pair<size_t, size_t> count_managers(const ClusterBackend& cluster);
 

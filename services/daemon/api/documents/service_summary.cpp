@@ -8,6 +8,7 @@
 #include "core/model/job_schedule.h"
 #include "core/model/restart_policy.h"
 #include "core/model/task_devices.h"
+#include "core/orchestrator/crash_loop.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/orchestrator/slot.h"
@@ -65,7 +66,7 @@ std::pair<std::optional<schema::SlotCount> ServiceOverview::*, std::string> clas
   const bool was_restarted_locally = !status.restarts.last_error.empty() || !slot.last_failed;
   const std::string& last_error =
       was_restarted_locally ? status.restarts.last_error : slot.last_failed->status.err;
-  if (status.restarts.failure_streak >= kMinCrashLoopFailures)
+  if (status.restarts.failure_streak >= orchestrator::kMinCrashLoopFailures)
     return {&ServiceOverview::crash_looping, last_error};
   if (is_unhealthy(status)) return {&ServiceOverview::unhealthy, reason};
   if (status.state == TaskState::kRunning) return {nullptr, ""};
@@ -181,31 +182,24 @@ void count_slots(ServiceOverview& out, const std::vector<Task>& tasks,
 // next one runs, and a task that always runs long enough to end its failure streak.
 static void count_recurring(ServiceOverview& out, const Service& service,
                             const Backends& backends) {
-  constexpr int64_t kMinCrashes = 3;
   const WallTime now = backends.system.now();
   for (const orchestrator::Slot& slot : orchestrator::slots_of(
            service, state::Draft(*backends.cluster.tables()).tasks_of_service(service.id))) {
-    std::vector<const Task*> failed;
-    for (const auto& task : slot.tasks) {
-      if (task->status.state == TaskState::kComplete) failed.clear();
-      if (has_task_failed(*task) &&
-          (service.job_status
-               ? task->job_iteration != service.job_status->iteration.index
-               : task->spec == service.spec.task && !has_failed_in_outage(task->status) &&
-                     now - task->meta.updated_at < hours(24) &&
-                     (task->status.restarts.failure_streak == 0 ||
-                      task->meta.updated_at - task->meta.created_at >= kStableRunTime)))
-        failed.push_back(task.get());
+    if (const auto crash = orchestrator::recurring_crash(service, slot, now);
+        crash && !out.crash_looping) {
+      out.crash_looping = {1,
+                           "it keeps failing, about every " + age_text(crash->interval) + ": " +
+                               shortened(crash->last->status.err, kMaxReasonBytes),
+                           {}};
     }
-    if (failed.empty() || !is_wanted(*slot.tasks.back())) continue;
-    const std::string error = shortened(failed.back()->status.err, kMaxReasonBytes);
-    if (service.job_status && !out.failed) out.failed = {1, error, {}};
-    if (service.job_status || out.crash_looping || std::ssize(failed) < kMinCrashes) continue;
-    const Duration interval =
-        (failed.back()->meta.updated_at - failed[0]->meta.updated_at) / (std::ssize(failed) - 1);
-    if (now - failed.back()->meta.updated_at < interval * 3)
-      out.crash_looping = {
-          1, "it keeps failing, about every " + age_text(interval) + ": " + error, {}};
+    if (!service.job_status || out.failed || !is_wanted(*slot.tasks.back())) continue;
+    const Task* failed = nullptr;
+    for (const auto& task : slot.tasks) {
+      if (task->status.state == TaskState::kComplete) failed = nullptr;
+      if (has_task_failed(*task) && task->job_iteration != service.job_status->iteration.index)
+        failed = task.get();
+    }
+    if (failed != nullptr) out.failed = {1, shortened(failed->status.err, kMaxReasonBytes), {}};
   }
 }
 
