@@ -17,6 +17,7 @@
 #include "core/model/ipv4.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
+#include "core/model/platform.h"
 #include "core/model/upgrade.h"
 
 namespace es {
@@ -99,6 +100,21 @@ constexpr auto enum_names(GossipKeyStep) {
                     EnumName{GossipKeyStep::kRetiring, "retiring"}};
 }
 
+// The image from a registry that a service of a stack had when it was removed. Its volumes stay, so
+// the next deploy must not bring a newer program by itself.
+struct FormerImage {
+  std::string service;
+  std::string image;  // "postgres:latest@sha256:…"
+  std::vector<Platform> platforms;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Service", &FormerImage::service), field(2, "Image", &FormerImage::image),
+                 field(3, "Platforms", &FormerImage::platforms));
+  bool operator==(const FormerImage&) const = default;
+};
+// Each change of the cluster writes the whole list. This is more than the services of a large site.
+constexpr size_t kMaxFormerImages = 64;
+
 struct Cluster {
   ClusterId id;
   Meta meta;
@@ -128,6 +144,7 @@ struct Cluster {
   Upgrade upgrade = {};
   AlertSettings alerts = {};
   std::optional<BackupSchedule> backup = {};
+  std::vector<FormerImage> former_images = {};  // at most kMaxFormerImages; the newest last
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -152,7 +169,7 @@ struct Cluster {
       field(40, "RestoredAt", &Cluster::restored_at),
       field(41, "IsRestoring", &Cluster::is_restoring),
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
-      field(52, "Backup", &Cluster::backup));
+      field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images));
   bool operator==(const Cluster&) const = default;
 };
 

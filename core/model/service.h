@@ -206,7 +206,7 @@ struct Service {
   bool has_previous_failed = false;
   std::optional<Rollout> rollout = {};
   StoppedBy stopped_by = StoppedBy::kNobody;
-  // The service is a step that a rollback has passed. It does not run, and counts as complete.
+  // The service is a step that a release has left out. It does not run, and counts as complete.
   bool is_skipped = false;
   bool has_spec_failed = false;  // a release has failed before `spec` had shown that it works
 
@@ -249,7 +249,7 @@ inline bool is_update_paused(const Service& service) {
 
 // Returns true if a release judges the service's update, and decides what follows from a failure.
 inline bool is_rolling_out(const Service& service) {
-  return service.rollout && service.rollout->state != RolloutState::kDone;
+  return service.rollout && !is_settled(service.rollout->stage);
 }
 
 // Returns true if the service is to run no tasks for now.

@@ -36,11 +36,12 @@ bool was_rolled_back(const Releases& releases, const StackRelease& release) {
          });
 }
 
-ReleaseRef rollback_target(const Releases& releases) {
+ReleaseRef previous_good_release(const Releases& releases) {
   const auto found = std::find_if(releases.rbegin(), releases.rend(), [&](const auto& one) {
     const StackRelease& newest = *releases.back();
-    return one->phase == ReleasePhase::kSucceeded && !was_rolled_back(releases, *one) &&
-           !(newest.phase == ReleasePhase::kSucceeded && has_same_versions(*one, newest));
+    if (one->phase != ReleasePhase::kSucceeded || was_rolled_back(releases, *one)) return false;
+    if (one->trial.state == TrialState::kEndedCrashing) return false;
+    return newest.phase != ReleasePhase::kSucceeded || !has_same_versions(*one, newest);
   });
   return found == releases.rend() ? nullptr : *found;
 }

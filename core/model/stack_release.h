@@ -4,10 +4,11 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include <memory>
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/model/meta.h"
@@ -19,7 +20,7 @@ constexpr size_t kMaxReleasesPerStack = 5;
 
 enum class ReleasePhase : uint8_t {
   kReplaced = 0,     // a newer release or another command has taken over before the verdict
-  kSucceeded = 1,    // all changed services have outlasted their monitor period
+  kSucceeded = 1,    // all changed services have outlasted their monitor period; see ReleaseTrial
   kFailed = 2,       // all that can go back has gone back
   kPulling = 3,      // the nodes fetch the images, and no service has changed
   kUpdating = 4,     // the steps run, and then the other services are updated
@@ -49,24 +50,99 @@ constexpr auto enum_names(ServiceState) {
                     EnumName{kComplete, "complete"}};
 }
 
-// What a release does with one of its services.
+// Why a release acts on a service. The dry run and the log show the names.
+enum class ServiceChange : uint8_t {
+  kNone = 0,
+  kCreated = 1,
+  kNewSpec = 2,
+  kNotProvenYet = 3,
+  kAwaitedStep = 4,
+  kStep = 5,
+  kKnownVersion = 6,
+  kLeftByReplacedRelease = 7,
+  kStopped = 8,
+  kPaused = 9,
+  kStopsForStep = 10,
+};
+constexpr auto enum_names(ServiceChange) {
+  using enum ServiceChange;
+  return std::array{EnumName{kNone, "it is unchanged"},
+                    EnumName{kCreated, "it is new"},
+                    EnumName{kNewSpec, "its specification has changed"},
+                    EnumName{kNotProvenYet, "its version has not passed a release yet"},
+                    EnumName{kAwaitedStep, "the step runs again, and a changed service awaits it"},
+                    EnumName{kStep, "the step runs again"},
+                    EnumName{kKnownVersion, "it returns to a version that has worked"},
+                    EnumName{kLeftByReplacedRelease, "the last release has not finished with it"},
+                    EnumName{kStopped, "it starts again"},
+                    EnumName{kPaused, "its paused update continues"},
+                    EnumName{kStopsForStep, "it stops for a step that shares its data"}};
+}
+
+// What a release does with one of its services. It never changes after the release was accepted.
 struct ServicePlan {
-  // The client sets these three, because a specification does not tell a default from a choice.
-  bool sets_order = false;
-  bool sets_rollback_order = false;
-  bool sets_failure_action = false;
-  bool is_orphan = false;   // the stack has the service, but its files do not name it
-  bool is_step = false;     // also set at the end, for any service that has run to completion
-  bool is_changed = false;  // the release acts on the service
-  bool is_judged = false;   // the service can fail the release, or make it wait
+  // The client sets these two, because a specification does not tell a default from a choice.
+  FailureAction failure_action = FailureAction::kRollback;
+  std::optional<UpdateOrder> rollback_order = {};  // The default is the order of the update.
+  ServiceChange change = ServiceChange::kNone;
+  bool is_orphan = false;  // The stack has the service, but its files do not name it.
+  bool is_step = false;    // The service must run to completion.
+  // The service crashed before the release, so it cannot fail the trial.
+  bool was_crashing = false;
+
+  // Returns true if the service gets a version that has yet to show that it works.
+  bool has_new_version() const {
+    return change == ServiceChange::kCreated || change == ServiceChange::kNewSpec ||
+           change == ServiceChange::kNotProvenYet;
+  }
+  // Returns true if the release waits for the service even in an outage, and fails with it.
+  bool is_required() const { return has_new_version() || change == ServiceChange::kAwaitedStep; }
+  bool runs_step() const { return is_step && (is_required() || change == ServiceChange::kStep); }
 
   static constexpr auto kFields = field_list(
-      field(1, "SetsOrder", &ServicePlan::sets_order),
-      field(2, "SetsRollbackOrder", &ServicePlan::sets_rollback_order),
-      field(3, "SetsFailureAction", &ServicePlan::sets_failure_action),
       field(4, "Orphan", &ServicePlan::is_orphan), field(5, "Step", &ServicePlan::is_step),
-      field(6, "Changed", &ServicePlan::is_changed), field(7, "Judged", &ServicePlan::is_judged));
+      field(8, "FailureAction", &ServicePlan::failure_action),
+      field(9, "RollbackOrder", &ServicePlan::rollback_order),
+      field(10, "Change", &ServicePlan::change),
+      field(11, "WasCrashing", &ServicePlan::was_crashing));
   bool operator==(const ServicePlan&) const = default;
+};
+
+// For this long after its success, a crash loop still fails a release. It must cover two starts of a
+// program that takes minutes to load on a small board.
+constexpr Duration kReleaseTrialPeriod = minutes(10);
+
+enum class TrialState : uint8_t {
+  kNone = 0,  // The trial has not begun, or has ended without a finding.
+  kRunning = 1,
+  kEndedCrashing = 2,  // A changed service was crashing, but that has not failed the release.
+  kFailed = 3,
+};
+constexpr auto enum_names(TrialState) {
+  using enum TrialState;
+  return std::array{EnumName{kNone, "none"}, EnumName{kRunning, "running"},
+                    EnumName{kEndedCrashing, "ended crashing"}, EnumName{kFailed, "failed"}};
+}
+
+struct PrunedService {
+  ServiceId id;  // The names of its anonymous volumes contain this.
+  ServiceSpec spec;
+
+  static constexpr auto kFields =
+      field_list(field(1, "ID", &PrunedService::id), field(2, "Spec", &PrunedService::spec));
+  bool operator==(const PrunedService&) const = default;
+};
+
+// The way back of a release that has succeeded. Both lists are empty once it can no longer go back.
+struct ReleaseTrial {
+  TrialState state = TrialState::kNone;
+  std::vector<PrunedService> pruned = {};  // As they were when the release was accepted.
+  std::vector<Rollout> rollouts = {};      // One for each service, as it was at the success.
+
+  static constexpr auto kFields =
+      field_list(field(1, "State", &ReleaseTrial::state), field(2, "Pruned", &ReleaseTrial::pruned),
+                 field(3, "Rollouts", &ReleaseTrial::rollouts));
+  bool operator==(const ReleaseTrial&) const = default;
 };
 
 // Who has asked for a release. The client chooses all members.
@@ -102,6 +178,13 @@ struct StackRelease {
   std::string cause;              // why the release has failed, or was replaced
   TaskId failed_task;             // the task whose output explains the failure; empty if none
   std::vector<std::string> kept;  // the services that have not gone back after the failure
+  // The services that another command has changed or removed while the release was under way.
+  std::vector<std::string> withdrawn;
+  std::vector<std::string> completed;  // The services that had run to completion at the success.
+  uint64_t first_number = 0;           // The release that has first deployed these versions.
+  // The release is a rollback to versions that had succeeded before the running ones were deployed.
+  bool is_downgrade = false;
+  ReleaseTrial trial;
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &StackRelease::id), field(2, "Meta", &StackRelease::meta),
@@ -112,7 +195,11 @@ struct StackRelease {
       field(9, "Plans", &StackRelease::plans), field(10, "Pruned", &StackRelease::pruned),
       field(11, "Origin", &StackRelease::origin), field(12, "First", &StackRelease::is_first),
       field(13, "Cause", &StackRelease::cause), field(14, "FailedTask", &StackRelease::failed_task),
-      field(15, "Kept", &StackRelease::kept));
+      field(15, "Kept", &StackRelease::kept), field(16, "Withdrawn", &StackRelease::withdrawn),
+      field(17, "Completed", &StackRelease::completed),
+      field(18, "FirstNumber", &StackRelease::first_number),
+      field(19, "Downgrade", &StackRelease::is_downgrade),
+      field(20, "Trial", &StackRelease::trial));
   bool operator==(const StackRelease&) const = default;
 };
 
@@ -136,8 +223,8 @@ ReleaseRef last_good_release(const Releases& releases);
 // Returns true if `release` has succeeded, and a rollback has then returned to an earlier one.
 bool was_rolled_back(const Releases& releases, const StackRelease& release);
 
-// Returns where a rollback without a number leads: to the newest release that has succeeded, was not
-// rolled back, and differs from the one that runs. Null if there is none.
-ReleaseRef rollback_target(const Releases& releases);
+// Returns the newest release that has succeeded, was neither rolled back nor crashing, and differs
+// from the newest one if that has succeeded. Null if there is none.
+ReleaseRef previous_good_release(const Releases& releases);
 
 }  // namespace es
