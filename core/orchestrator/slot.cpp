@@ -60,6 +60,12 @@ NodeId inherited_home(const Task& task) {
   return task.home_node == task.node_id ? NodeId() : task.home_node;
 }
 
+bool counts_as_serving(const Service& service, const Task& task) {
+  if (is_serving(task.status)) return true;
+  if (!service.rollout || !service.rollout->ignores_check) return false;
+  return container_runs(task.status) && is_unhealthy(task.status) && has_advisory_health(task);
+}
+
 bool may_roll_back(const Service& service) {
   if (!service.previous_spec || service.has_previous_failed) return false;
   if (service.rollout) return service.rollout->undo == UndoAction::kRollBack;

@@ -42,6 +42,9 @@ Task new_task(Round& round, const Service& service, const SlotKey& slot, TaskSta
 // The Task::home_node of the task's successor: none if the task is at home.
 NodeId inherited_home(const Task& task);
 
+// Returns true if the task serves, or only fails a health check that the service's release ignores.
+bool counts_as_serving(const Service& service, const Task& task);
+
 // Returns true if the update may go back to the previous spec by itself.
 bool may_roll_back(const Service& service);
 

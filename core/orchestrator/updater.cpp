@@ -34,8 +34,8 @@ bool has_running_task(const Slot& slot) {
   });
 }
 
-bool may_serve_later(const Task& task) {
-  return !is_terminal(task.status.state) && !is_serving(task.status);
+bool may_serve_later(const Service& service, const Task& task) {
+  return !is_terminal(task.status.state) && !counts_as_serving(service, task);
 }
 
 // Returns true if the slot's newest task waits for its health check. No slot that serves is taken
@@ -93,15 +93,6 @@ bool has_failed(const Service& service, const Task& task) {
          task.status.state == TaskState::kRejected || is_stopped_as_unhealthy(task, task.status);
 }
 
-// Keeps `since`, and returns true if a task has been unhealthy for kUnhealthyDeployTimeout.
-bool lasts_too_long(Round& round, bool is_unhealthy_now, Instant& since) {
-  since = is_unhealthy_now ? earlier(since, round.now) : kNever;
-  if (!is_unhealthy_now) return false;
-  if (round.now >= since + kUnhealthyDeployTimeout) return true;
-  round.wake_at(since + kUnhealthyDeployTimeout);
-  return false;
-}
-
 // During a rollback, some tasks with its spec may be older than the rollback.
 bool was_made_by_update(const Service& service, const Task& task) {
   if (task.spec_version != service.spec_version) return false;
@@ -149,27 +140,27 @@ void UpdateSupervisor::monitor_failures(Round& round, const Service& service) {
   Progress& progress = it->second;
   refresh_monitored(round, service, progress);
 
-  const Duration monitor = config.monitor.value_or(kDefaultMonitorPeriod);
-  for (auto next = progress.monitored.begin(); next != progress.monitored.end();) {
-    const TaskId task_id = next->second.task;
-    const std::optional<Instant> since = next->second.running_since;
-    const Ref<Task> task = round.draft.task(task_id);
-    const bool is_sick = task && is_unhealthy(task->status) && !was_stopped(service, *task);
-    if (!lasts_too_long(round, is_sick, next->second.unhealthy_since) &&
-        (!task || !has_failed(service, *task))) {
-      ++next;
-      continue;
+  // As in Swarm, no crash within the monitor period is tolerated, and each later one is.
+  const Duration period = config.monitor.value_or(kDefaultMonitorPeriod);
+  const uint64_t known_failures = progress.monitor.failed_count();
+  std::map<SlotKey, TaskId> unhealthy;
+  std::erase_if(progress.monitored, [&](const auto& entry) {
+    const auto& [slot, monitored] = entry;
+    const Ref<Task> task = round.draft.task(monitored.task);
+    if (!task || was_stopped(service, *task)) return false;
+    const bool is_late = monitored.running_since && round.now > *monitored.running_since + period;
+    if (has_failed(service, *task)) {
+      progress.monitor.count_crash(slot, task->id, is_late ? VersionMonitor::kMaxCrashes : 0);
+      return true;
     }
-    next = progress.monitored.erase(next);
-    if (since && round.now > *since + monitor) continue;
-    ++progress.failure_count;
-    // failures / slots > ratio, without floating point
-    if (progress.failure_count * 1'000'000 <=
-        config.max_failure_ratio_millionths * progress.slot_count)
-      continue;
-    fail(round, service, task_id);
-    return;
-  }
+    if (is_unhealthy(task->status) && !is_late) unhealthy[slot] = task->id;
+    return false;
+  });
+  progress.monitor.observe_unhealthy(round, unhealthy);
+  // An update that a user has just resumed must not fail for the same tasks again.
+  if (progress.monitor.failed_count() > known_failures &&
+      progress.monitor.has_failed(config, progress.slot_count))
+    fail(round, service, progress.monitor.last_failed_task());
 }
 
 void UpdateSupervisor::fail(Round& round, const Service& service, TaskId failed_task) {
@@ -209,7 +200,7 @@ UpdateSupervisor::Progress UpdateSupervisor::scan_slots(const Round& round, cons
     const Task& last = *slot.tasks.back();
     const bool is_old = is_slot_dirty(round, service, slot);
     const bool is_new = was_made_by_update(service, last);
-    const bool runs = last.status.state == TaskState::kRunning;
+    const bool runs = last.status.state == TaskState::kRunning || counts_as_serving(service, last);
     if ((is_old || is_new) && awaits_health_check(slot))
       progress.queue.push_front(slot.key);
     else if (is_old && !has_running_task(slot))
@@ -325,7 +316,7 @@ void UpdateSupervisor::run_workers(Round& round, const Service& service, Progres
     const Task& last = *slot->tasks.back();
     if (is_slot_dirty(round, service, *slot))
       begin_slot(round, service, progress, *slot);
-    else if (may_serve_later(last))
+    else if (may_serve_later(service, last))
       progress.active[next] = {last.id, {}, {}};
   }
 }
@@ -404,9 +395,9 @@ bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const S
                                    Worker& worker, bool spec_works) const {
   const Ref<Task> updated = round.draft.task(worker.updated);
   if (!slot || !updated || updated->desired_state > working_state(service)) return true;
-  if (may_serve_later(*updated)) return false;
+  if (may_serve_later(service, *updated)) return false;
   // The first new task of a release is a canary: if it crashes soon, the old one still serves.
-  if (service.rollout && service.rollout->state == RolloutState::kStarted && !spec_works &&
+  if (service.rollout && awaits_verdict(service.rollout->stage) && !spec_works &&
       slot->tasks.size() > 1 && state::starts_first(service)) {
     worker.serving_since = earlier(worker.serving_since, round.now);
     const Instant due =
@@ -417,7 +408,7 @@ bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const S
       return false;
     }
   }
-  if (updated->status.state == TaskState::kRunning) shut_down_others(round, *slot, updated->id);
+  if (counts_as_serving(service, *updated)) shut_down_others(round, *slot, updated->id);
   return true;
 }
 

@@ -14,6 +14,7 @@
 #include "core/orchestrator/restart.h"
 #include "core/orchestrator/round.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/version_monitor.h"
 #include "core/state/waiting.h"
 
 namespace es::orchestrator {
@@ -53,7 +54,6 @@ class UpdateSupervisor {
   struct Monitored {
     TaskId task;
     std::optional<Instant> running_since;  // as seen by this leader
-    Instant unhealthy_since = kNever;
   };
   struct Progress {
     Version spec_version;     // of the new spec
@@ -64,7 +64,7 @@ class UpdateSupervisor {
     std::deque<SlotKey> idle;
     std::map<SlotKey, Worker> active;
     std::map<SlotKey, Monitored> monitored;
-    uint64_t failure_count = 0;
+    VersionMonitor monitor;
     bool is_paused = false;
     bool is_of_release = false;  // which monitors the new tasks itself
     std::optional<Instant> monitor_until;

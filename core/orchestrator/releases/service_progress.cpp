@@ -115,7 +115,7 @@ class SlotSurvey {
     out_.started +=
         has_done_its_work(*task) || (container_runs(status) && node == NodeState::kReady);
     if (has_done_its_work(*task) ||
-        (is_serving(status) && !must_complete_ && node == NodeState::kReady)) {
+        (counts_as_serving(service_, *task) && !must_complete_ && node == NodeState::kReady)) {
       ++out_.ready;
       note(has_predecessor ? kStarting : has_ended ? kComplete : kRunning, nullptr);
     } else if (has_ended) {
@@ -128,7 +128,7 @@ class SlotSurvey {
     } else if (!status.wait->empty()) {
       note(kWaiting, task);
     } else if (is_unhealthy(status)) {
-      out_.is_unhealthy = true;
+      out_.unhealthy.push_back(task);
       note(kFailing, task);
     } else if (last_end && status.restarts.failure_streak > 0 &&
                !has_failed_in_outage(last_end->status)) {

@@ -19,7 +19,8 @@ struct ServiceProgress {
   // The tasks that have failed by their own fault: just now, or for good. Those of the second kind
   // have the desired state `shutdown`.
   std::vector<state::Ref<Task>> failed;
-  bool is_unhealthy = false;  // a task runs, but fails a health check that is only advisory
+  // The tasks that run, but fail a health check that is only advisory.
+  std::vector<state::Ref<Task>> unhealthy;
 
   bool is_up() const { return state >= ServiceState::kRunning; }
 };
