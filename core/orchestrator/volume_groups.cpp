@@ -2,6 +2,7 @@
 
 #include "core/model/host_path.h"
 #include "core/model/task_volumes.h"
+#include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
@@ -30,6 +31,17 @@ std::optional<MirrorSettings> settings_of_services(const state::Draft& draft,
   return wanted;
 }
 
+// An absent label deletes no copy of the data, and neither does an `off` that a rollback brings back.
+bool is_turned_off(const state::Draft& draft, const VolumeCopies& group, const char* label) {
+  for (const VolumeClaim& claim : live_claims(draft, group)) {
+    const state::Ref<Service> service = draft.service_by_name(claim.service);
+    if (label_value(service->spec.labels, label) == "off" &&
+        !has_spec_from_rollback(draft, *service))
+      return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
@@ -51,7 +63,11 @@ void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
     if (wanted && *wanted != before) {
       MirrorSettings& settings = one.mirror ? *one.mirror : one.mirror.emplace();
       for (const auto& [label, time] : kMirrorTimes) {
-        if (*wanted.*time != before.*time) settings.*time = std::max(*wanted.*time, Duration());
+        if (*wanted.*time == before.*time) continue;
+        if ((*wanted.*time).ns > 0)
+          settings.*time = *wanted.*time;
+        else if (is_turned_off(draft, group, label))
+          settings.*time = {};
       }
       if (wanted->failover_delay.ns > 0 && wanted->max_age.ns == 0 && !one.is_mirrored())
         settings.max_age = kDefaultMirrorAge;

@@ -7,6 +7,7 @@
 #include "core/model/stack.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/volume_abandon.h"
+#include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
@@ -69,15 +70,17 @@ void set_mirror_settings(state::Draft& draft, const VolumeCopy& known, MirrorSet
   if (copy != known) draft.put(std::move(copy));
 }
 
-// A label that was removed has its default. One that is as before must not undo `volume update`.
-Labels changed_mirror_labels(const Labels& before, const Labels& after) {
+// A label that is as before must not undo `volume update`. Only an `off` that a user has just asked for
+// removes a mirror or its failover.
+Labels changed_mirror_labels(const Labels& before, const Labels& after, bool is_rollback) {
   Labels changed;
-  for (const auto& [name, fallback] :
-       {std::pair(kMirrorLabel, std::string("off")), std::pair(kFailoverLabel, std::string("off")),
-        std::pair(kFreezeTimeoutLabel, std::to_string(kDefaultFreezeTimeout.ms()) + "ms")}) {
-    if (label_value(before, name) != label_value(after, name))
-      changed[name] = after.contains(name) ? after.at(name) : fallback;
+  for (const char* name : {kMirrorLabel, kFailoverLabel, kFreezeTimeoutLabel}) {
+    const std::string value = label_value(after, name);
+    if (value.empty() || value == label_value(before, name)) continue;
+    if (value != "off" || !is_rollback) changed[name] = value;
   }
+  if (before.contains(kFreezeTimeoutLabel) && !after.contains(kFreezeTimeoutLabel))
+    changed[kFreezeTimeoutLabel] = std::to_string(kDefaultFreezeTimeout.ms()) + "ms";
   return changed;
 }
 
@@ -258,6 +261,7 @@ void apply_mirror_labels(state::Draft& draft, const Service* before, const Servi
   if (!mounts_named_volume(*after.spec.task) ||
       (before != nullptr && before->spec.task == after.spec.task))
     return;
+  const bool is_rollback = has_spec_from_rollback(draft, after);
   // The names of volumes may have placeholders.
   std::vector<Ref<Task>> tasks = draft.tasks_of_service(after.id);
   if (tasks.empty()) tasks.push_back(std::make_shared<const Task>());
@@ -273,8 +277,8 @@ void apply_mirror_labels(state::Draft& draft, const Service* before, const Servi
     const std::vector<Volume> earlier = volumes_of(before);
     for (const Volume& volume : volumes_of(&after)) {
       const auto same = std::ranges::find(earlier, volume.name, &Volume::name);
-      const Labels changed =
-          changed_mirror_labels(same == earlier.end() ? Labels() : same->labels, volume.labels);
+      const Labels changed = changed_mirror_labels(same == earlier.end() ? Labels() : same->labels,
+                                                   volume.labels, is_rollback);
       for (const Ref<VolumeCopy>& copy : current_copies(draft, volume.name).value_or({})) {
         if (const auto settings =
                 mirror_settings_of(changed, copy->mirror.value_or(MirrorSettings())))

@@ -7,6 +7,15 @@
 
 namespace es::orchestrator {
 
+namespace {
+
+bool is_deployed(const state::Draft& draft, const ServiceSpec& spec) {
+  const state::Ref<Service> service = draft.service_by_name(spec.name);
+  return service && is_same_version(spec, service->spec);
+}
+
+}  // namespace
+
 Releases releases_of(const state::Draft& draft, const std::string& stack) {
   Releases releases = draft.all<StackRelease>();
   std::erase_if(releases, [&](const auto& one) { return one->stack != stack; });
@@ -35,6 +44,38 @@ bool is_stack_stopped(const state::Draft& draft, const std::string& stack) {
   return std::ranges::any_of(services_of(draft, stack), [](const state::Ref<Service>& one) {
     return one->stopped_by == StoppedBy::kUser && !is_one_off(*one->spec.task);
   });
+}
+
+ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases) {
+  if (releases.empty()) return nullptr;
+  const ReleaseRef& newest = releases.back();
+  const bool is_good = newest->phase == ReleasePhase::kSucceeded &&
+                       newest->trial.state != TrialState::kEndedCrashing;
+  const bool was_changed_by_hand = !std::ranges::all_of(
+      newest->services, [&](const ServiceSpec& spec) { return is_deployed(draft, spec); });
+  return is_good && was_changed_by_hand ? newest : previous_good_release(releases);
+}
+
+ReleaseRef running_release(const state::Draft& draft, const Releases& releases) {
+  for (size_t age = releases.size(); age-- > 0;) {
+    const ReleaseRef& release = releases[age];
+    if (release->phase == ReleasePhase::kSucceeded) return release;
+    for (size_t i = 0; i < release->plans.size(); ++i) {
+      if (release->plans[i].has_new_version() && is_deployed(draft, release->services[i]))
+        return release;
+    }
+  }
+  return nullptr;
+}
+
+bool has_spec_from_rollback(const state::Draft& draft, const Service& service) {
+  if (service.update_status && service.update_status->state >= UpdateState::kRollbackStarted)
+    return true;
+  const Releases releases = releases_of(draft, label_value(service.spec.labels, kStackLabel));
+  if (releases.empty()) return false;
+  const StackRelease& newest = *releases.back();
+  return newest.phase == ReleasePhase::kRollingBack ||
+         (newest.restored_number != 0 && has_version(newest, service.spec));
 }
 
 std::vector<std::string> missing_parts(const state::Draft& draft, const StackRelease& release) {

@@ -16,6 +16,15 @@ std::vector<state::Ref<Service>> services_of(const state::Draft& draft, const st
 // Returns true if `stack stop` has stopped a service of the stack.
 bool is_stack_stopped(const state::Draft& draft, const std::string& stack);
 
+// Returns where a rollback without a number leads; null if there is no such release.
+ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases);
+
+// Returns the newest release that has succeeded, or whose new version a service has; null if none.
+ReleaseRef running_release(const state::Draft& draft, const Releases& releases);
+
+// Returns true if the service has got its specification from a rollback of any kind.
+bool has_spec_from_rollback(const state::Draft& draft, const Service& service);
+
 // Names the loaded images, secrets, configs and networks that the cluster no longer has.
 std::vector<std::string> missing_parts(const state::Draft& draft, const StackRelease& release);
 
