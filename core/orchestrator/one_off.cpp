@@ -7,17 +7,20 @@
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/orchestrator/slot.h"
+#include "core/state/constraint.h"
 #include "core/state/new_task.h"
 
 namespace es::orchestrator {
 
 namespace {
 
-// Returns the newest task of the service's first slot that has had a node, or else a made-up one.
+// Returns the newest task of the service's first slot that has had a node which the service may
+// still use, or else a made-up one.
 Task model_task_of(const state::Draft& draft, const Service& service) {
   for (const Slot& slot : slots_of(service, draft.tasks_of_service(service.id))) {
     const auto found = std::find_if(slot.tasks.rbegin(), slot.tasks.rend(), [&](const auto& task) {
-      return draft.node(task->node_id) != nullptr;
+      const state::Ref<Node> node = draft.node(task->node_id);
+      return node && state::meets_constraints(service.spec.task->placement.constraints, *node);
     });
     if (found != slot.tasks.rend()) return **found;
   }
@@ -41,7 +44,7 @@ Status share_data_of(const state::Draft& draft, const Service& service, TaskSpec
   spec.container.labels[kOneOffLabel] = has_anonymous ? anonymous_volume_prefix(model) : "";
   const bool has_several_copies = is_global(service) || slot_count_of(service.spec.mode) > 1;
   if (node && (has_anonymous || (has_several_copies && mounts_data(spec))))
-    spec.placement.constraints = {"node.id==" + node->id.to_string()};
+    spec.placement.constraints.push_back("node.id==" + node->id.to_string());
   return {};
 }
 
@@ -77,6 +80,17 @@ Result<CommandResult> run_one_off(const RunOneOff& command, state::Draft& draft,
   task.resources.reservations = {};
   task.restart.condition = RestartCondition::kNone;
   ES_CHECK(share_data_of(draft, *service, task));
+  // A replicated job would bind the data of a global service to the node of this one command.
+  const auto can_run_it = [&](const state::Ref<Node>& node) {
+    return context.liveness.of(node->id) == NodeState::kReady &&
+           node->spec.availability == NodeAvailability::kActive &&
+           state::meets_constraints(task.placement.constraints, *node);
+  };
+  const bool is_pinned = task.placement != service->spec.task->placement;
+  if (is_global(*service) && is_pinned && std::ranges::any_of(draft.nodes(), can_run_it)) {
+    spec.mode = {};
+    spec.mode.global_job.emplace();
+  }
   return create_service({std::move(spec)}, draft, context);
 }
 
@@ -90,7 +104,9 @@ void OneOffSupervisor::supervise(Round& round, ServiceId id) {
   auto& renewal = renewals_.try_emplace(id, seen).first->second;
   if (renewal.first != seen.first) renewal = seen;
   if (round.now >= renewal.second + kOneOffTtl) {
-    static_cast<void>(remove_service({id}, round.draft));
+    size_t state_bytes = 0;
+    static_cast<void>(
+        remove_service({id}, round.draft, {round.liveness, round.wall, round.prng, state_bytes}));
     return;
   }
   round.wake_at(renewal.second + kOneOffTtl);
