@@ -184,7 +184,7 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
     // A release does not wait for the start of a broken service that it does not change.
     const state::Ref<Service> other = tables.service_by_name(dependency.service);
     if (is_in_release && dependency.condition == DependencyCondition::kStarted && other &&
-        (!other->rollout || other->rollout->state == RolloutState::kUndone)) {
+        (!other->rollout || is_undone(other->rollout->stage))) {
       if (is_on_lost_nodes(tables, dependency.service)) continue;
       dependency.is_required = false;
     }

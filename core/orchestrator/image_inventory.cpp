@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/model/config_archive.h"
+#include "core/orchestrator/commands/size.h"
+#include "core/state/image_catalog.h"
 
 namespace es::orchestrator {
 
@@ -97,6 +99,18 @@ void mark_superseded_images(state::Draft& draft, const Service& before, const Se
   mark_superseded_images(draft, images_in_use(before), after);
   for (const std::string& image : images_of(after.spec.task->container))
     mark_image(draft, ImagePin::parse(image), false);
+}
+
+void remember_image(state::Draft& draft, const ServiceSpec& spec) {
+  const std::string& image = spec.task->container.image;
+  const std::string digest = ImagePin::parse(image).digest;
+  if (digest.empty() || !state::ImageCatalog(draft.base()).find(digest).empty()) return;
+  Cluster cluster = *draft.cluster();
+  std::vector<FormerImage>& known = cluster.former_images;
+  std::erase_if(known, [&](const FormerImage& old) { return old.service == spec.name; });
+  if (known.size() >= kMaxFormerImages) known.erase(known.begin());
+  known.push_back({spec.name, image, spec.task->placement.platforms});
+  if (checked_size(cluster).ok()) draft.put(std::move(cluster));
 }
 
 }  // namespace es::orchestrator

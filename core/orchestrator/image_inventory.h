@@ -1,5 +1,5 @@
 #pragma once
-// Maintains Node::images. Neither function writes if nothing has changed.
+// Maintains Node::images and Cluster::former_images. No function writes if nothing has changed.
 
 #include <vector>
 
@@ -19,5 +19,8 @@ void mark_superseded_images(state::Draft& draft, const Service& before, const Se
 // `after` replaces its service in the draft.
 void mark_superseded_images(state::Draft& draft, std::vector<std::string> old,
                             const Service& after = {});
+
+// Records the image of a service that is being removed, if it is pinned and from a registry.
+void remember_image(state::Draft& draft, const ServiceSpec& spec);
 
 }  // namespace es::orchestrator

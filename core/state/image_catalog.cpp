@@ -146,8 +146,10 @@ ImageRetention image_needs(const Tables& tables) {
   std::map<std::string, Releases> by_stack;
   for (const ReleaseRef& one : all) by_stack[one->stack].push_back(one);
   for (const auto& [stack, releases] : by_stack) {
+    for (const PrunedService& pruned : releases.back()->trial.pruned)
+      add(*pruned.spec.task, needs.needed);
     for (const ReleaseRef& one :
-         {rollback_target(releases), last_good_release(releases),
+         {previous_good_release(releases), last_good_release(releases),
           is_under_way(releases.back()->phase) ? releases.back() : nullptr}) {
       for (size_t i = 0; one && i < one->services.size(); ++i)
         add(*one->services[i].task, needs.needed);

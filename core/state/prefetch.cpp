@@ -22,7 +22,7 @@ bool is_prefetch(const Service& service, const Task& old, const Task& successor)
 }
 
 bool starts_first(const Service& service) {
-  if (is_rolling_out(service)) return service.rollout->starts_first;
+  if (is_rolling_out(service)) return service.rollout->handover != Handover::kStopFirst;
   const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
                                                                            : service.spec.update;
   return config && config->order == UpdateOrder::kStartFirst;

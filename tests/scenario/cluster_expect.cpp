@@ -205,6 +205,15 @@ Status ClusterScenario::expect_release(Line& line) {
     ES_CHECK(expect_number(line, "number", release.number));
     ES_CHECK(expect_sentence(line, "cause", release.cause));
     ES_CHECK(expect_enum(line, "phase", release.phase));
+    ES_CHECK(expect_enum(line, "trial", release.trial.state));
+    for (const auto& [name, reason] : line.options_below("reason.")) {
+      const auto index =
+          std::ranges::find(release.services, name, &ServiceSpec::name) - release.services.begin();
+      if (index == std::ssize(release.services))
+        return invalid("the release has no service " + name);
+      ES_CHECK(compare("reason." + name, reason,
+                       std::string(to_string(release.plans.begin()[index].change))));
+    }
     ES_CHECK(expect_number(line, "restores", release.restored_number));
     ES_CHECK(expect_name(line, "kept", list_text(release.kept)));
     ES_CHECK(

@@ -219,6 +219,8 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
   ES_CHECK(take(line, "image", task.container.image, as_text));
   ES_CHECK(take(line, "stop_grace", task.container.stop_grace_period, parse_duration));
   ES_CHECK(take_mounts(line, task.container.mounts));
+  for (const std::string& image : line.options("behaves_as"))
+    task.container.env = {"BEHAVES_AS=" + image};
   for (const std::string& list : line.options("devices"))
     task.container.labels[kDevicesLabel] = list;
   for (const std::string& list : line.options("shared_devices"))

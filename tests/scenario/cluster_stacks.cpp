@@ -29,10 +29,12 @@ Status ClusterScenario::compose(Line& line) {
   }
   ServicePlan& plan = file.plans.begin()[index];
   const auto sets = [&](const char* key) { return !Line(line).options(key).empty(); };
-  plan.sets_order = plan.sets_order || sets("update.order");
-  plan.sets_rollback_order = plan.sets_rollback_order || sets("rollback.order");
-  plan.sets_failure_action = plan.sets_failure_action || sets("update.failure_action");
-  ES_CHECK(take_service_options(line, file.services.begin()[index]));
+  const bool sets_rollback_order = sets("rollback.order");
+  const bool sets_failure_action = sets("update.failure_action");
+  ServiceSpec& spec = file.services.begin()[index];
+  ES_CHECK(take_service_options(line, spec));
+  if (sets_rollback_order) plan.rollback_order = spec.rollback->order;
+  if (sets_failure_action) plan.failure_action = spec.update->failure_action;
   return line.finish();
 }
 
@@ -42,7 +44,9 @@ Status ClusterScenario::stack(Line& line) {
   ES_TRY(const std::string name, line.word("a stack"));
   const std::optional<std::string> word = line.optional_word();
   ES_TRY(const auto request, line.option("request"));
-  const ReleaseOrigin origin{request.value_or(std::to_string(++request_count_))};
+  ES_TRY(const auto bundle, line.option("bundle"));
+  const ReleaseOrigin origin{
+      request.value_or(std::to_string(++request_count_)), {}, {}, bundle.value_or("")};
   return submit_command(line, [&]() -> Result<Command> {
     if (verb == "rollback") {
       ES_TRY(const uint64_t number, parse_number(word.value_or("0")));

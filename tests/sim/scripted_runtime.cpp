@@ -57,6 +57,11 @@ void ScriptedRuntime::start(ports::ContainerConfig config) {
   hold(state, false);
   state = {};
   state.behaviour = prepared_[config.task];
+  for (const std::string& variable : config.env) {
+    if (variable.starts_with("BEHAVES_AS="))
+      state.behaviour = script_.by_image[variable.substr(variable.find('=') + 1)];
+  }
+  if (script_.on_start) script_.on_start(*this, config);
   state.health_check = config.health_check;
   state.run = next_run_++;
   state.reserved = config.resources.reservations;

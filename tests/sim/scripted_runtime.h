@@ -34,12 +34,17 @@ struct Behaviour {
   uint64_t every = 1;
 };
 
-// By image. An image without a script has the default behaviour.
+class ScriptedRuntime;
+
+// By image. An image without a script has the default behaviour. A container with the variable
+// BEHAVES_AS=IMAGE follows the script of that image, as a program does with a bad setting.
 struct Script {
   std::map<std::string, Behaviour> by_image;
   // how many tasks of an image were prepared, for `every`
   std::map<std::string, uint64_t> prepared;
   std::vector<TaskId> started;  // every container that ever started, in order
+  // If this is set, it sees each container before it starts.
+  std::function<void(const ScriptedRuntime&, const ports::ContainerConfig&)> on_start;
   // The faults of data paths, by their two ends in ascending order. An empty ID is the LAN.
   std::map<std::pair<NodeId, NodeId>, PathState> paths;
   std::function<bool(NodeId, NodeId)> is_connected;  // both boards are on, and reach each other

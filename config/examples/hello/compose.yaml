@@ -9,3 +9,4 @@ services:
       test: wget -q -O /dev/null http://127.0.0.1:8000/
     deploy:
       replicas: 2
+      update_config: {order: start-first}

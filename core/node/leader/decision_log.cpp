@@ -225,7 +225,24 @@ struct DraftDescriber {
     }
   }
 
+  void describe_stage(const Service& service, const Service* before) {
+    if (!service.rollout || service.rollout->stage == RolloutStage::kPending) return;
+    const Rollout& rollout = *service.rollout;
+    if (before != nullptr && before->rollout &&
+        before->rollout->stage_in(rollout.release) == rollout.stage)
+      return;
+    add({LogLevel::kInfo,
+         "orchestrator",
+         "service changed its stage",
+         {{"service", service.spec.name},
+          {"release", rollout.release},
+          {"stage", to_string(rollout.stage)},
+          {"reason", reason_for_stage(rollout)}}},
+        {object_id(service.id)});
+  }
+
   void describe(const state::Altered<Service>& altered) {
+    if (altered.after) describe_stage(*altered.after, altered.before.get());
     if (altered.created() || altered.removed() || !altered.after->update_status) return;
     const Service& service = *altered.after;
     const UpdateStatus& status = *service.update_status;
@@ -263,8 +280,29 @@ struct DraftDescriber {
   }
 
   void describe(const state::Altered<StackRelease>& altered) {
-    if (!altered.after || (altered.before && altered.before->phase == altered.after->phase)) return;
+    if (!altered.after) return;
     const StackRelease& release = *altered.after;
+    for (size_t i = 0; altered.created() && i < release.plans.size(); ++i) {
+      if (release.plans[i].change == ServiceChange::kNone) continue;
+      add({LogLevel::kInfo,
+           "orchestrator",
+           "release acts on a service",
+           {{"service", release.services[i].name},
+            {"release", release.number},
+            {"reason", to_string(release.plans[i].change)}}},
+          {object_id(release.id)});
+    }
+    if (altered.before && altered.before->phase == release.phase) {
+      if (altered.before->trial.state == release.trial.state) return;
+      const char* const reason = release.trial.state == TrialState::kEndedCrashing
+                                     ? "a changed service was crashing"
+                                     : "no changed service was crashing";
+      return add({LogLevel::kInfo,
+                  "orchestrator",
+                  "trial ended",
+                  {{"stack", release.stack}, {"release", release.number}, {"reason", reason}}},
+                 {object_id(release.id)});
+    }
     const LogFields fields{{"stack", release.stack},
                            {"release", release.number},
                            {"phase", to_string(release.phase)},

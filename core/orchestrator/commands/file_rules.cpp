@@ -70,9 +70,11 @@ void remove_unused_versions(state::Draft& draft) {
              needs_file(draft, *service, file->id);
     };
     const auto is_in_release = [&](const state::Ref<StackRelease>& release) {
-      return std::ranges::any_of(release->services, [&](const ServiceSpec& spec) {
+      const auto uses = [&](const ServiceSpec& spec) {
         return refers_to_file(*spec.task, file->id);
-      });
+      };
+      return std::ranges::any_of(release->services, uses) ||
+             std::ranges::any_of(release->trial.pruned, uses, &PrunedService::spec);
     };
     if (std::ranges::none_of(draft.services(), needs) &&
         std::ranges::none_of(draft.all<StackRelease>(), is_in_release))

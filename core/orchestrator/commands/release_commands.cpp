@@ -3,17 +3,16 @@
 #include <algorithm>
 
 #include "core/base/text.h"
-#include "core/model/config_archive.h"
-#include "core/model/job_schedule.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/planning.h"
 #include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/placement/data_group.h"
 #include "core/state/affinity.h"
 #include "core/state/bounds.h"
-#include "core/state/image_catalog.h"
 #include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
 
@@ -28,94 +27,15 @@ using state::Ref;
 constexpr size_t kMaxReleaseBytes = 1 << 20;
 constexpr size_t kMaxReleases = 1'024;
 
-std::vector<std::string> loaded_images_of(const state::Draft& draft,
-                                          const std::vector<ServiceSpec>& services) {
-  const state::ImageCatalog catalog(draft.base());
-  std::set<std::string> loaded;
-  for (const ServiceSpec& spec : services) {
-    for (std::string& image : images_of(spec.task->container)) {
-      if (!catalog.find(ImagePin::parse(image).digest).empty()) loaded.insert(std::move(image));
-    }
-  }
-  return {loaded.begin(), loaded.end()};
-}
-
-// A service that the files do not name belongs to the release, too, unless it is pruned. One that
-// only a replaced release has added is always pruned.
-void add_orphans(const Draft& draft, bool prunes, StackRelease& release) {
-  for (const Ref<Service>& service : services_of(draft, release.stack)) {
-    const ServiceSpec& spec = service->spec;
-    if (is_one_off(*spec.task) ||
-        std::ranges::count(release.services, spec.name, &ServiceSpec::name) > 0)
-      continue;
-    if (prunes || (service->rollout && service->rollout->undo == UndoAction::kRemove)) {
-      release.pruned.push_back(spec.name);
-    } else {
-      release.services.push_back(spec);
-      release.plans.push_back({.is_orphan = true, .is_step = service->is_skipped});
-    }
-  }
-}
-
-Status sort_in_start_order(StackRelease& release) {
-  DependencyGraph graph;
-  for (const ServiceSpec& spec : release.services) {
-    if (!graph.emplace(spec.name, dependencies_of(spec.task->container.labels)).second)
-      return invalid("the release has service " + spec.name + " twice");
-  }
-  std::vector<std::string> order;
-  for (const ServiceSpec& spec : release.services)
-    ES_CHECK(append_in_start_order(graph, spec.name, order));
-  for (size_t to = 0; to < order.size(); ++to) {
-    size_t from = to;
-    while (release.services[from].name != order[to]) ++from;
-    std::swap(release.services[to], release.services[from]);
-    std::swap(release.plans[to], release.plans[from]);
-  }
-  return {};
-}
-
-// `good`: the last good release; null if there is none.
-void plan_services(const Draft& draft, const StackRelease* good, StackRelease& release) {
-  std::set<std::string> awaited;
-  for (const ServiceSpec& spec : release.services) {
-    for (const Dependency& one : dependencies_of(spec.task->container.labels)) {
-      if (one.condition == DependencyCondition::kCompleted) awaited.insert(one.service);
-    }
-  }
-  const bool is_rollback = release.restored_number != 0;
-  for (size_t i = 0; i < release.plans.size(); ++i) {
-    ServiceSpec& spec = release.services[i];
-    ServicePlan& plan = release.plans[i];
-    const Ref<Service> service = draft.service_by_name(spec.name);
-    // Clients never see the login, so a service keeps its own unless they send another one.
-    if (service && spec.task->container.login.empty())
-      spec.task.own().container.login = service->spec.task->container.login;
-    const bool is_a_job = spec.mode.replicated_job || spec.mode.global_job;
-    const bool is_same = service && is_same_version(spec, service->spec) &&
-                         spec.task->container.login == service->spec.task->container.login;
-    plan.is_step = plan.is_step || (is_same && service->is_skipped) ||
-                   (!schedule_of(spec) && (is_a_job || awaited.contains(spec.name)));
-    plan.is_judged =
-        !plan.is_orphan && !(is_rollback && plan.is_step) && !(good && has_version(*good, spec));
-    plan.is_changed = !is_same || plan.is_judged || service->rollout ||
-                      (!plan.is_orphan &&
-                       (service->stopped_by != StoppedBy::kNobody || is_update_paused(*service) ||
-                        (is_a_job && plan.is_step && !is_rollback)));
-    for (size_t step = 0; step < i; ++step)
-      plan.is_changed = plan.is_changed || stops_for_step(release, i, step);
-  }
-}
-
-// Applies all services at once to `trial`, so that the release is refused whole if any would be.
-Status try_services(Draft& trial, const CommandContext& context, const SubmitRelease& command,
+// Applies all services at once to `scratch`, so that the release is refused whole if any would be.
+Status try_services(Draft& scratch, const CommandContext& context, const SubmitRelease& command,
                     const StackRelease& release, std::vector<std::string>& warnings) {
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const ServiceSpec& spec = release.services[i];
     const auto known = command.locations.find(spec.name);
     const std::string location =
         known == command.locations.end() ? "service " + spec.name + ": " : known->second;
-    const Ref<Service> before = trial.service_by_name(spec.name);
+    const Ref<Service> before = scratch.service_by_name(spec.name);
     if (const Status valid = validate(spec); !valid.ok()) return prefixed(location, valid.error());
     if (label_value(spec.labels, kStackLabel) != release.stack)
       return invalid(location + "it lacks the label of stack " + release.stack);
@@ -124,23 +44,23 @@ Status try_services(Draft& trial, const CommandContext& context, const SubmitRel
     if (before && !same_mode(spec.mode, before->spec.mode))
       return invalid(location + "the mode of a service cannot change; run `edgeswarm service rm " +
                      spec.name + "` first");
-    if (!release.plans[i].is_changed) continue;
-    const Result<CommandResult> applied = apply_service(trial, context, release, i);
+    if (release.plans[i].change == ServiceChange::kNone) continue;
+    const Result<CommandResult> applied = apply_service(scratch, context, release, i);
     if (!applied.ok()) return prefixed(location, applied.error());
     for (const std::string& warning : applied->warnings) warnings.push_back(location + warning);
   }
   return {};
 }
 
-// `trial` has the services of the release.
-Status check_affinity(const Draft& trial, const StackRelease& release) {
+// `scratch` has the services of the release.
+Status check_affinity(const Draft& scratch, const StackRelease& release) {
   for (const ServiceSpec& spec : release.services) {
-    const auto copies = state::affinity_copies(trial, *spec.task);
+    const auto copies = state::affinity_copies(scratch, *spec.task);
     for (const Ref<VolumeCopy>& copy : copies) {
       if (copy->node_id == copies[0]->node_id || release.restored_number != 0) continue;
       return precondition("the services must run on one node, but " + copies[0]->title() +
-                          " is on " + state::hostname_of(trial, *copies[0]) + ", and " +
-                          copy->title() + " on " + state::hostname_of(trial, *copy) +
+                          " is on " + state::hostname_of(scratch, *copies[0]) + ", and " +
+                          copy->title() + " on " + state::hostname_of(scratch, *copy) +
                           "; use `edgeswarm volume move`, or set `x-edgeswarm: {spread: true}`");
     }
   }
@@ -163,28 +83,54 @@ Status check_same_place(const Draft& draft, const StackRelease& release) {
   return {};
 }
 
-// `earlier`: the releases of its stack.
-Result<StackRelease> plan_release(const Draft& draft, const Releases& earlier, StackRelease release,
-                                  bool prunes) {
-  if (release.stack.empty() || release.services.empty() || release.origin.request_id.empty())
-    return invalid("a release needs the name of its stack, a service and a request ID");
-  ES_CHECK(check_same_place(draft, release));
-  const Ref<StackRelease> good = last_good_release(earlier);
-  release.number = earlier.empty() ? 1 : earlier.back()->number + 1;
-  release.phase = ReleasePhase::kPulling;
-  release.is_first = services_of(draft, release.stack).empty() ||
-                     (!good && !earlier.empty() && earlier.back()->is_first);
-  release.plans.resize(release.services.size());
-  add_orphans(draft, prunes, release);
-  ES_CHECK(sort_in_start_order(release));
-  plan_services(draft, good.get(), release);
-  release.loaded_images = loaded_images_of(draft, release.services);
-  return release;
+bool writes_data_of(const Mount& mount, const TaskSpec& other) {
+  TaskSpec writer;
+  writer.container.mounts = {mount};
+  return !mount.read_only && placement::shares_data(writer, other);
+}
+
+// A service that was renamed would open its data twice, under its old and its new name.
+Status check_no_second_writer(const Draft& draft, const CommandContext& context,
+                              const StackRelease& release) {
+  if (release.restored_number != 0) return {};  // These services have run together before.
+  for (size_t old = 0; old < release.plans.size(); ++old) {
+    if (!release.plans[old].is_orphan) continue;
+    const Ref<Service> orphan = draft.service_by_name(release.services[old].name);
+    if (!orphan ||
+        progress_of(draft, context.liveness, *orphan, false).state == ServiceState::kComplete)
+      continue;
+    for (const ServiceSpec& spec : release.services) {
+      const Ref<Service> known = draft.service_by_name(spec.name);
+      const bool is_new = !known || (known->rollout && known->rollout->undo == UndoAction::kRemove);
+      for (const Mount& mount : spec.task->container.mounts) {
+        if (!is_new || !writes_data_of(mount, *orphan->spec.task)) continue;
+        return precondition(
+            "the new service " + spec.name + " would write to " +
+            (mount.is_volume() ? "volume " : "") + mount.source + " beside service " +
+            orphan->spec.name +
+            ", which the files no longer have; add --prune, so that the old service stops first");
+      }
+    }
+  }
+  return {};
+}
+
+// Returns true if the release would only repeat the last one.
+bool changes_nothing(const Releases& earlier, const StackRelease& release) {
+  if (earlier.empty() || earlier.back()->phase != ReleasePhase::kSucceeded) return false;
+  if (!has_same_versions(release, *earlier.back()) || !release.pruned.empty()) return false;
+  return std::ranges::all_of(
+      release.plans, [](const ServicePlan& plan) { return plan.change == ServiceChange::kNone; });
 }
 
 // A stopped stack starts with its new versions, each in its turn.
-void begin_release(Draft& draft, StackRelease release) {
+void begin_release(Draft& draft, StackRelease release, WallTime wall) {
+  end_trial(draft, release.stack, wall);
   const Releases earlier = releases_of(draft, release.stack);
+  // A release that only repeats the steps has no trial that could clear these versions.
+  if (!earlier.empty() && earlier.back()->trial.state == TrialState::kEndedCrashing &&
+      has_same_versions(release, *earlier.back()))
+    release.trial.state = TrialState::kEndedCrashing;
   if (!earlier.empty() && is_under_way(earlier.back()->phase)) {
     StackRelease last = *earlier.back();
     const bool has_failed = last.phase == ReleasePhase::kRollingBack;
@@ -194,8 +140,8 @@ void begin_release(Draft& draft, StackRelease release) {
   }
   if (earlier.size() >= kMaxReleasesPerStack) {
     const auto oldest = std::ranges::find_if(earlier, [&](const Ref<StackRelease>& one) {
-      return one != last_good_release(earlier) &&
-             (one != rollback_target(earlier) || !has_same_versions(release, *earlier.back()));
+      return one != last_good_release(earlier) && (one != previous_good_release(earlier) ||
+                                                   !has_same_versions(release, *earlier.back()));
     });
     draft.remove<StackRelease>((*oldest)->id);
     mark_superseded_images(draft, (*oldest)->loaded_images);
@@ -230,17 +176,24 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
   if (command.releases.empty()) return invalid("a release needs a stack");
   const ReleaseOrigin& origin = command.releases.front().origin;
   CommandResult result{origin.request_id, {}};
-  Draft trial = draft;
+  Draft scratch = draft;
+  std::set<std::string> stacks;
   std::map<std::string, StackRelease> accepted;
   for (const StackRelease& requested : command.releases) {
     const Releases earlier = releases_of(draft, requested.stack);
     if (is_repeated(earlier, origin)) return result;
-    ES_TRY(StackRelease release, plan_release(draft, earlier, requested, command.prunes));
-    ES_CHECK(try_services(trial, context, command, release, result.warnings));
-    ES_CHECK(check_affinity(trial, release));
-    if (!earlier.empty() && earlier.back()->phase == ReleasePhase::kSucceeded &&
-        !earlier.back()->plans.empty() && has_same_versions(release, *earlier.back()) &&
-        release.pruned.empty() && std::ranges::none_of(release.plans, &ServicePlan::is_changed)) {
+    if (requested.stack.empty() || requested.services.empty() ||
+        requested.origin.request_id.empty())
+      return invalid("a release needs the name of its stack, a service and a request ID");
+    if (!stacks.insert(requested.stack).second)
+      return invalid("the request has stack " + requested.stack + " twice");
+    ES_CHECK(check_same_place(draft, requested));
+    ES_TRY(StackRelease release,
+           plan_release(draft, earlier, requested, command.prunes, context.wall));
+    ES_CHECK(check_no_second_writer(draft, context, release));
+    ES_CHECK(try_services(scratch, context, command, release, result.warnings));
+    ES_CHECK(check_affinity(scratch, release));
+    if (changes_nothing(earlier, release)) {
       if (origin.bundle.empty()) result.id = earlier.back()->origin.request_id;
       continue;
     }
@@ -254,7 +207,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     release.id = StackReleaseId::draw(context.prng);
     accepted[requested.stack] = std::move(release);
   }
-  for (auto& [stack, release] : accepted) begin_release(draft, std::move(release));
+  for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
   if (!origin.bundle.empty()) record_bundle(draft, origin);
   return result;
 }
@@ -263,7 +216,7 @@ Result<CommandResult> roll_back_stack(const RollBackStack& command, Draft& draft
                                       const CommandContext& context) {
   const Releases earlier = releases_of(draft, command.stack);
   if (is_repeated(earlier, command.origin)) return CommandResult{command.origin.request_id, {}};
-  Ref<StackRelease> target = command.number == 0 ? rollback_target(earlier) : nullptr;
+  Ref<StackRelease> target = command.number == 0 ? rollback_target(draft, earlier) : nullptr;
   for (const Ref<StackRelease>& one : earlier) {
     if (one->number == command.number) target = one;
   }
@@ -290,10 +243,12 @@ Result<CommandResult> roll_back_stack(const RollBackStack& command, Draft& draft
   return submit_release({{std::move(release)}, true}, draft, context);
 }
 
-Result<CommandResult> stop_stack(const StopStack& command, Draft& draft) {
+Result<CommandResult> stop_stack(const StopStack& command, Draft& draft,
+                                 const CommandContext& context) {
   const std::vector<Ref<Service>> services = services_of(draft, command.stack);
   if (services.empty() || command.stack.empty())
     return not_found("nothing found in stack: " + command.stack);
+  if (!command.starts) end_trial(draft, command.stack, context.wall);
   // A service that a release has stopped stays so until its turn, if there is another to mark the stack.
   const bool has_others = std::ranges::any_of(services, [](const Ref<Service>& one) {
     return one->stopped_by != StoppedBy::kRelease && !is_one_off(*one->spec.task);
@@ -315,9 +270,13 @@ void leave_release(Draft& draft, const Service& service) {
   StackRelease release = *releases.back();
   for (size_t i = 0; i < release.plans.size(); ++i) {
     if (release.services[i].name != service.spec.name) continue;
+    if (release.plans[i].change == ServiceChange::kNone ||
+        std::ranges::count(release.withdrawn, service.spec.name) > 0)
+      return;
+    release.withdrawn.push_back(service.spec.name);
     const bool has_passed =
-        service.rollout && service.rollout->release == release.number && !is_rolling_out(service);
-    if (std::exchange(release.plans[i].is_changed, false) && !has_passed && release.cause.empty())
+        service.rollout && is_settled(service.rollout->stage_in(release.number));
+    if (!has_passed && release.cause.empty())
       release.cause = "another command has changed or removed service " + service.spec.name;
   }
   draft.put(std::move(release));

@@ -9,7 +9,8 @@ Result<CommandResult> submit_release(const SubmitRelease& command, state::Draft&
                                      const CommandContext& context);
 Result<CommandResult> roll_back_stack(const RollBackStack& command, state::Draft& draft,
                                       const CommandContext& context);
-Result<CommandResult> stop_stack(const StopStack& command, state::Draft& draft);
+Result<CommandResult> stop_stack(const StopStack& command, state::Draft& draft,
+                                 const CommandContext& context);
 
 // Call this when another command changes or removes the service. A release that is under way then
 // goes on without it, but cannot succeed unless the service had passed.

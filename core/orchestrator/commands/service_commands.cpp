@@ -21,6 +21,7 @@
 #include "core/orchestrator/deploy_outcome.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/trial.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/volume_groups.h"
@@ -256,6 +257,8 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
                                    : change_service(*before, command.spec, draft, context));
   // The update has the effect that it has in Swarm, whatever a release or `stack stop` has done.
   Service after = *draft.service(command.id);
+  if (after.spec != before->spec)
+    end_trial(draft, label_value(before->spec.labels, kStackLabel), context.wall);
   if (after.stopped_by == StoppedBy::kUser) after.stopped_by = StoppedBy::kNobody;
   if (after.spec.task != before->spec.task || is_job(after)) {
     leave_release(draft, after);
@@ -272,9 +275,14 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   return result;
 }
 
-Result<CommandResult> remove_service(const RemoveService& command, Draft& draft) {
+Result<CommandResult> remove_service(const RemoveService& command, Draft& draft,
+                                     const CommandContext& context) {
   const Ref<Service> service = draft.service(command.id);
   if (!service) return not_found("service " + command.id.to_string() + " not found");
+  if (service->spec.labels.contains(kStackLabel) && !is_one_off(*service->spec.task)) {
+    end_trial(draft, label_value(service->spec.labels, kStackLabel), context.wall);
+    remember_image(draft, service->spec);
+  }
   leave_release(draft, *service);
   draft.remove(command.id);
   remove_unused_releases(draft, label_value(service->spec.labels, kStackLabel));

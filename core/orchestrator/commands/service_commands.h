@@ -10,7 +10,8 @@ Result<CommandResult> create_service(const CreateService& command, state::Draft&
                                      const CommandContext& context);
 Result<CommandResult> update_service(const UpdateService& command, state::Draft& draft,
                                      const CommandContext& context);
-Result<CommandResult> remove_service(const RemoveService& command, state::Draft& draft);
+Result<CommandResult> remove_service(const RemoveService& command, state::Draft& draft,
+                                     const CommandContext& context);
 Result<CommandResult> rebalance_service(const RebalanceService& command, state::Draft& draft);
 
 // The two halves of update_service(), for a release. They check no version.

@@ -107,7 +107,7 @@ void pull_images(Round& round, const StackRelease& release,
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const state::Ref<Service> service = round.draft.service_by_name(release.services[i].name);
     const std::vector<std::string> images = images_of(release.services[i].task->container);
-    if (!release.plans[i].is_judged || slot_count_of(release.services[i].mode) == 0 ||
+    if (!release.plans[i].has_new_version() || slot_count_of(release.services[i].mode) == 0 ||
         (service && images_of(service->spec.task->container) == images))
       continue;
     for (const NodeId id : nodes_of_slots(round, service.get())) {

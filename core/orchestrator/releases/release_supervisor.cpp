@@ -9,6 +9,7 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/orchestrator/releases/undo.h"
 
 namespace es::orchestrator {
 
@@ -35,56 +36,116 @@ void complete_update(Service& service, WallTime wall) {
                    is_rollback ? "rollback completed" : "update completed"};
 }
 
-void record_verdict(Round& round, StackRelease& release, const ReleaseView& view,
-                    const ReleaseView::Member& one, bool has_passed) {
-  const ServiceProgress& progress = one.progress;
+void pause_update(Service& service, const std::string& cause) {
+  if (!is_in_state(service, UpdateState::kUpdating)) return;
+  if (service.spec.update.value_or(UpdateConfig()).failure_action == FailureAction::kContinue)
+    return;
+  service.update_status->state = UpdateState::kPaused;
+  service.update_status->message = "update paused: " + cause;
+}
+
+void record_verdict(Round& round, StackRelease& release, const ReleaseView::Member& member,
+                    RolloutStage verdict) {
+  const ServiceProgress& progress = member.progress;
   const Ref<Task> task = progress.failed.empty() ? progress.task : progress.failed.front();
   const std::string cause = task ? cause_of(round.draft, *task) : progress.detail;
-  const bool has_outage = std::ranges::any_of(view.members(), [](const auto& other) {
-    return other.progress.unplaced > 0 && other.progress.ready == 0;
-  });
-  const bool fails_release =
-      !has_passed && (one.plan.is_judged || (one.plan.is_step && !has_outage));
-  if (fails_release)
-    fail_release(release, one.spec.name + ": " + cause, task ? task->id : TaskId());
-  edit_service(round.draft, one.service->id, [&](Service& service) {
-    service.rollout->state = fails_release ? RolloutState::kStarted : RolloutState::kDone;
-    if (has_passed) {
+  if (verdict == RolloutStage::kFailed)
+    fail_release(release, member.spec.name + ": " + cause, task ? task->id : TaskId());
+  edit_service(round.draft, member.service->id, [&](Service& service) {
+    service.rollout->enter(release.number, verdict);
+    if (verdict == RolloutStage::kPassed) {
       service.has_spec_failed = false;
       complete_update(service, round.wall);
-    } else if (is_in_state(service, UpdateState::kUpdating) &&
-               one.spec.update.value_or(UpdateConfig()).failure_action !=
-                   FailureAction::kContinue) {
-      service.update_status->state = UpdateState::kPaused;
-      service.update_status->message = "update paused: " + cause;
+    } else if (verdict == RolloutStage::kAwaitingRetry) {
+      service.stopped_by = StoppedBy::kRelease;
+    } else if (verdict == RolloutStage::kSkipped && member.plan.is_step) {
+      service.is_skipped = true;  // It must not run at a random time, when its board returns.
+      complete_update(service, round.wall);
+    } else {
+      pause_update(service, cause);
     }
   });
 }
 
-// Returns true if the tasks of all rivals have ended.
-bool stop_rivals(Round& round, const std::vector<Ref<Service>>& rivals) {
+// Returns true if all their tasks have ended.
+bool stop_services(Round& round, const std::vector<Ref<Service>>& services) {
   bool have_ended = true;
-  for (const Ref<Service>& rival : rivals) {
-    if (rival->stopped_by == StoppedBy::kNobody)
-      edit_service(round.draft, rival->id,
-                   [](Service& one) { one.stopped_by = StoppedBy::kRelease; });
-    for (const Ref<Task>& task : round.draft.tasks_of_service(rival->id))
+  for (const Ref<Service>& service : services) {
+    if (service->stopped_by == StoppedBy::kNobody)
+      edit_service(round.draft, service->id,
+                   [](Service& after) { after.stopped_by = StoppedBy::kRelease; });
+    for (const Ref<Task>& task : round.draft.tasks_of_service(service->id))
       have_ended =
           have_ended && (!state::holds_reservation(*task) || is_node_lost(round, task->node_id));
   }
   return have_ended;
 }
 
-void finish_success(Round& round, StackRelease& release) {
-  const ReleaseView view(round.draft, round.liveness, release);
+// A service that needs the port of another one is refused here, and is created in its turn.
+void create_services(Round& round, const CommandContext& context, const StackRelease& release,
+                     ReleaseView& view) {
   for (size_t i = 0; i < release.plans.size(); ++i) {
-    const ServiceProgress& progress = view.members()[i].progress;
-    if (progress.state == ServiceState::kComplete && progress.ready > 0)
-      release.plans[i].is_step = true;
+    const ReleaseView::Member& member = view.members()[i];
+    if (member.service || member.stage != RolloutStage::kPending) continue;
+    if (add_service(round.draft, context, release, member.spec).ok()) view.refresh(i);
+  }
+}
+
+void judge_services(Round& round, const CommandContext& context, StackRelease& release,
+                    ReleaseView& view, ReleaseMonitor& monitor) {
+  for (size_t i = 0; i < release.plans.size() && release.phase == ReleasePhase::kUpdating; ++i) {
+    const ReleaseView::Member& member = view.members()[i];
+    // The last leader has failed the release, but only the first part of its draft was committed.
+    if (member.stage == RolloutStage::kFailed || is_undone(member.stage))
+      return fail_release(release, "a service has failed while the leader changed");
+    if (awaits_verdict(member.stage) && (member.progress.ready > 0 || member.progress.is_up())) {
+      if (const Status claimed = claim_ports(round.draft, context, release, i); !claimed.ok())
+        return fail_release(release, member.spec.name + ": " + claimed.error().message);
+    }
+    const RolloutStage verdict = monitor.judge(round, release, view, i);
+    if (verdict == member.stage) continue;
+    record_verdict(round, release, member, verdict);
+    view.refresh(i);
+  }
+}
+
+void start_services(Round& round, const CommandContext& context, StackRelease& release,
+                    ReleaseView& view, ReleaseMonitor& monitor) {
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    const ReleaseView::Member& member = view.members()[i];
+    if (awaits_verdict(member.stage)) stop_services(round, view.services_to_stop_first(i));
+    if (!awaits_turn(member.stage)) continue;
+    if (member.stage == RolloutStage::kAwaitingRetry && !monitor.is_retry_due(round, view, i))
+      continue;
+    const bool is_blocked = !view.obstacle(i).empty();
+    const bool is_skipped = monitor.should_skip(round, view, i, is_blocked);
+    if (!is_skipped && (is_blocked || !stop_services(round, view.services_to_stop_first(i))))
+      continue;
+    const bool is_independent =
+        !member.plan.is_step && member.progress.ready > 0 && view.lacks_prerequisite(i);
+    if (const auto applied = apply_service(round.draft, context, release, i); !applied.ok())
+      return fail_release(release, member.spec.name + ": " + applied.error().message);
+    if (is_independent)
+      edit_service(round.draft, member.service->id,
+                   [](Service& service) { service.rollout->is_independent = true; });
+    view.refresh(i);
+    if (!is_skipped) continue;
+    record_verdict(round, release, member, RolloutStage::kSkipped);
+    view.refresh(i);
+  }
+}
+
+void finish_success(Round& round, StackRelease& release, bool has_trial) {
+  const ReleaseView view(round.draft, round.liveness, release);
+  for (const ReleaseView::Member& member : view.members()) {
+    const ServiceProgress& progress = member.progress;
+    if (member.plan.is_step || (progress.state == ServiceState::kComplete && progress.ready > 0))
+      release.completed.push_back(member.spec.name);
   }
   for (const std::string& name : release.pruned) {
     if (const Ref<Service> old = round.draft.service_by_name(name)) round.draft.remove(old->id);
   }
+  if (has_trial && release.withdrawn.empty()) begin_trial(round.draft, release);
   end_release(release, release.cause.empty() ? ReleasePhase::kSucceeded : ReleasePhase::kReplaced);
 }
 
@@ -94,7 +155,7 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
                        " has failed: " + releases.front().cause;
   for (StackRelease& release : releases) {
     for (const Ref<Service>& service : services_of(round.draft, release.stack)) {
-      if (service->rollout && service->rollout->undo == UndoAction::kRemove)
+      if (service->rollout && service->rollout->stage == RolloutStage::kRemoving)
         round.draft.remove(service->id);
     }
     end_release(release, ReleasePhase::kFailed);
@@ -120,6 +181,7 @@ void end_rollouts(Round& round) {
     if (release != newest.end() && is_under_way(release->second->phase)) continue;
     edit_service(round.draft, service->id, [&](Service& one) {
       if (one.stopped_by == StoppedBy::kRelease) one.stopped_by = StoppedBy::kNobody;
+      if (one.is_skipped && is_update_paused(one)) one.update_status.reset();
       if (is_in_state(one, UpdateState::kRollbackStarted) &&
           progress_of(round.draft, round.liveness, one, false).is_up())
         complete_update(one, round.wall);
@@ -132,6 +194,7 @@ void end_rollouts(Round& round) {
 
 void end_release(StackRelease& release, ReleasePhase phase) {
   release.phase = phase;
+  if (release.trial.state != TrialState::kRunning) release.trial = {release.trial.state};
   for (ServiceSpec& spec : release.services) {
     if (!spec.task->container.login.empty()) spec.task.own().container.login = {};
   }
@@ -149,72 +212,63 @@ bool ReleaseSupervisor::pull(Round& round, StackRelease& release) {
 bool ReleaseSupervisor::update(Round& round, StackRelease& release) {
   size_t state_bytes = 0;  // the room was checked when the release was accepted
   const CommandContext context{round.liveness, round.wall, round.prng, state_bytes};
-  for (size_t i = 0; i < release.plans.size(); ++i) {
-    // A service that needs the port of another one is created only in its turn.
-    if (release.plans[i].is_changed && !round.draft.service_by_name(release.services[i].name))
-      static_cast<void>(add_service(round.draft, context, release, release.services[i]));
-  }
   ReleaseView view(round.draft, round.liveness, release);
+  create_services(round, context, release, view);
   ReleaseMonitor& monitor = progress_[release.id].monitor;
   monitor.observe(round, view);
-  const auto fail = [&](const ReleaseView::Member& one, const Error& error) {
-    fail_release(release, one.spec.name + ": " + error.message);
-    return false;
-  };
-  for (size_t i = 0; i < release.plans.size(); ++i) {
-    const ReleaseView::Member& one = view.members()[i];
-    if (!one.plan.is_changed || one.is_pending) continue;
-    if (one.is_open && (one.progress.ready > 0 || one.progress.is_up())) {
-      if (const Status claimed = claim_ports(round.draft, context, release, i); !claimed.ok())
-        return fail(one, claimed.error());
-    }
-    const ReleaseMonitor::Verdict verdict = monitor.judge(round, release, view, i);
-    if (verdict == ReleaseMonitor::Verdict::kOpen) continue;
-    record_verdict(round, release, view, one, verdict == ReleaseMonitor::Verdict::kPassed);
-    if (release.phase == ReleasePhase::kRollingBack) return false;
-    view.refresh(i);
-  }
-  for (size_t i = 0; i < release.plans.size(); ++i) {
-    const ReleaseView::Member& one = view.members()[i];
-    const bool is_alone = one.is_pending && view.lacks_prerequisite(i);
-    if (is_alone && one.plan.is_step && !one.plan.is_judged && one.service &&
-        is_same_version(one.spec, one.service->spec)) {
-      release.plans[i].is_changed = false;  // an unchanged job cannot make the release wait
-      view.refresh(i);
-    }
-    if (!one.is_open || (one.is_pending && !view.obstacle(i).empty())) continue;
-    if (!stop_rivals(round, view.rivals(i)) || !one.is_pending) continue;
-    if (const auto applied = apply_service(round.draft, context, release, i); !applied.ok())
-      return fail(one, applied.error());
-    if (is_alone && one.progress.ready > 0)
-      edit_service(round.draft, one.service->id,
-                   [](Service& service) { service.rollout->is_independent = true; });
-    view.refresh(i);
-  }
-  return std::ranges::none_of(view.members(), &ReleaseView::Member::is_open);
+  judge_services(round, context, release, view, monitor);
+  if (release.phase == ReleasePhase::kUpdating)
+    start_services(round, context, release, view, monitor);
+  return release.phase == ReleasePhase::kUpdating &&
+         std::ranges::all_of(view.members(), is_settled, &ReleaseView::Member::stage);
 }
 
 bool ReleaseSupervisor::undo(Round& round, StackRelease& release) {
   size_t state_bytes = 0;
-  release.kept =
-      undo_services(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, release);
+  undo_services(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, release);
   Instant& failed_at = progress_[release.id].failed_at;
   failed_at = earlier(failed_at, round.now);
-  return std::ranges::none_of(
-      services_of(round.draft, release.stack), [&](const Ref<Service>& one) {
-        if (!one->rollout) return false;
-        // The tasks of a service that this draft has changed do not show its state yet.
-        const Ref<Service> stored = round.draft.base().service(one->id);
-        if (!stored || stored->rollout != one->rollout) return true;
-        if (one->rollout->undo == UndoAction::kRemove &&
-            round.now < failed_at + kAddedServiceGracePeriod) {
-          round.wake_at(failed_at + kAddedServiceGracePeriod);
-          return true;
-        }
-        return one->rollout->undo != UndoAction::kKeep &&
-               progress_of(round.draft, round.liveness, *one, false).state ==
-                   ServiceState::kStarting;
-      });
+  const auto is_done = [&](const Ref<Service>& service) {
+    if (!service->rollout) return true;
+    // The tasks of a service that this draft has changed do not show its state yet.
+    const Ref<Service> stored = round.draft.base().service(service->id);
+    if (!stored || stored->rollout != service->rollout || stored->stopped_by != service->stopped_by)
+      return false;
+    const RolloutStage stage = service->rollout->stage;
+    if (stage == RolloutStage::kRemoving &&
+        !has_lasted(round, true, failed_at, kAddedServiceGracePeriod))
+      return false;
+    if (stage != RolloutStage::kRemoving && service->stopped_by == StoppedBy::kRelease)
+      return false;
+    return stage == RolloutStage::kKept ||
+           progress_of(round.draft, round.liveness, *service, false).state !=
+               ServiceState::kStarting;
+  };
+  return std::ranges::all_of(services_of(round.draft, release.stack), is_done);
+}
+
+// A failure changes only the releases. Their services go back in a later draft, so that none can be
+// back while its release still counts as a success.
+void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& releases) {
+  Instant ends_at = kNever;
+  for (StackRelease& release : releases) {
+    TrialMonitor& monitor = trials_.try_emplace(release.id, round, release).first->second;
+    ends_at = earlier(ends_at, monitor.ends_at());
+    const auto loop = monitor.find_crash_loop(round, release);
+    if (!loop) continue;
+    Rollout& culprit = release.trial.rollouts[loop->index];
+    if (culprit.stage_in(release.number) == RolloutStage::kPassed)
+      culprit.enter(release.number, RolloutStage::kFailed);
+    for (StackRelease& failed : releases) {
+      fail_release(failed, release.services[loop->index].name + ": crash loop: " + loop->cause,
+                   loop->task);
+      failed.trial.state = TrialState::kFailed;
+      round.draft.put(failed);
+    }
+    return;
+  }
+  if (round.now < ends_at) return round.wake_at(ends_at);
+  for (const StackRelease& release : releases) end_trial(round.draft, release.stack, round.wall);
 }
 
 // The releases of one request enter each phase together.
@@ -233,7 +287,11 @@ void ReleaseSupervisor::advance_request(Round& round, std::vector<StackRelease>&
   if (find_failed() == releases.end() && finish_all(kPulling, &ReleaseSupervisor::pull)) {
     for (StackRelease& release : releases) release.phase = kUpdating;
     if (finish_all(kUpdating, &ReleaseSupervisor::update)) {
-      for (StackRelease& release : releases) finish_success(round, release);
+      const bool has_trial = std::ranges::any_of(releases, needs_trial);
+      for (StackRelease& release : releases) {
+        finish_success(round, release, has_trial);
+        trials_.try_emplace(release.id, round);
+      }
     }
   }
   const auto failed = find_failed();
@@ -246,7 +304,12 @@ bool ReleaseSupervisor::run(Round& round) {
   if (!std::exchange(is_dirty_, false)) return false;
   round.wake = kNever;
   std::map<std::string, std::vector<StackRelease>> requests;
+  std::map<std::string, std::vector<StackRelease>> requests_on_trial;
   for (const auto& [stack, release] : newest_releases(round.draft)) {
+    if (release->trial.state == TrialState::kRunning) {
+      is_dirty_ = true;
+      requests_on_trial[release->origin.request_id].push_back(*release);
+    }
     if (!is_under_way(release->phase)) continue;
     is_dirty_ = true;
     if (!is_stack_stopped(round.draft, stack))
@@ -259,7 +322,12 @@ bool ReleaseSupervisor::run(Round& round) {
     }
     if (!is_under_way(releases.front().phase)) remove_unused_versions(round.draft);
   }
+  for (auto& [id, releases] : requests_on_trial) watch_trial(round, releases);
   end_rollouts(round);
+  std::erase_if(trials_, [&](const auto& one) {
+    const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
+    return !release || release->trial.state != TrialState::kRunning;
+  });
   std::erase_if(progress_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
     return !release || !is_under_way(release->phase);

@@ -2,13 +2,14 @@
 // ReleaseSupervisor: takes each release through its phases (docs/decisions/0076).
 //
 //     pulling -> updating -> succeeded
-//        |          |
-//        +----------+-> rolling back -> failed
+//        |          |            | (while on trial)
+//        +----------+------------+-> rolling back -> failed
 //
 // The phase is in the release, and each service says how far the release is with it. Any part of a
 // draft may be lost with its leader, so each run derives from these two what is left to do.
 
 #include "core/orchestrator/releases/release_monitor.h"
+#include "core/orchestrator/releases/trial.h"
 
 namespace es::orchestrator {
 
@@ -18,7 +19,7 @@ class ReleaseSupervisor {
   void mark_dirty() { is_dirty_ = true; }
 
   // Call this before the services are reconciled. Returns false, at no cost, if no release is under
-  // way or has changed.
+  // way, is on trial, or has changed.
   bool run(Round& round);
   Instant next_deadline() const { return deadline_; }
 
@@ -30,16 +31,19 @@ class ReleaseSupervisor {
   };
 
   void advance_request(Round& round, std::vector<StackRelease>& releases);
+  void watch_trial(Round& round, std::vector<StackRelease>& releases);
   bool pull(Round& round, StackRelease& release);
   bool update(Round& round, StackRelease& release);
   bool undo(Round& round, StackRelease& release);
 
   std::map<StackReleaseId, Progress> progress_;  // of the releases that are under way
+  std::map<StackReleaseId, TrialMonitor> trials_;
   Instant deadline_ = kNever;
   bool is_dirty_ = true;
 };
 
-// Sets a phase in which the release is no longer under way, and drops its registry logins.
+// Sets a phase in which the release is no longer under way. Drops its registry logins and, unless it
+// is on trial, its way back.
 void end_release(StackRelease& release, ReleasePhase phase);
 
 }  // namespace es::orchestrator

@@ -22,10 +22,10 @@ std::set<std::string> prerequisites_of(const StackRelease& release, size_t index
 }
 
 bool stops_for_step(const StackRelease& release, size_t index, size_t step) {
-  const ServicePlan& plan = release.plans[step];
-  return plan.is_step && plan.is_changed && release.restored_number == 0 &&
-         !release.plans[index].is_step &&
-         placement::shares_data(*release.services[index].task, *release.services[step].task) &&
+  if (!release.plans[step].runs_step() || release.plans[index].is_step) return false;
+  if (!release.plans[step].has_new_version() && !release.plans[index].has_new_version())
+    return false;
+  return placement::shares_data(*release.services[index].task, *release.services[step].task) &&
          prerequisites_of(release, index).contains(release.services[step].name);
 }
 
@@ -35,24 +35,26 @@ ReleaseView::ReleaseView(const state::Draft& draft, const state::Liveness& liven
   for (size_t i = 0; i < release.plans.size(); ++i) {
     members_.push_back({release.services[i], release.plans[i]});
     refresh(i);
-    if (!release.plans[i].is_step || !release.plans[i].is_changed) continue;
+    if (!release.plans[i].is_step || members_[i].stage == RolloutStage::kUntouched) continue;
     before_steps_.merge(prerequisites_of(release, i));
     before_steps_.insert(release.services[i].name);
   }
 }
 
 void ReleaseView::refresh(size_t index) {
-  Member& one = members_[index];
-  one.service = draft_.service_by_name(one.spec.name);
-  if (one.service)
-    one.progress = progress_of(draft_, liveness_, *one.service, one.plan.is_step);
+  Member& member = members_[index];
+  member.service = draft_.service_by_name(member.spec.name);
+  if (member.service)
+    member.progress = progress_of(draft_, liveness_, *member.service, member.plan.is_step);
   else
-    one.progress.detail = "it does not exist";
-  const Rollout rollout = one.service ? one.service->rollout.value_or(Rollout()) : Rollout();
-  const bool acts = one.plan.is_changed && (release_.phase == ReleasePhase::kPulling ||
-                                            release_.phase == ReleasePhase::kUpdating);
-  one.is_pending = acts && rollout.release != release_.number;
-  one.is_open = one.is_pending || (acts && rollout.state == RolloutState::kStarted);
+    member.progress.detail = "it does not exist";
+  if (release_.phase != ReleasePhase::kPulling && release_.phase != ReleasePhase::kUpdating) return;
+  if (member.plan.change == ServiceChange::kNone ||
+      std::ranges::count(release_.withdrawn, member.spec.name) > 0)
+    return;
+  const bool has_rollout = member.service && member.service->rollout;
+  member.stage =
+      has_rollout ? member.service->rollout->stage_in(release_.number) : RolloutStage::kPending;
 }
 
 // With `needs_only_turn`, nothing serves that could stop too early, and the task waits on its node.
@@ -61,8 +63,8 @@ bool ReleaseView::is_met(const Member& dependent, const Dependency& dependency,
   const auto member = std::ranges::find(members_, dependency.service,
                                         [](const Member& one) -> auto& { return one.spec.name; });
   const bool is_member = member != members_.end();
-  if (is_member && member->is_pending) return false;
-  const bool is_open = is_member && member->is_open;
+  if (is_member && awaits_turn(member->stage)) return false;
+  const bool is_open = is_member && !is_settled(member->stage);
   if (needs_only_turn || (!dependency.is_required && !is_open)) return true;
   const state::Ref<Service> service = draft_.service_by_name(dependency.service);
   if (!service) return false;
@@ -94,7 +96,7 @@ bool ReleaseView::lacks_prerequisite(size_t index) const {
 
 // Returns true if a task of the new version would get a node when these services have stopped. Nodes
 // report on new devices and directories only after the service has changed, so these do not count.
-bool ReleaseView::finds_node(const Member& one,
+bool ReleaseView::finds_node(const Member& member,
                              const std::vector<state::Ref<Service>>& stopping) const {
   using enum placement::Filter;
   placement::Candidates candidates(draft_, liveness_);
@@ -103,11 +105,11 @@ bool ReleaseView::finds_node(const Member& one,
     for (const state::Ref<Task>& task : draft_.tasks_of_service(other->id)) {
       if (!state::holds_reservation(*task)) continue;
       candidates.remove(*task);
-      if (placement::shares_data(*one.spec.task, *task->spec)) with_data.insert(task->node_id);
+      if (placement::shares_data(*member.spec.task, *task->spec)) with_data.insert(task->node_id);
     }
   }
   Service next;
-  next.spec = one.spec;
+  next.spec = member.spec;
   const Task task = state::new_task_of(next, {}, {});
   return std::ranges::any_of(candidates.all(), [&](const placement::Candidate& node) {
     return (with_data.empty() || with_data.contains(node.node->id)) &&
@@ -115,111 +117,140 @@ bool ReleaseView::finds_node(const Member& one,
   });
 }
 
-// A global service stops its tasks as soon as their nodes fail its constraints, and a rival stops
+// A global service stops its tasks as soon as their nodes fail its constraints, and other services stop
 // before the new task exists. Neither may happen for a version that could not start then.
 std::string ReleaseView::placement_obstacle(size_t index) const {
-  const Member& one = members_[index];
-  std::vector<state::Ref<Service>> stopping = rivals(index);
-  if (std::ranges::all_of(stopping, [](const auto& rival) { return is_suspended(*rival); }) &&
-      !(one.spec.mode.global && one.progress.ready > 0))
+  const Member& member = members_[index];
+  std::vector<state::Ref<Service>> stopping = services_to_stop_first(index);
+  if (std::ranges::all_of(stopping, [](const auto& other) { return is_suspended(*other); }) &&
+      !(member.spec.mode.global && member.progress.ready > 0))
     return {};
-  if (one.service) stopping.push_back(one.service);
+  if (member.service) stopping.push_back(member.service);
   // The pruned services give way to a task that needs their room.
   for (const std::string& name : release_.pruned) {
     if (const auto old = draft_.service_by_name(name);
         old && std::ranges::count(stopping, old) == 0)
       stopping.push_back(old);
   }
-  if (!finds_node(one, stopping)) return "no node that is up can run it";
+  if (!finds_node(member, stopping)) return "no node that is up can run it";
   for (size_t i = 0; i < members_.size(); ++i) {
-    const Member& rival = members_[i];
-    if (!rival.is_pending || rival.progress.ready == 0 || !stops_for_step(release_, i, index))
+    const Member& other = members_[i];
+    if (!awaits_turn(other.stage) || other.progress.ready == 0 ||
+        !stops_for_step(release_, i, index))
       continue;
     const auto is_unmet = [&](const Dependency& dependency) {
       return dependency.condition != DependencyCondition::kCompleted &&
-             !is_met(rival, dependency, false);
+             !is_met(other, dependency, false);
     };
-    if (!finds_node(rival, stopping) ||
+    if (!finds_node(other, stopping) ||
         (lacks_prerequisite(i) &&
-         std::ranges::any_of(dependencies_of(rival.spec.task->container.labels), is_unmet)))
-      return "service " + rival.spec.name + " must stop for it, but could not start again";
+         std::ranges::any_of(dependencies_of(other.spec.task->container.labels), is_unmet)))
+      return "service " + other.spec.name + " must stop for it, but could not start again";
   }
   return {};
 }
 
 std::string ReleaseView::obstacle(size_t index) const {
   if (release_.restored_number != 0) return {};
-  const Member& one = members_[index];
-  const bool is_added =
-      one.service && one.service->rollout && one.service->rollout->undo == UndoAction::kRemove;
+  const Member& member = members_[index];
+  const bool is_added = member.service && member.service->rollout &&
+                        member.service->rollout->undo == UndoAction::kRemove;
   const bool is_free =
-      release_.is_first ? one.progress.ready == 0 : is_added && release_.pruned.empty();
-  const bool has_rivals = !rivals(index).empty() && !release_.is_first;
-  for (const Dependency& dependency : dependencies_of(one.spec.task->container.labels)) {
-    if (!is_met(one, dependency, is_free && !has_rivals)) return TaskWait::of(dependency).message();
+      release_.is_first ? member.progress.ready == 0 : is_added && release_.pruned.empty();
+  const bool stops_others = !services_to_stop_first(index).empty() && !release_.is_first;
+  for (const Dependency& dependency : dependencies_of(member.spec.task->container.labels)) {
+    if (!is_met(member, dependency, is_free && !stops_others))
+      return TaskWait::of(dependency).message();
   }
-  const bool is_stopped = one.service && one.service->stopped_by != StoppedBy::kNobody && !is_added;
-  if (!is_free && !is_stopped && !before_steps_.contains(one.spec.name)) {
+  const bool is_stopped =
+      member.service && member.service->stopped_by != StoppedBy::kNobody && !is_added;
+  if (!is_free && !is_stopped && !before_steps_.contains(member.spec.name)) {
     for (const Member& step : members_) {
-      if (step.plan.is_step && step.is_open) return "waiting for step " + step.spec.name;
+      if (step.plan.is_step && !is_settled(step.stage)) return "waiting for step " + step.spec.name;
     }
   }
   return placement_obstacle(index);
 }
 
-std::vector<state::Ref<Service>> ReleaseView::rivals(size_t index) const {
+std::vector<state::Ref<Service>> ReleaseView::services_to_stop_first(size_t index) const {
   std::vector<state::Ref<Service>> found;
   for (size_t i = 0; i < members_.size(); ++i) {
-    if (members_[i].service && members_[i].is_pending && stops_for_step(release_, i, index))
+    if (members_[i].service && awaits_turn(members_[i].stage) && stops_for_step(release_, i, index))
       found.push_back(members_[i].service);
   }
-  const Member& one = members_[index];
+  const Member& member = members_[index];
   if (!found.empty()) {
     for (const state::Ref<Service>& other : draft_.services()) {
       if (is_one_off(*other->spec.task) &&
-          placement::shares_data(*other->spec.task, *one.spec.task))
+          placement::shares_data(*other->spec.task, *member.spec.task))
         found.push_back(other);
     }
   }
-  const state::Ref<Task>& task = one.progress.task;
+  const state::Ref<Task>& task = member.progress.task;
   const auto has_needed_room = [&](const state::Ref<Task>& old) {
-    return !one.is_pending && one.progress.state == ServiceState::kWaiting && task &&
+    return !awaits_turn(member.stage) && member.progress.state == ServiceState::kWaiting && task &&
            state::needs_node(*task) && liveness_.of(old->node_id) == NodeState::kReady &&
            placement::fits_in_place_of(draft_, *task, *old);
   };
   for (const std::string& name : release_.pruned) {
     const state::Ref<Service> old = draft_.service_by_name(name);
-    if (old && (placement::shares_data(*old->spec.task, *one.spec.task) ||
-                (uses_host(old->spec) && uses_host(one.spec)) ||
+    if (old && (placement::shares_data(*old->spec.task, *member.spec.task) ||
+                (uses_host(old->spec) && uses_host(member.spec)) ||
                 std::ranges::any_of(draft_.tasks_of_service(old->id), has_needed_room)))
       found.push_back(old);
   }
   return found;
 }
 
+bool ReleaseView::has_busy_prerequisite(size_t index) const {
+  const std::set<std::string> needed = prerequisites_of(release_, index);
+  return std::ranges::any_of(members_, [&](const Member& other) {
+    return needed.contains(other.spec.name) &&
+           (!is_settled(other.stage) || other.progress.state == ServiceState::kStarting);
+  });
+}
+
+std::set<NodeId> ReleaseView::lost_nodes() const {
+  std::set<NodeId> lost;
+  for (const Member& member : members_) {
+    if (!member.service) continue;
+    for (const state::Ref<Task>& task : draft_.tasks_of_service(member.service->id)) {
+      if (state::holds_reservation(*task) && liveness_.of(task->node_id) != NodeState::kReady)
+        lost.insert(task->node_id);
+    }
+  }
+  return lost;
+}
+
+// Returns nothing if the service makes progress, and an empty text if the release is done with it.
+std::optional<std::string> ReleaseView::wait_reason_of(size_t index) const {
+  const Member& member = members_[index];
+  const ServiceProgress& progress = member.progress;
+  if (awaits_verdict(member.stage)) {
+    if (progress.state == ServiceState::kWaiting) return progress.detail;
+    if (lacks_prerequisite(index) && !member.service->rollout->is_independent)
+      return "a service that it needs cannot run";
+    return std::nullopt;
+  }
+  if (progress.state == ServiceState::kStarting) return std::nullopt;
+  if (!awaits_turn(member.stage)) return "";
+  const std::string reason = obstacle(index);
+  return reason.empty() ? std::nullopt : std::optional(reason);
+}
+
 std::string ReleaseView::wait_reason() const {
   if (release_.phase == ReleasePhase::kPulling)
     return pull_progress(draft_, liveness_, release_).wait_reason;
-  std::string reason;
-  bool is_consequence = true;  // of another service's wait, which says more
+  std::string cause;
+  std::string consequence;  // A pending service mostly waits because another one does.
   for (size_t i = 0; i < members_.size(); ++i) {
-    const Member& one = members_[i];
-    const bool is_applied = one.is_open && !one.is_pending;
-    const ServiceState state =
-        is_applied && lacks_prerequisite(i) && !one.service->rollout->is_independent
-            ? ServiceState::kWaiting
-            : one.progress.state;
-    if (is_applied ? state != ServiceState::kWaiting : state == ServiceState::kStarting) return {};
-    if (!one.is_open) continue;
-    const std::string why = state != one.progress.state ? "a service that it needs cannot run"
-                            : is_applied                ? one.progress.detail
-                                                        : obstacle(i);
-    if (why.empty()) return {};
-    if (!reason.empty() && !(is_consequence && (is_applied || one.plan.is_step))) continue;
-    reason = one.spec.name + ": " + why;
-    is_consequence = !is_applied && !one.plan.is_step;
+    const Member& member = members_[i];
+    const std::optional<std::string> reason = wait_reason_of(i);
+    if (!reason) return {};
+    std::string& first = awaits_verdict(member.stage) || member.plan.is_step ? cause : consequence;
+    if (first.empty() && !reason->empty()) first = member.spec.name + ": " + *reason;
   }
-  return reason;
+  return cause.empty() ? consequence : cause;
 }
 
 }  // namespace es::orchestrator

@@ -10,8 +10,8 @@ namespace es::orchestrator {
 // through others. Pre: the release has its services in start order.
 std::set<std::string> prerequisites_of(const StackRelease& release, size_t index);
 
-// Returns true if service `index` stops before service `step` runs: it waits for that step, and
-// shares its data.
+// Returns true if service `index` stops before service `step` runs: it waits for that step, shares
+// its data, and one of the two has changed.
 bool stops_for_step(const StackRelease& release, size_t index, size_t step);
 
 class ReleaseView {
@@ -21,8 +21,7 @@ class ReleaseView {
     const ServicePlan& plan;
     state::Ref<Service> service = {};  // null: it does not exist
     ServiceProgress progress = {};
-    bool is_pending = false;  // it has not had its turn
-    bool is_open = false;     // it is pending, or has no verdict yet
+    RolloutStage stage = RolloutStage::kUntouched;  // Also kUntouched after the release's verdict.
   };
 
   // The arguments must outlive the view.
@@ -39,15 +38,20 @@ class ReleaseView {
   // Returns true if a service for which this one waits, and which is no step, cannot run for now.
   bool lacks_prerequisite(size_t index) const;
   // Returns the services whose tasks must have ended before this one starts.
-  std::vector<state::Ref<Service>> rivals(size_t index) const;
+  std::vector<state::Ref<Service>> services_to_stop_first(size_t index) const;
+  // Returns true if a service for which this one waits has no verdict yet, or is starting.
+  bool has_busy_prerequisite(size_t index) const;
+  // Returns the nodes that have a task of the stack, and are not ready.
+  std::set<NodeId> lost_nodes() const;
   // Returns "SERVICE: REASON" if the release cannot go on until a node, a registry or a user does
   // something; otherwise an empty text.
   std::string wait_reason() const;
 
  private:
   bool is_met(const Member& dependent, const Dependency& dependency, bool needs_only_turn) const;
+  std::optional<std::string> wait_reason_of(size_t index) const;
   std::string placement_obstacle(size_t index) const;
-  bool finds_node(const Member& one, const std::vector<state::Ref<Service>>& stopping) const;
+  bool finds_node(const Member& member, const std::vector<state::Ref<Service>>& stopping) const;
 
   const state::Draft& draft_;
   const state::Liveness& liveness_;

@@ -1,5 +1,6 @@
 #pragma once
-// What a release writes to one service: its new version, and the way back. `index` is the position
+// What a release writes to one service: its new version, and the record of its way back.
+// `index` is the position
 // of the service in the release.
 
 #include "core/orchestrator/commands/command.h"
@@ -23,7 +24,8 @@ Result<CommandResult> add_service(state::Draft& draft, const CommandContext& con
                                   const StackRelease& release, const ServiceSpec& spec);
 
 // Gives the service its new version, and starts it. Takes the ports that it needs from the stack's
-// services that give them up. Errors: those of execute(); the ports may have been taken then.
+// services that give them up. Pre: it awaits its turn.
+// Errors: those of execute(); the ports may have been taken then.
 Result<CommandResult> apply_service(state::Draft& draft, const CommandContext& context,
                                     const StackRelease& release, size_t index);
 
@@ -32,9 +34,13 @@ Result<CommandResult> apply_service(state::Draft& draft, const CommandContext& c
 Status claim_ports(state::Draft& draft, const CommandContext& context, const StackRelease& release,
                    size_t index);
 
-// Takes all services of a failed release back that can go back. Services that it has added are only
-// stopped. Repeating the call changes nothing. Returns the names of those that stay.
-std::vector<std::string> undo_services(state::Draft& draft, const CommandContext& context,
-                                       const StackRelease& release);
+// Takes the ports of `old`, to which a failed release returns, from the services that go back, too.
+// Errors: those of change_service().
+Status take_ports_back(state::Draft& draft, const CommandContext& context,
+                       const StackRelease& release, const ServiceSpec& old);
+
+// Returns what a failure of the release would do to the service now.
+UndoAction undo_action(const state::Draft& draft, const StackRelease& release,
+                       const Service& service, bool is_step);
 
 }  // namespace es::orchestrator

@@ -90,6 +90,7 @@ def test_other_target_port(lab):
     def args(port, wait):
         return deploy_args(lab, "p", {"web": service(
             f"{wait}; echo {port} >/index.html; httpd -f -p {port}", ports=[f"8080:{port}"],
+            deploy=service()["deploy"] | {"update_config": {"monitor": "1s", "order": "start-first"}},
             healthcheck={"test": f"wget -qO- 127.0.0.1:{port}", "interval": "1s"})})
 
     def page():

@@ -1,0 +1,147 @@
+#include "core/orchestrator/releases/trial.h"
+
+#include <algorithm>
+
+#include "core/orchestrator/crash_loop.h"
+#include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/releases/release_monitor.h"
+
+namespace es::orchestrator {
+
+namespace {
+
+using state::Ref;
+
+// After the loss or the reboot of a board, services start in any order, and crash until the others
+// are there.
+constexpr Duration kOutageGracePeriod = minutes(2);
+
+bool is_on_trial(const StackRelease& release, size_t index) {
+  const ServiceMode& mode = release.services[index].mode;
+  if (mode.replicated_job || mode.global_job) return false;
+  return release.plans[index].has_new_version() && !release.plans[index].is_step;
+}
+
+bool is_dependency_down(const Round& round, const std::string& name) {
+  const Ref<Service> service = round.draft.service_by_name(name);
+  if (!service) return false;
+  const ServiceProgress progress = progress_of(round.draft, round.liveness, *service, false);
+  if (progress.is_up() || progress.ready > 0) return false;
+  // A check that has never passed says nothing about the service.
+  return std::ranges::none_of(progress.unhealthy, [](const Ref<Task>& task) {
+    return task->status.state < TaskState::kRunning;
+  });
+}
+
+TrialMonitor::CrashLoop describe_crash_loop(const state::Draft& draft, size_t index,
+                                            const Slot& slot) {
+  const auto failed =
+      std::find_if(slot.tasks.rbegin(), slot.tasks.rend(), [](const Ref<Task>& task) {
+        return task->status.state == TaskState::kFailed ||
+               task->status.state == TaskState::kRejected;
+      });
+  if (failed != slot.tasks.rend()) return {index, cause_of(draft, **failed), (*failed)->id};
+  const Task& restarted = *slot.tasks.back();  // Its node has restarted it without a leader.
+  return {index, restarted.status.restarts.last_error, restarted.id};
+}
+
+}  // namespace
+
+bool needs_trial(const StackRelease& release) {
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    if (is_on_trial(release, i)) return true;
+  }
+  return false;
+}
+
+void begin_trial(const state::Draft& draft, StackRelease& release) {
+  release.trial.state = TrialState::kRunning;
+  if (release.is_first) release.trial.pruned.clear();
+  for (const ServiceSpec& spec : release.services) {
+    const Ref<Service> service = draft.service_by_name(spec.name);
+    const bool may_go_back = service && service->rollout && !release.is_first;
+    release.trial.rollouts.push_back(may_go_back ? *service->rollout
+                                                 : Rollout{.stage = RolloutStage::kUntouched});
+  }
+}
+
+void end_trial(state::Draft& draft, const std::string& stack, WallTime wall) {
+  const Releases releases = releases_of(draft, stack);
+  if (releases.empty() || releases.back()->trial.state != TrialState::kRunning) return;
+  StackRelease release = *releases.back();
+  release.trial = {};
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    const Ref<Service> service = draft.base().service_by_name(release.services[i].name);
+    if (service && is_on_trial(release, i) && is_crashing(draft, *service, wall))
+      release.trial.state = TrialState::kEndedCrashing;
+  }
+  draft.put(std::move(release));
+}
+
+TrialMonitor::TrialMonitor(const Round& round) : ends_at_(round.now + kReleaseTrialPeriod) {
+  observe_nodes(round);
+}
+
+// The release was last written at its success. If the clock puts that outside the period, the clock
+// is wrong or the site has been off, and the trial begins again.
+TrialMonitor::TrialMonitor(const Round& round, const StackRelease& release) : TrialMonitor(round) {
+  const Duration age = round.wall - release.meta.updated_at;
+  if (age.ns > 0 && age < kReleaseTrialPeriod) ends_at_ = round.now + (kReleaseTrialPeriod - age);
+  outage_until_ = round.now + kOutageGracePeriod;
+}
+
+// A board that reboots quickly is never down, but its daemon has a new incarnation.
+void TrialMonitor::observe_nodes(const Round& round) {
+  for (const Ref<Node>& node : round.draft.nodes()) {
+    const SeenNode now{round.liveness.of(node->id), node->incarnation};
+    const SeenNode before = std::exchange(nodes_.try_emplace(node->id, now).first->second, now);
+    const bool was_lost = before.state == NodeState::kReady && now.state != NodeState::kReady;
+    const bool has_rebooted = before.incarnation != now.incarnation;
+    if (was_lost || has_rebooted) outage_until_ = round.now + kOutageGracePeriod;
+  }
+}
+
+bool TrialMonitor::is_excused(const Round& round, const StackRelease& release, size_t index) {
+  if (release.plans[index].was_crashing) return true;
+  const auto is_down = [&](const std::string& name) { return is_dependency_down(round, name); };
+  if (std::ranges::any_of(prerequisites_of(release, index), is_down)) {
+    dependency_down_until_[index] = kNever;
+    return true;
+  }
+  if (const auto until = dependency_down_until_.find(index);
+      until != dependency_down_until_.end()) {
+    until->second = earlier(until->second, round.now);
+    if (round.now < until->second + kStartOrderTolerance) return true;
+  }
+  return round.now < outage_until_;
+}
+
+// A failure streak outlasts its cause by minutes. So only a further crash is a verdict.
+std::optional<TrialMonitor::CrashLoop> TrialMonitor::find_crash_loop(Round& round,
+                                                                     const StackRelease& release) {
+  observe_nodes(round);
+  for (size_t i = 0; i < release.plans.size(); ++i) {
+    const Ref<Service> service = round.draft.service_by_name(release.services[i].name);
+    if (!service || !is_on_trial(release, i)) continue;
+    const bool has_excuse = is_excused(round, release, i);
+    const std::vector<Slot> slots = slots_of(*service, round.draft.tasks_of_service(service->id));
+    VersionMonitor version;
+    const Slot* crashed = nullptr;
+    for (const Slot& slot : slots) {
+      const uint64_t failures = failures_in_a_row(*service, slot);
+      const uint64_t known =
+          std::exchange(failures_.try_emplace(slot.key, failures).first->second, failures);
+      if (failures < kMinCrashLoopFailures && !recurring_crash(*service, slot, round.wall))
+        continue;
+      version.count_crash(slot.key, slot.tasks.back()->id, 0);
+      if (failures > known) crashed = &slot;
+    }
+    if (crashed == nullptr || has_excuse) continue;
+    if (version.has_failed(service->spec.update.value_or(UpdateConfig()), slots.size()) ||
+        version.failed_count() == slots.size())
+      return describe_crash_loop(round.draft, i, *crashed);
+  }
+  return std::nullopt;
+}
+
+}  // namespace es::orchestrator

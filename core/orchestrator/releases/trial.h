@@ -1,0 +1,58 @@
+#pragma once
+// The trial of a release: for kReleaseTrialPeriod after its success, a crash loop of a changed
+// service still fails it (docs/decisions/0080). Its services have no rollout meanwhile, so all other
+// code treats them as deployed.
+
+#include <optional>
+
+#include "core/orchestrator/releases/release_view.h"
+#include "core/orchestrator/slot.h"
+
+namespace es::orchestrator {
+
+// Returns true if the release has a service that could fail a trial.
+bool needs_trial(const StackRelease& release);
+
+// Records the way back. Pre: the services still have their rollouts.
+void begin_trial(const state::Draft& draft, StackRelease& release);
+
+// Ends the trial of the stack's newest release without a verdict; no effect if it has none. Records
+// whether a changed service was crashing before this draft.
+void end_trial(state::Draft& draft, const std::string& stack, WallTime wall);
+
+// The leader's memory of one trial.
+class TrialMonitor {
+ public:
+  struct CrashLoop {
+    size_t index = 0;  // The position of the service in the release.
+    std::string cause;
+    TaskId task;  // Its output explains the crash.
+  };
+
+  // Starts the period of a release that succeeds now.
+  explicit TrialMonitor(const Round& round);
+  // Continues the trial that an earlier leader has begun.
+  TrialMonitor(const Round& round, const StackRelease& release);
+
+  // Returns a crash loop in which a task has crashed since the last call, without an excuse.
+  std::optional<CrashLoop> find_crash_loop(Round& round, const StackRelease& release);
+  Instant ends_at() const { return ends_at_; }
+
+ private:
+  struct SeenNode {
+    NodeState state = NodeState::kUnknown;
+    uint64_t incarnation = 0;
+  };
+
+  void observe_nodes(const Round& round);
+  bool is_excused(const Round& round, const StackRelease& release, size_t index);
+
+  Instant ends_at_;
+  Instant outage_until_{0};
+  std::map<NodeId, SeenNode> nodes_;
+  // For each service, when a dependency was last down; kNever: one still is.
+  std::map<size_t, Instant> dependency_down_until_;
+  std::map<SlotKey, uint64_t> failures_;  // The last results of failures_in_a_row().
+};
+
+}  // namespace es::orchestrator

@@ -1,0 +1,13 @@
+#pragma once
+// The way back of a release that has failed.
+
+#include "core/orchestrator/commands/command.h"
+
+namespace es::orchestrator {
+
+// Takes all services back that can go back, and restores those that the release has pruned. Services
+// that it has added are only stopped. Sets `kept` of the release. Call this in each round: a stopped
+// service starts only when others have closed its data.
+void undo_services(state::Draft& draft, const CommandContext& context, StackRelease& release);
+
+}  // namespace es::orchestrator
