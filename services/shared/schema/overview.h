@@ -253,12 +253,20 @@ struct StackOverview {
   std::string cause = {};  // why the release has failed, was replaced, or waits
   // The services that still have the version of a failed release, while the others have gone back.
   std::vector<std::string> kept = {};
+  TrialState trial = TrialState::kNone;
+  bool is_first = false;  // the stack has no release to go back to
+  // The services that the release has kept stopped for a minute.
+  std::vector<std::string> long_stopped = {};
+  std::vector<std::string> slow_steps = {};  // steps that have run for ten minutes
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &StackOverview::name), field(2, "Release", &StackOverview::release),
       field(3, "Phase", &StackOverview::phase), field(4, "CreatedAt", &StackOverview::created_at),
       field(5, "Origin", &StackOverview::origin), field(6, "Stopped", &StackOverview::is_stopped),
-      field(7, "Cause", &StackOverview::cause), field(8, "Kept", &StackOverview::kept));
+      field(7, "Cause", &StackOverview::cause), field(8, "Kept", &StackOverview::kept),
+      field(9, "Trial", &StackOverview::trial), field(10, "First", &StackOverview::is_first),
+      field(11, "LongStopped", &StackOverview::long_stopped),
+      field(12, "SlowSteps", &StackOverview::slow_steps));
 };
 
 enum class Severity : uint8_t { kError, kWarning };

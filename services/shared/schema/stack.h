@@ -15,6 +15,8 @@ constexpr const char* kImageLabel = "com.docker.stack.image";  // the image, as 
 // The member of the specification of a service with the key `build`: the names that its image may
 // have, or none if the file names it.
 constexpr const char* kBuiltImagesMember = "BuiltImages";
+// The member that is true in the specification of a service with `pull_policy: always`.
+constexpr const char* kPullsAlwaysMember = "PullsAlways";
 
 // An object that a stack needs in the cluster.
 struct StackObject {
@@ -34,7 +36,7 @@ struct StackObject {
 // When the name of an image is resolved to a digest.
 enum class ResolveImage : uint8_t {
   kAlways,   // at each deploy
-  kChanged,  // if the file names another image than before
+  kChanged,  // if the image is loaded, or the stack has no digest for its name
   kNever,    // but a service keeps the digest that it has
   kLoaded,   // like `never`, but a new name gets the image that is loaded on this node
 };
@@ -49,7 +51,7 @@ struct ReleaseRequest {
   std::map<std::string, std::vector<StackObject>> stacks;  // by name; the services come last
   ReleaseOrigin origin;
   bool prunes = false;  // removes the services that a stack no longer has
-  ResolveImage resolve = ResolveImage::kAlways;
+  ResolveImage resolve = ResolveImage::kChanged;
   Labels pins;    // the digests of the images that the client has just loaded, by name
   Labels logins;  // as in the header X-Registry-Auth, by image
   bool is_dry_run = false;
@@ -81,10 +83,11 @@ struct ServiceLine {
   ServiceState state = ServiceState::kStarting;
   std::string text;                     // "1/2 running; preparing"
   std::vector<std::string> notes = {};  // sentences that the client prints once, at the end
+  std::string warning = {};             // the same, for standard error
 
-  static constexpr auto kFields =
-      field_list(field(1, "State", &ServiceLine::state), field(2, "Text", &ServiceLine::text),
-                 field(3, "Notes", &ServiceLine::notes));
+  static constexpr auto kFields = field_list(
+      field(1, "State", &ServiceLine::state), field(2, "Text", &ServiceLine::text),
+      field(3, "Notes", &ServiceLine::notes), field(4, "Warning", &ServiceLine::warning));
   bool operator==(const ServiceLine&) const = default;
 };
 
@@ -97,13 +100,16 @@ struct ReleaseProgress {
   TaskId failed_task;
   std::string aftermath;                        // what has gone back after a failure
   std::map<std::string, ServiceLine> services;  // by name; only those that have changed
+  TrialState trial = TrialState::kNone;
+  bool is_first = false;  // the stack has no release to go back to
 
-  static constexpr auto kFields = field_list(field(1, "Title", &ReleaseProgress::title),
-                                             field(2, "Phase", &ReleaseProgress::phase),
-                                             field(3, "Cause", &ReleaseProgress::cause),
-                                             field(4, "FailedTask", &ReleaseProgress::failed_task),
-                                             field(5, "Aftermath", &ReleaseProgress::aftermath),
-                                             field(6, "Services", &ReleaseProgress::services));
+  static constexpr auto kFields = field_list(
+      field(1, "Title", &ReleaseProgress::title), field(2, "Phase", &ReleaseProgress::phase),
+      field(3, "Cause", &ReleaseProgress::cause),
+      field(4, "FailedTask", &ReleaseProgress::failed_task),
+      field(5, "Aftermath", &ReleaseProgress::aftermath),
+      field(6, "Services", &ReleaseProgress::services), field(7, "Trial", &ReleaseProgress::trial),
+      field(8, "First", &ReleaseProgress::is_first));
   bool operator==(const ReleaseProgress&) const = default;
 };
 
@@ -119,13 +125,14 @@ struct Release {
   std::string cause;                 // why it has failed, or was replaced
   std::vector<std::string> missing;  // what a rollback needs, and the cluster no longer has
   Labels images = {};                // by the name of the service
+  TrialState trial = TrialState::kNone;
 
   static constexpr auto kFields = field_list(
       field(1, "Number", &Release::number), field(2, "CreatedAt", &Release::created_at),
       field(3, "Outcome", &Release::phase), field(4, "RestoredNumber", &Release::restored_number),
       field(5, "Images", &Release::images), field(6, "Missing", &Release::missing),
       field(7, "RolledBack", &Release::was_rolled_back), field(8, "Origin", &Release::origin),
-      field(9, "Cause", &Release::cause));
+      field(9, "Cause", &Release::cause), field(10, "Trial", &Release::trial));
 };
 
 // The response to PUT /volumes/{name}/merge-preview, whose body lists the files of a project's

@@ -142,6 +142,22 @@ void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
   if (stack.is_stopped) return;
   const Findings found(all, "stack", stack.name);
   const std::string release = "release " + std::to_string(stack.release);
+  if (!stack.long_stopped.empty())
+    found.error("release-stalled",
+                release + " has kept " + joined_with(stack.long_stopped, ", ") +
+                    " stopped for more than a minute",
+                "edgeswarm stack ps " + stack.name + "; to give up: edgeswarm stack rollback {}");
+  else if (!stack.slow_steps.empty())
+    found.warn("release-stalled",
+               "step " + joined_with(stack.slow_steps, ", ") + " of " + release +
+                   " has run for more than ten minutes",
+               "edgeswarm service logs " + stack.slow_steps.front());
+  // The crash loop of a first release goes on, and a failed bundle has a problem of its own.
+  const bool is_reported = stack.is_first || !stack.origin.bundle.empty();
+  if (stack.phase == ReleasePhase::kFailed && stack.trial == TrialState::kFailed &&
+      stack.kept.empty() && !is_reported)
+    found.error("release-failed", release + " has failed its trial, and went back: " + stack.cause,
+                "deploy a corrected version, or accept the old one: edgeswarm stack rollback {}");
   if (!stack.kept.empty())
     found.error("release-mixed",
                 "its versions are mixed: " + release + " has failed, but " +

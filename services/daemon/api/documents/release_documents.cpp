@@ -36,15 +36,15 @@ schema::ServiceLine service_line(const state::Draft& draft, const ReleaseView::M
   if (line.state == kRunning && has_just_restarted(draft, *one.service, now))
     line = {kFailing, "restarted after a failure"};
   if (line.state == kRunning && line.text.empty())
-    line.text = one.is_open ? "verifying" : "converged";
-  const bool is_update = one.is_open && !progress.is_up() && one.service->previous_spec;
+    line.text = !is_settled(one.stage) ? "verifying" : "converged";
+  const bool is_update = !is_settled(one.stage) && !progress.is_up() && one.service->previous_spec;
   line.text = std::to_string(progress.ready) + "/" + std::to_string(progress.total) +
               (completes && progress.total > 0 ? " complete"
                : is_update                     ? " updated"
                                                : " running") +
               (line.text.empty() ? "" : "; " + line.text);
   if (!one.service->rollout) return line;
-  if (one.service->rollout->lacks_room)
+  if (one.service->rollout->handover == Handover::kStartFirstWithoutRoom)
     line.notes.push_back("Service " + one.spec.name +
                          " stopped first, because its node has no room for two tasks");
   for (const state::Ref<Task>& task : draft.tasks_of_service(one.service->id)) {
@@ -76,13 +76,50 @@ void add_service_lines(const Backends& backends, const state::Liveness& liveness
     const ReleaseView::Member& one = view.members()[i];
     if (one.plan.is_orphan) continue;
     schema::ServiceLine& line = out.services[one.spec.name];
-    if (!one.is_pending)
+    if (!awaits_turn(one.stage))
       line = service_line(draft, one, has_outage, backends.system.now());
     else if (release.phase == ReleasePhase::kPulling)
       line.text = pulls.contains(one.spec.name) ? "fetching its image; " + pulls.at(one.spec.name)
                                                 : "waiting for the images";
+    else if (one.stage == RolloutStage::kAwaitingRetry)
+      line.text = "it has failed while a board was lost, and will run once more";
     else if ((line.text = view.obstacle(i)).empty())
       line.text = "waiting until other services have stopped";
+    if (release.phase == ReleasePhase::kSucceeded && one.plan.runs_step() && one.service &&
+        one.service->is_skipped) {
+      line.text = "skipped";
+      line.warning = "Warning: the unchanged step " + one.spec.name +
+                     " was skipped, because it lacks a board or a service; deploy again to run it";
+    }
+  }
+}
+
+// Nothing ends these waits by itself, because a migration that is killed may leave its data half done.
+void find_stalls(const state::Draft& draft, const StackRelease& release, WallTime now,
+                 schema::StackOverview& out) {
+  constexpr Duration kMaxStoppedTime = minutes(1);
+  constexpr Duration kMaxStepTime = minutes(10);
+  const auto services = orchestrator::services_of(draft, release.stack);
+  const bool has_waiting_service = std::ranges::any_of(services, [&](const auto& service) {
+    return service->stopped_by == StoppedBy::kRelease &&
+           std::ranges::count(release.pruned, service->spec.name) == 0;
+  });
+  for (const state::Ref<Service>& service : services) {
+    const auto tasks = draft.tasks_of_service(service->id);
+    if (tasks.empty() || is_one_off(*service->spec.task))
+      continue;  // Nobody misses a new service yet.
+    const auto spec = std::ranges::find(release.services, service->spec.name, &ServiceSpec::name);
+    if (spec != release.services.end() &&
+        release.plans.begin()[spec - release.services.begin()].is_step) {
+      const auto is_slow = [&](const state::Ref<Task>& task) {
+        return container_runs(task->status) && now - task->meta.updated_at >= kMaxStepTime;
+      };
+      if (std::ranges::any_of(tasks, is_slow)) out.slow_steps.push_back(service->spec.name);
+    } else if (service->stopped_by == StoppedBy::kRelease && has_waiting_service) {
+      // Without a waiting service, this is a pruned one whose successor has started.
+      if (now - service->meta.updated_at >= kMaxStoppedTime)
+        out.long_stopped.push_back(service->spec.name);
+    }
   }
 }
 
@@ -127,6 +164,8 @@ Result<schema::ReleaseProgress> release_progress(const Backends& backends,
         (!out.cause.empty() && release->phase != ReleasePhase::kReplaced))
       continue;
     out.phase = release->phase;
+    out.trial = release->trial.state;
+    out.is_first = release->is_first;
     out.cause = release_cause(draft, liveness, *release);
     out.failed_task = release->failed_task;
   }
@@ -142,6 +181,7 @@ std::vector<schema::Release> release_history(const Backends& backends, const std
     list.push_back({one->number, one->meta.created_at, one->phase, was_rolled_back(releases, *one),
                     one->restored_number, one->origin, one->cause,
                     orchestrator::missing_parts(draft, *one)});
+    list.back().trial = one->trial.state;
     for (const ServiceSpec& spec : one->services)
       list.back().images[spec.name] = spec.task->container.image;
   }
@@ -157,6 +197,10 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
                       is_under_way(release->phase)
                           ? release_cause(draft, liveness_of(backends.cluster), *release)
                           : release->cause});
+    stacks.back().trial = release->trial.state;
+    stacks.back().is_first = release->is_first;
+    if (is_under_way(release->phase))
+      find_stalls(draft, *release, backends.system.now(), stacks.back());
     if (release->phase == ReleasePhase::kFailed)
       stacks.back().kept = orchestrator::kept_services(draft, *release);
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/orchestrator/releases/history.h"
+#include "core/state/image_catalog.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/routes/loaded_images.h"
 #include "services/daemon/api/routes/registries.h"
@@ -49,19 +51,69 @@ bool choose_built_image(const Call& call, const schema::ReleaseRequest& request,
   return false;
 }
 
-// Gives the service the image that it has if no lookup succeeds. Returns what to look up; empty: nothing.
-Result<std::string> choose_image(const Call& call, const std::string& stack,
-                                 schema::StackObject& one, ReleaseInputs& inputs) {
+// Returns the digest from a registry that the name `image` has for this service: its own, its stack's,
+// or that of a service which was removed. Nothing if there is none, or if the name means a loaded image.
+std::optional<FormerImage> find_known_digest(const Call& call, const std::string& stack,
+                                             const std::string& service, const std::string& image) {
+  const state::Draft draft(*call.cluster.tables());
+  if (const auto loaded = find_loaded_image(call, image); !loaded.ok() || *loaded)
+    return std::nullopt;
+  std::vector<FormerImage> candidates = draft.cluster()->former_images;  // The last one wins.
+  std::ranges::stable_partition(
+      candidates, [&](const FormerImage& one) { return !one.service.starts_with(stack + "_"); });
+  const auto add = [&](const ServiceSpec& spec) {
+    candidates.push_back({spec.name, spec.task->container.image, spec.task->placement.platforms});
+  };
+  std::ranges::stable_partition(candidates,
+                                [&](const FormerImage& one) { return one.service != service; });
+  for (const ReleaseRef& release : orchestrator::releases_of(draft, stack)) {
+    if (release->phase == ReleasePhase::kSucceeded) std::ranges::for_each(release->services, add);
+  }
+  for (const state::Ref<Service>& other : orchestrator::services_of(draft, stack)) add(other->spec);
+  if (const state::Ref<Service> own = draft.service_by_name(service)) add(own->spec);
+  std::erase_if(candidates,
+                [&](const FormerImage& one) { return !one.image.starts_with(image + "@"); });
+  if (candidates.empty()) return std::nullopt;
+  const bool is_loaded = !state::ImageCatalog(draft.base())
+                              .find(ImagePin::parse(candidates.back().image).digest)
+                              .empty();
+  return is_loaded ? std::nullopt : std::optional(candidates.back());
+}
+
+// Returns true if the service works without a digest, because its registry did not answer at the time.
+// A digest would restart it, perhaps with a newer program.
+bool runs_without_digest(const Call& call, const Service& service, const std::string& image) {
+  const state::Tables& tables = *call.cluster.tables();
+  if (service.spec.task->container.image != image || find_own_image(call, image)) return false;
+  if (!state::ImageCatalog(tables).find(ImagePin::parse(image).name).empty()) return false;
+  return std::ranges::any_of(state::Draft(tables).tasks_of_service(service.id),
+                             [](const auto& task) { return container_runs(task->status); });
+}
+
+struct ImageLookup {
+  std::vector<Json*> specs;
+  bool has_known_digest = false;  // The services keep it if the registry does not answer.
+};
+
+struct ImageChoices {
+  std::map<std::string, ImageLookup> lookups;  // by image
+  std::set<std::string> kept;                  // The names for which no registry is asked.
+};
+
+// Gives the service the image that it has if no lookup succeeds, and adds it to `choices`.
+Status choose_image(const Call& call, const std::string& stack, schema::StackObject& one,
+                    ReleaseInputs& inputs, ImageChoices& choices) {
   using enum schema::ResolveImage;
   const schema::ReleaseRequest& request = inputs.request;
   const state::Ref<Service> service = call.cluster.tables()->service_by_name(one.name);
   const std::string deployed = service ? service->spec.task->container.image : "";
   const Json built = json::member(one.spec, schema::kBuiltImagesMember);
   one.spec.erase(schema::kBuiltImagesMember);
+  const bool pulls_always = one.spec.erase(schema::kPullsAlwaysMember) > 0;
   const bool is_unbuilt =
       built.is_array() && !choose_built_image(call, request, built, deployed, one.spec);
   const std::string image = json::text_at(one.spec, kImagePointer);
-  if (is_unbuilt && request.is_dry_run) return std::string();
+  if (is_unbuilt && request.is_dry_run) return {};
   if (is_unbuilt && !built.empty())
     return not_found(
         one.location +
@@ -82,22 +134,55 @@ Result<std::string> choose_image(const Call& call, const std::string& stack,
     set_image(one.spec, deployed, service->spec.task->placement.platforms);
   else
     set_image(one.spec, wanted);
-  return request.resolve == kAlways ||
-                 (request.resolve == kChanged && !is_same && wanted != deployed)
-             ? wanted
-             : "";
+  if (request.resolve == kNever || request.resolve == kLoaded) return {};
+  const bool pulls = pulls_always || request.resolve == kAlways;
+  if (has_digest && wanted == deployed && !pulls) return {};
+  if (service && !pulls && runs_without_digest(call, *service, wanted)) {
+    choices.kept.insert(image);
+    return {};
+  }
+  const auto known =
+      has_digest || !pin.empty() ? std::nullopt : find_known_digest(call, stack, one.name, image);
+  if (known) set_image(one.spec, known->image, known->platforms);
+  if (known && !pulls) {
+    choices.kept.insert(image);
+    return {};
+  }
+  ImageLookup& lookup = choices.lookups[wanted];
+  lookup.specs.push_back(&one.spec);
+  if (known) lookup.has_known_digest = true;
+  return {};
 }
 
-void use_lookup(const std::string& image, const std::vector<Json*>& specs,
-                const Result<ports::RegistryEntry>& entry, ReleaseInputs& inputs) {
-  if (!entry.ok() && entry.error().code != Errc::kUnsupported)
-    inputs.response.warnings.push_back(
-        "cannot look up " + image + ", so each node will search for it: " + entry.error().message);
-  for (Json* spec : specs) {
-    if (entry.ok())
-      set_image(*spec, image.find('@') == image.npos ? image + "@" + entry->digest : image,
-                entry->platforms);
+Status use_lookup(const std::string& image, const ImageLookup& lookup,
+                  const Result<ports::RegistryEntry>& entry, ReleaseInputs& inputs) {
+  if (!entry.ok()) {
+    const Error& error = entry.error();
+    if (error.code == Errc::kUnsupported) return {};
+    if (lookup.has_known_digest && inputs.request.resolve == schema::ResolveImage::kAlways)
+      return precondition("cannot look for a newer " + image + ": " + error.message +
+                          "; without --pull, the present image stays");
+    inputs.response.warnings.push_back("cannot look up " + image +
+                                       (lookup.has_known_digest
+                                            ? ", so the present image stays: "
+                                            : ", so each node will search for it: ") +
+                                       error.message);
+    return {};
   }
+  const std::string pinned = image.find('@') == image.npos ? image + "@" + entry->digest : image;
+  const auto is_older = [&](const Json* spec) {
+    return json::text_at(*spec, kImagePointer) != pinned;
+  };
+  if (lookup.has_known_digest && std::ranges::any_of(lookup.specs, is_older))
+    inputs.response.lines.push_back("Image " + image + " has an update");
+  for (Json* spec : lookup.specs) set_image(*spec, pinned, entry->platforms);
+  return {};
+}
+
+std::string kept_images_line(const std::set<std::string>& kept) {
+  const std::string subject =
+      kept.size() == 1 ? "image " + *kept.begin() : std::to_string(kept.size()) + " images";
+  return "Kept " + subject + " as deployed before; --pull takes updates";
 }
 
 }  // namespace
@@ -106,7 +191,7 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
                    std::function<void(const std::shared_ptr<ReleaseInputs>&)> done) {
   const auto inputs = std::make_shared<ReleaseInputs>();
   inputs->request = std::move(request);
-  std::map<std::string, std::vector<Json*>> lookups;  // the specifications, by image
+  ImageChoices choices;
   bool has_mounts = false;
   bool has_new_volume = false;
   for (auto& [stack, objects] : inputs->request.stacks) {
@@ -114,17 +199,20 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
       if (one.kind == "volume" && call->cluster.tables()->copies_named(one.name).empty())
         has_new_volume = true;
       if (one.kind != "service") continue;
-      ES_REPLY_TRY(const std::string image, call, choose_image(*call, stack, one, *inputs));
-      if (!image.empty()) lookups[image].push_back(&one.spec);
+      if (const Status chosen = choose_image(*call, stack, one, *inputs, choices); !chosen.ok())
+        return call->fail(chosen.error());
       has_mounts =
           has_mounts || !json::value_at(one.spec, "/TaskTemplate/ContainerSpec/Mounts").empty();
     }
   }
-  const auto finish_one = [inputs, done,
-                           left = std::make_shared<size_t>(lookups.size() + 1 + has_new_volume)] {
-    if (--*left == 0) done(inputs);
+  if (!choices.kept.empty() && !inputs->request.is_dry_run)
+    inputs->response.lines.push_back(kept_images_line(choices.kept));
+  const auto outcome = std::make_shared<Status>();
+  const auto left = std::make_shared<size_t>(choices.lookups.size() + 1 + has_new_volume);
+  const auto finish_one = [call, inputs, done, outcome, left] {
+    if (--*left == 0) outcome->ok() ? done(inputs) : call->fail(outcome->error());
   };
-  for (const auto& lookup : lookups) {
+  for (const auto& lookup : choices.lookups) {
     const std::string& image = lookup.first;
     // A forgotten load shows in this line.
     if (const auto origin = loaded_image_origin(*call, image);
@@ -134,10 +222,12 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
                  decode_login(label_value(inputs->request.logins,
                                           std::string(cut_at(image, '@').first).c_str()),
                               image));
-    look_up_image(call, image, std::move(login), [inputs, lookup, finish_one](const auto& entry) {
-      use_lookup(lookup.first, lookup.second, entry, *inputs);
-      finish_one();
-    });
+    const auto look_up = lookup.second.has_known_digest ? ask_registry : look_up_image;
+    look_up(call, image, std::move(login),
+            [inputs, lookup, outcome, finish_one](const auto& entry) {
+              if (outcome->ok()) *outcome = use_lookup(lookup.first, lookup.second, entry, *inputs);
+              finish_one();
+            });
   }
   if (has_new_volume) {
     call->cluster.collect_readings(
@@ -146,7 +236,7 @@ void gather_inputs(const CallPtr& call, schema::ReleaseRequest request,
           all[call->membership.status().node] = call->host.readings(true);
           for (const auto& [node, readings] : all) {
             for (const std::string& name : readings.docker_volumes)
-              inputs->docker_volumes[name] = node;
+              inputs->docker_volumes.emplace(name, node);
           }
           finish_one();
         });

@@ -10,7 +10,7 @@ struct ReleaseInputs {
   schema::ReleaseRequest request;    // its services have their images, pinned as far as possible
   schema::ReleaseResponse response;  // what the client is told about the images
   std::vector<Volume> volumes;       // of this node, if a service has a mount
-  std::map<std::string, NodeId> docker_volumes;  // by name; only if a stack has a new volume
+  std::multimap<std::string, NodeId> docker_volumes;  // by name; only if a stack has a new volume
 };
 
 // Chooses and resolves the images, and lists the volumes. Then calls `done`, unless it has responded

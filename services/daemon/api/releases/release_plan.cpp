@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
 #include "platform/linux/layers/byte_source.h"
 #include "services/daemon/api/documents/changes.h"
@@ -82,12 +83,15 @@ class ReleasePlanner {
       StackRelease& release = plan_.release.releases.emplace_back();
       release.stack = stack;
       release.origin = inputs_.request.origin;
-      for (const StackObject& one : objects) {
-        const Status added = one.kind == "service"   ? add_service(one, release)
-                             : one.kind == "network" ? add_network(one, stack)
-                             : one.kind == "volume"  ? check_volume_origin(one)
-                                                     : add_file(one);
-        if (!added.ok()) return prefixed(one.location, added.error());
+    }
+    for (const Pass pass :
+         {Pass::kDefinitions, Pass::kExternals, Pass::kServices, Pass::kVolumes}) {
+      for (StackRelease& release : plan_.release.releases) {
+        for (const StackObject& one : inputs_.request.stacks.at(release.stack)) {
+          if (pass_of(one) != pass) continue;
+          if (const Status added = add(one, release); !added.ok())
+            return prefixed(one.location, added.error());
+        }
       }
     }
     ES_CHECK(try_command(plan_.release));
@@ -97,6 +101,21 @@ class ReleasePlanner {
   }
 
  private:
+  // Each pass covers all stacks of the request, so that one may use what another defines.
+  enum class Pass { kDefinitions, kExternals, kServices, kVolumes };
+
+  static Pass pass_of(const StackObject& one) {
+    if (one.kind == "service") return Pass::kServices;
+    if (one.kind == "volume") return Pass::kVolumes;
+    return one.spec.is_null() ? Pass::kExternals : Pass::kDefinitions;
+  }
+
+  Status add(const StackObject& one, StackRelease& release) {
+    if (one.kind == "service") return add_service(one, release);
+    if (one.kind == "network") return add_network(one, release.stack);
+    return one.kind == "volume" ? check_volume_origin(one, release) : add_file(one);
+  }
+
   Status try_command(const orchestrator::Command& command) {
     size_t state_bytes = 0;  // only the leader checks the size of the tables
     ES_CHECK(orchestrator::execute(command, draft_,
@@ -126,22 +145,49 @@ class ReleasePlanner {
                    " create`");
   }
 
+  // A worker that the constraints keep from the volume's data must not be able to refuse a release.
+  bool may_have_volume(NodeId id, const std::string& volume, const StackRelease& release) const {
+    const Ref<Node> node = draft_.node(id);
+    if (!node || node->spec.role == NodeRole::kManager) return true;
+    return std::ranges::any_of(release.services, [&](const ServiceSpec& spec) {
+      return std::ranges::count(spec.task->container.mounts, volume, &Mount::source) > 0 &&
+             state::may_hold_bytes(spec.task->placement.constraints, *node, draft_.managers());
+    });
+  }
+
+  bool is_defined_in_request(const StackObject& external) const {
+    for (const auto& [stack, objects] : inputs_.request.stacks) {
+      for (const StackObject& one : objects) {
+        if (one.kind == external.kind && one.name == external.name && !one.spec.is_null())
+          return true;
+      }
+    }
+    return false;
+  }
+
   // A task creates a missing volume, and would start empty beside its real data.
-  Status check_volume_origin(const StackObject& one) const {
+  Status check_volume_origin(const StackObject& one, const StackRelease& release) {
     if (!draft_.copies_named(one.name).empty() ||
         std::ranges::count(inputs_.volumes, one.name, &Volume::name) > 0)
       return {};
     for (const Json& name :
          one.spec.is_null() ? Json::array({one.name}) : json::member(one.spec, "DockerNames")) {
-      const auto found = inputs_.docker_volumes.find(json::text_of(name));
-      if (found == inputs_.docker_volumes.end()) continue;
-      return precondition("Docker has volume " + found->first + " on " +
-                          state::hostname_of(draft_, found->second) +
-                          "; to take its data over, deploy there with --adopt; to start empty, run "
-                          "`edgeswarm volume create " +
-                          one.name + "` on the node that is to have it");
+      for (const auto& [volume, node] : inputs_.docker_volumes) {
+        if (volume != json::text_of(name)) continue;
+        const std::string found =
+            "Docker has volume " + volume + " on " + state::hostname_of(draft_, node);
+        if (may_have_volume(node, one.name, release))
+          return precondition(
+              found +
+              "; to take its data over, deploy there with --adopt; to start empty, run "
+              "`edgeswarm volume create " +
+              one.name + "` on the node that is to have it");
+        plan_.response.warnings.push_back(one.location + found +
+                                          ", which the constraints exclude; " + one.name +
+                                          " starts empty");
+      }
     }
-    return one.spec.is_null() ? missing_external(one) : Status();
+    return one.spec.is_null() && !is_defined_in_request(one) ? missing_external(one) : Status();
   }
 
   Status add_network(const StackObject& one, const std::string& stack) {
@@ -273,8 +319,10 @@ class ReleasePlanner {
          warnings_of(call_, unknown, existing ? &existing->spec : nullptr, spec))
       plan_.response.warnings.push_back(one.location + warning);
     const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
-    release.plans.push_back({sets("/UpdateConfig/Order"), sets("/RollbackConfig/Order"),
-                             sets("/UpdateConfig/FailureAction")});
+    ServicePlan& plan = release.plans.emplace_back();
+    if (spec.update && sets("/UpdateConfig/FailureAction"))
+      plan.failure_action = spec.update->failure_action;
+    if (spec.rollback && sets("/RollbackConfig/Order")) plan.rollback_order = spec.rollback->order;
     plan_.release.locations[spec.name] = one.location;
     release.services.push_back(std::move(spec));
     return {};
@@ -287,18 +335,24 @@ class ReleasePlanner {
     for (size_t i = 0; i < release.plans.size(); ++i) {
       const ServiceSpec& spec = release.services[i];
       const Ref<Service> service = draft_.base().service_by_name(spec.name);
-      if (release.plans[i].is_orphan) continue;
+      const ServiceChange change = is_new ? release.plans[i].change : ServiceChange::kNone;
+      if (release.plans[i].is_orphan && change == ServiceChange::kNone) continue;
       std::vector<std::string> changes =
           service ? service_changes(service->spec, spec) : std::vector<std::string>();
-      if (service && service->stopped_by != StoppedBy::kNobody)
-        changes.emplace_back("it starts again");
-      if (service && service->job_status && is_new && release.plans[i].is_step)
-        changes.emplace_back("the job runs again");
-      if (!service || !changes.empty())
+      // For a new specification, the differences say more than the name of the reason.
+      const bool is_explained = !service || (change == ServiceChange::kNewSpec && !changes.empty());
+      if (change != ServiceChange::kNone && !is_explained) changes.emplace_back(to_string(change));
+      if (change == ServiceChange::kStep || change == ServiceChange::kAwaitedStep)
+        lines.push_back("Service " + spec.name + " is unchanged; " +
+                        std::string(to_string(change)));
+      else if (!service || !changes.empty())
         tell(lines, service ? "update" : "create", "service " + spec.name, changes);
       else if (!inputs_.request.is_dry_run)
         lines.push_back("Service " + spec.name + " is unchanged");
     }
+    if (is_new && release.restored_number != 0)
+      lines.push_back("Stack " + release.stack + " returns to release " +
+                      std::to_string(release.restored_number) + ", so no step runs");
     for (const std::string& name : release.pruned) {
       if (is_new) tell(lines, "remove", "service " + name);
     }

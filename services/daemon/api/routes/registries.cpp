@@ -165,11 +165,19 @@ void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin 
   const auto loaded = find_loaded_image(*call, image);
   if (!loaded.ok()) return done(loaded.error());
   if (*loaded) return done(**loaded);
-  const auto finish = [call, image,
-                       once = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
+  ask_registry(call, image, std::move(login),
+               [call, image, done = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
+                   const Result<ports::RegistryEntry>& entry) {
+                 const auto local = entry.ok() ? std::nullopt : find_last_resort(*call, image);
+                 (*done)(local ? *local : entry);
+               });
+}
+
+void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin login,
+                  Done<ports::RegistryEntry> done) {
+  const auto finish = [once = std::make_shared<Done<ports::RegistryEntry>>(std::move(done))](
                           const Result<ports::RegistryEntry>& entry) {
-    const auto local = entry.ok() ? std::nullopt : find_last_resort(*call, image);
-    if (*once) std::exchange(*once, nullptr)(local ? *local : entry);
+    if (*once) std::exchange(*once, nullptr)(entry);
   };
   if (call->storage.image_distribution() == nullptr) return finish(no_registries());
   const Result<std::string> reference = images::familiar_reference(image);

@@ -18,5 +18,8 @@ Result<RegistryLogin> decode_login(std::string text, const std::string& image);
 // kUnsupported if this daemon uses no registries; kConflict, kTimeout, and those of the registry.
 void look_up_image(const CallPtr& call, const std::string& image, RegistryLogin login,
                    Done<ports::RegistryEntry> done);
+// The same, but only the registry counts.
+void ask_registry(const CallPtr& call, const std::string& image, RegistryLogin login,
+                  Done<ports::RegistryEntry> done);
 
 }  // namespace es::daemon::api
