@@ -29,6 +29,8 @@ constexpr KeyGroup kKeyGroups[] = {
      "logging* networks* oom_score_adj ports* read_only secrets* stdin_open stop_grace_period "
      "stop_signal sysctls* tmpfs* tty ulimits* user working_dir"},
     {"services", "profiles*", kSupported, "enabled by --profile or COMPOSE_PROFILES"},
+    {"services", "pull_policy", kSupported,
+     "always, and the default missing; others get a warning"},
     {"services", "expose*", kSupported, "as in Docker, all ports are open to a service's networks"},
     {"services", "volumes*", kSupported,
      "a relative file or read-only directory travels with the stack; another relative directory "
@@ -64,7 +66,7 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services", "mac_address", kIgnored, kAssignedAddresses},
     {"services", "platform", kIgnored,
      "each node takes the image for its own platform; only --build and --send-images use it"},
-    {"services", "pull_policy pull_refresh_after", kIgnored, "use --resolve-image"},
+    {"services", "pull_refresh_after", kIgnored, "use --pull"},
     {"services", "credential_spec", kRefused, "it applies only to Windows containers"},
     {"services", "gpus runtime", kRefused, kUseDevices},
     {"services", "models provider", kRefused, "run it as a service with an image"},

@@ -14,6 +14,7 @@ namespace es::client::compose {
 const ServiceBuilder::Rule ServiceBuilder::kRules[] = {
     {"image", &B::read_image},
     {"build", &B::read_build},
+    {"pull_policy", &B::read_pull_policy},
     {"command", &B::read_words, "Args"},
     {"entrypoint", &B::read_words, "Command"},
     {"uts", &B::read_uts, "hostname"},

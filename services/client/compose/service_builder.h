@@ -73,6 +73,7 @@ class ServiceBuilder {
   Status read_limit(const Value& value, const char* flag);
   Status read_cpu_quota(const Value& value, const char* flag);
   Status read_uts(const Value& value, const char* flag);
+  Status read_pull_policy(const Value& value, const char* flag);
   Status read_build(const Value& value, const char* flag);
   Status read_variable_file(const Value& value, const char* flag);
   Status read_balena_label(const Value& value, const char* flag);

@@ -117,6 +117,14 @@ Status ServiceBuilder::read_uts(const Value& value, const char* flag) {
   return set(flag, "{{.Node.Hostname}}", value);
 }
 
+Status ServiceBuilder::read_pull_policy(const Value& value, const char*) {
+  if (value.text == "always")
+    spec_[schema::kPullsAlwaysMember] = true;
+  else if (value.text != "missing" && value.text != "if_not_present")
+    project_.warnings.push_back(value.diagnostic("ignored; use always, --pull or --build"));
+  return {};
+}
+
 // The first name is that of `docker compose -p STACK build`. Compose 1 and balena join with '_'.
 Status ServiceBuilder::read_build(const Value& value, const char*) {
   Json names = Json::array();

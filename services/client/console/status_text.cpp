@@ -183,11 +183,14 @@ std::string status_text(const schema::Overview& overview, size_t columns, size_t
     out += problems_text(entries, columns, rows_left(), rows != SIZE_MAX);
   }
   for (const schema::StackOverview& stack : overview.stacks) {
-    if (is_under_way(stack.phase) && !stack.is_stopped && rows_left() > 0)
-      out += ellipsis(one_line("Release " + std::to_string(stack.release) + " of stack " +
-                               stack.name + " is " + std::string(to_string(stack.phase)) + "."),
-                      columns) +
-             "\n";
+    const bool is_on_trial = stack.trial == TrialState::kRunning;
+    if ((is_under_way(stack.phase) || is_on_trial) && !stack.is_stopped && rows_left() > 0)
+      out +=
+          ellipsis(one_line("Release " + std::to_string(stack.release) + " of stack " + stack.name +
+                            " is " +
+                            std::string(is_on_trial ? "on trial" : to_string(stack.phase)) + "."),
+                   columns) +
+          "\n";
   }
   const std::vector<schema::ServiceOverview>& services = overview.services;
   const size_t service_rows =

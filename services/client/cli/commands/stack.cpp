@@ -206,7 +206,8 @@ Result<int> stack_deploy(Call& call) {
   ProjectOptions source;
   DeployOptions options;
   schema::ReleaseRequest& request = options.request;
-  std::string resolve = "always";
+  std::string resolve;
+  bool pulls = false;
 
   ReleaseWatch wait;
   bool detaches = false;
@@ -216,8 +217,9 @@ Result<int> stack_deploy(Call& call) {
                  "stack deploy -c base.yaml -c field.yaml --with-registry-auth shop"});
   source.declare(syntax);
   options.declare(syntax);
+  syntax.flag(pulls, "pull", "Take the newest image of each name from its registry");
   syntax.text(resolve, "resolve-image", "WHEN",
-              "When to resolve image digests: always, changed or never (default always)");
+              "When to resolve image digests: always, changed or never (default changed)");
   syntax.flag(detaches, "d,detach", "Do not wait for the release");
   syntax.value("wait-timeout", "DURATION",
                "Stop waiting if no service makes progress for this long (default 10m)",
@@ -230,6 +232,9 @@ Result<int> stack_deploy(Call& call) {
   auto& names = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
   if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
+  if (resolve.empty()) resolve = pulls ? "always" : "changed";
+  if (pulls && resolve != "always")
+    return syntax.usage_error("--pull means --resolve-image always; use only one of them");
   if (!from_string(resolve, request.resolve) || request.resolve == schema::ResolveImage::kLoaded)
     return syntax.usage_error("--resolve-image: must be always, changed or never");
 

@@ -42,6 +42,11 @@ std::string source_text(const schema::Release& release) {
   return release.origin.bundle.empty() ? "deploy" : "bundle " + release.origin.bundle;
 }
 
+const char* trial_text(const schema::Release& release) {
+  if (release.trial == TrialState::kRunning) return "on trial; ";
+  return release.trial == TrialState::kEndedCrashing ? "a changed service was crashing; " : "";
+}
+
 Result<int> stop_or_start_stack(Call& call, const std::string& action) {
   WaitOptions wait;
   Syntax syntax(call, {action == "stop" ? "stack stop shop" : "stack start shop"});
@@ -78,7 +83,7 @@ Result<int> stack_history(Call& call) {
                      {"Images", "IMAGES", true, 0, true}};
   for (const schema::Release& one : releases) {
     const std::string images = release_images_text(names[0], one);
-    listing.notes.push_back(one.cause.empty() ? images : one.cause);
+    listing.notes.push_back(one.cause.empty() ? trial_text(one) + images : one.cause);
     listing.rows.push_back(
         {std::to_string(one.number),
          json::rfc3339(one.created_at).substr(0, 16).replace(10, 1, " "),
