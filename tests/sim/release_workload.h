@@ -1,8 +1,10 @@
 #pragma once
-// ReleaseWorkload: during the faults of a run, a client that never waits submits good and bad
-// releases of a stack with a step, and rolls it back. Boards lose their power in each phase.
+// ReleaseWorkload: during the faults of a run, a client that never waits submits good and bad edits of
+// a drawn stack, and rolls it back. Afterwards it waits for each release, and checks the promises of
+// docs/releases.md. Boards lose their power in each phase.
 
 #include "tests/sim/cluster.h"
+#include "tests/sim/drawn_stack.h"
 
 namespace es::sim {
 
@@ -11,27 +13,50 @@ std::vector<std::string> serving_images(Cluster& cluster, const std::string& ser
 
 class ReleaseWorkload {
  public:
-  ReleaseWorkload(Cluster& cluster, uint64_t seed) : cluster_(cluster), prng_(seed) {}
+  ReleaseWorkload(Cluster& cluster, uint64_t seed)
+      : cluster_(cluster), prng_(seed), stack_(cluster.world().script, prng_.next()) {}
 
   // Call this before the faults. Runs until the first release has succeeded.
   void start();
   // Call this once a second during the faults.
   void step();
-  // Returns true while the leader has a release that is under way.
+  // Returns true while a release is under way, and does not say what it waits for.
   bool is_busy();
-  // Call this when the cluster has converged. Checks the outcome, and then one more release, which
-  // loses its leader or the whole site in a random phase. Returns what is wrong; empty: nothing.
-  std::string finish();
+  // Call this when the cluster has converged. Checks the outcome, and then `count` more releases, the last
+  // of which loses its leader or the whole site. Returns what is wrong; empty: nothing.
+  std::string finish(int count);
 
  private:
-  orchestrator::SubmitRelease draw_release();
+  struct Container {
+    const ScriptedRuntime* board = nullptr;
+    TaskId task;
+    std::string slot;  // "app3.1"
+    std::string program;
+    uint64_t version = 0;
+    std::string volume;
+  };
+
+  orchestrator::Command draw_command();
+  void on_start(const ScriptedRuntime& board, const ports::ContainerConfig& config);
+  void cut_power();
   state::Ref<StackRelease> newest();
-  std::string check();
+  bool is_broken(const std::string& name);
+  std::string describe();
+  // These return what is wrong.
+  std::string settle();
+  std::string check_services();
+  std::string check_verdicts();
+  std::string check_outcome(const state::Tables& before);
+  std::string check_starts(const state::Tables& before, size_t first_container);
 
   Cluster& cluster_;
   Prng prng_;
-  uint64_t version_ = 0;
-  std::set<std::string> bad_requests_;
+  DrawnStack stack_;
+  uint64_t request_count_ = 0;
+  // The owner may have asked to go back from the versions up to this one.
+  uint64_t rolled_back_until_ = 0;
+  std::vector<Container> containers_;  // All that the stack has started, in order.
+  std::string violation_;
 };
 
 }  // namespace es::sim

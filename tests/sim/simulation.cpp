@@ -30,7 +30,7 @@ bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
 
 bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
-bool runs_releases(uint64_t seed) { return seed % 8 == 7; }
+bool runs_releases(const SimulationPlan& plan) { return plan.has_only_stack || plan.seed % 8 == 7; }
 bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
 // All managers are lost at the end of the run, and a backup from the fault phase is restored.
@@ -118,8 +118,8 @@ WorkloadOptions Simulation::workload_options_of(uint64_t seed) {
 }
 
 void Simulation::form_cluster() {
-  const size_t managers = prng_.chance(1, 3) ? 5 : 3;
-  const size_t workers = 2 + prng_.below(4);
+  const size_t managers = !plan_.has_only_stack && prng_.chance(1, 3) ? 5 : 3;
+  const size_t workers = plan_.has_only_stack ? 1 : 2 + prng_.below(4);
   NodeDescription description;
   description.platform = {"arm64", "linux", "v8"};
   description.resources.cpu_nano = 4'000'000'000;
@@ -136,7 +136,8 @@ void Simulation::form_cluster() {
 // Draws all faults before the first one begins, so that the plan can select some of them.
 std::vector<Fault> Simulation::select_faults() {
   Prng prng(plan_.seed ^ 0xfa17);
-  const uint64_t count = is_quiet(plan_.seed) ? 3 + prng.below(6) : 6 + prng.below(16);
+  const uint64_t count =
+      is_quiet(plan_.seed) || plan_.has_only_stack ? 3 + prng.below(6) : 6 + prng.below(16);
   const std::vector<Fault> all = draw_faults(prng, cluster_.size(), kFaultPhaseDuration, count,
                                              !workload_options_of(plan_.seed).changes_roles);
   std::vector<Fault> kept;
@@ -152,7 +153,7 @@ std::vector<Fault> Simulation::select_faults() {
 void Simulation::run_faults() {
   faults_ = std::make_unique<FaultInjector>(cluster_, select_faults());
   faults_->begin();
-  if (load_time_.ns > 0) workload_.start();
+  if (load_time_.ns > 0 && !plan_.has_only_stack) workload_.start();
   const Instant began = cluster_.world().schedule.now();
   while (cluster_.world().schedule.now() - began < kFaultPhaseDuration &&
          cluster_.violation().empty()) {
@@ -160,9 +161,9 @@ void Simulation::run_faults() {
     cluster_.readmit();
     if (cluster_.world().schedule.now() - began >= load_time_)
       workload_.stop();
-    else if (fetches_images(plan_.seed))
+    else if (fetches_images(plan_.seed) && !plan_.has_only_stack)
       images_.step();
-    if (runs_releases(plan_.seed)) releases_.step();
+    if (runs_releases(plan_)) releases_.step();
     if (runs_upgrades(plan_.seed) && operator_prng_.chance(1, 8)) start_upgrade();
     if (loses_managers(plan_.seed) && (!backup_ || operator_prng_.chance(1, 20))) {
       if (auto taken = take_backup(cluster_); taken.ok()) backup_ = std::move(taken).value();
@@ -350,17 +351,18 @@ SimulationResult Simulation::run() {
   cluster_.world().script.by_image["once"] = once;
   form_cluster();
   cluster_.run(seconds(8));
-  if (runs_releases(plan_.seed)) releases_.start();
+  if (runs_releases(plan_)) releases_.start();
   run_faults();
   if (!cluster_.violation().empty()) return result(cluster_.violation());
   stop_background_faults();
   power_cycle_one();
   if (std::string violation = converge(); !violation.empty()) return result(violation);
+  if (plan_.has_only_stack) return result(releases_.finish(5));
   if (load_time_.ns == 0) return result();
   if (std::string violation = images_.finish(); !violation.empty()) return result(violation);
   if (std::string violation = check_history(); !violation.empty()) return result(violation);
-  if (runs_releases(plan_.seed)) {
-    if (std::string violation = releases_.finish(); !violation.empty()) return result(violation);
+  if (runs_releases(plan_)) {
+    if (std::string violation = releases_.finish(2); !violation.empty()) return result(violation);
   }
   if (std::string violation = check_writes_accepted(); !violation.empty()) return result(violation);
   return result(backup_ ? restore_after_disaster() : "");

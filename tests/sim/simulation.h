@@ -18,7 +18,8 @@ struct SimulationPlan {
   std::optional<std::vector<size_t>> faults;  // by number; nothing: all
   // How long clients act; nothing: until the faults end
   std::optional<Duration> load_time;
-  size_t trace_lines = 0;  // how many of the last trace lines to keep
+  size_t trace_lines = 0;       // how many of the last trace lines to keep
+  bool has_only_stack = false;  // a small cluster has releases of a drawn stack as its only load
 };
 
 struct SimulationResult {
