@@ -18,12 +18,13 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 COPY = ROOT / "build/mutants"
 PROGRAMS = COPY / "build/dev/tests"
+PYTEST = ["env", f"EDGESWARM={COPY}/build/dev/edgeswarm", "/usr/bin/python3", "-B", "-m", "pytest"]
 TEST_TIMEOUT_S = 900  # a mutant that makes a test hang does not count as killed
 SEEDS_PER_RUN = 10  # the first seed that fails is enough
 
 
 class Test:
-    """unit:MODULE[:PATTERN], scenario:GRAMMAR/NAME or sim:SEEDS."""
+    """unit:MODULE[:PATTERN], scenario:GRAMMAR/NAME, sim:SEEDS or e2e:SUBJECT/FILE:TEST."""
 
     def __init__(self, name):
         self.name = name
@@ -39,14 +40,19 @@ class Test:
             self.target = "simulate"
             self.runs = [["--from", str(first), "--seeds", str(SEEDS_PER_RUN), "--twice", "0", "--no-shrink"]
                          for first in range(1, int(rest) + 1, SEEDS_PER_RUN)]
+        elif kind == "e2e":
+            file, _, test = rest.replace("/", "/test_").partition(":")
+            self.target = "edgeswarm"
+            self.runs = [[f"tests/e2e/{file}.py::test_{test}"]]
         else:
             raise SystemExit(f"mutants: there is no test '{name}'; see docs/MUTATIONS.md")
 
     def run(self):
         """Returns 'passed', 'failed', or why the test has no result."""
+        program = PYTEST if self.target == "edgeswarm" else [PROGRAMS / self.target]
         for arguments in self.runs:
             try:
-                done = subprocess.run([PROGRAMS / self.target, *arguments], cwd=COPY, capture_output=True, timeout=TEST_TIMEOUT_S)
+                done = subprocess.run([*program, *arguments], cwd=COPY, capture_output=True, timeout=TEST_TIMEOUT_S)
             except subprocess.TimeoutExpired:
                 return f"no result within {TEST_TIMEOUT_S} s"
             if done.returncode == 2:
@@ -115,6 +121,9 @@ def results(mutants, apply_only):
         return
     copy_checkout()
     tests = {test.name: test for mutant in mutants for test in mutant.tests}.values()
+    if any(test.target == "edgeswarm" for test in tests):
+        for command in (["setup", "tests"], ["tools", "docker"], ["tools", "e2e"]):
+            subprocess.run([ROOT / "dev", *command], check=True)
     error = build(tests) or unexpected_results(tests, "passed")
     yield f"{len(tests)} tests pass without a mutant", error
     if not error:
