@@ -21,7 +21,7 @@ jobs:
       image: debian:13
       # Tests create namespaces, mounts and cgroups. The root of a private cgroup namespace contains processes, so it could not
       # pass controllers on to tasks. --init reaps the orphans of killed daemons.
-      options: --init ${{ startsWith(inputs.command, 'test') && '--privileged --cgroupns=host' || '' }}
+      options: --init ${{ (startsWith(inputs.command, 'test') || inputs.command == 'mutants') && '--privileged --cgroupns=host' || '' }}
       # Tasks have their overlayfs here, and its upper layer cannot be on the container's own overlayfs.
       volumes:
         - /tmp

@@ -14,6 +14,18 @@ bool has_crashed(const Task& task) {
          !has_failed_in_outage(task.status);
 }
 
+// One crash may be the first of a loop, until the next task has run for clearly longer.
+bool may_crash_again(const Slot& slot, WallTime now) {
+  const auto crashed = std::find_if(slot.tasks.rbegin(), slot.tasks.rend(),
+                                    [](const auto& task) { return has_crashed(*task); });
+  if (crashed == slot.tasks.rend()) return false;
+  if (crashed == slot.tasks.rbegin()) return true;
+  const Meta& meta = (*crashed)->meta;
+  const Duration lifetime = meta.updated_at - meta.created_at;
+  return lifetime < kStableRunTime &&
+         now - meta.updated_at < slot.tasks.back()->start_delay + lifetime * 3 / 2;
+}
+
 }  // namespace
 
 uint64_t failures_in_a_row(const Service& service, const Slot& slot) {
@@ -60,7 +72,9 @@ std::optional<RecurringCrash> recurring_crash(const Service& service, const Slot
 bool is_crashing(const state::Draft& draft, const Service& service, WallTime now) {
   return std::ranges::any_of(
       slots_of(service, draft.tasks_of_service(service.id)), [&](const Slot& slot) {
-        return failures_in_a_row(service, slot) > 0 || recurring_crash(service, slot, now);
+        const uint64_t failures = failures_in_a_row(service, slot);
+        if (failures >= kMinCrashLoopFailures || recurring_crash(service, slot, now)) return true;
+        return failures > 0 && may_crash_again(slot, now);
       });
 }
 

@@ -22,7 +22,7 @@ struct RecurringCrash {
 std::optional<RecurringCrash> recurring_crash(const Service& service, const Slot& slot,
                                               WallTime now);
 
-// Returns true if a task of the service has crashed without a stable run since, or keeps crashing.
+// Returns true if a task of the service is in a crash loop, or has just crashed soon after its start.
 bool is_crashing(const state::Draft& draft, const Service& service, WallTime now);
 
 }  // namespace es::orchestrator

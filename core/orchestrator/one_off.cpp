@@ -14,10 +14,18 @@ namespace es::orchestrator {
 
 namespace {
 
+bool can_run_one_off(const state::Draft& draft, const state::Liveness& liveness, NodeId id) {
+  const state::Ref<Node> node = draft.node(id);
+  return node && liveness.of(id) == NodeState::kReady &&
+         node->spec.availability == NodeAvailability::kActive;
+}
+
 // Returns the newest task of the service's first slot that has had a node which the service may
 // still use, or else a made-up one.
-Task model_task_of(const state::Draft& draft, const Service& service) {
+Task model_task_of(const state::Draft& draft, const state::Liveness& liveness,
+                   const Service& service) {
   for (const Slot& slot : slots_of(service, draft.tasks_of_service(service.id))) {
+    if (is_global(service) && !can_run_one_off(draft, liveness, slot.key.node)) continue;
     const auto found = std::find_if(slot.tasks.rbegin(), slot.tasks.rend(), [&](const auto& task) {
       const state::Ref<Node> node = draft.node(task->node_id);
       return node && state::meets_constraints(service.spec.task->placement.constraints, *node);
@@ -30,8 +38,9 @@ Task model_task_of(const state::Draft& draft, const Service& service) {
 }
 
 // The copy has another name and slot, so placeholders and anonymous volumes would give it other data.
-Status share_data_of(const state::Draft& draft, const Service& service, TaskSpec& spec) {
-  Task model = model_task_of(draft, service);
+Status share_data_of(const state::Draft& draft, const state::Liveness& liveness,
+                     const Service& service, TaskSpec& spec) {
+  Task model = model_task_of(draft, liveness, service);
   model.service_labels = service.spec.labels;
   const state::Ref<Node> node = draft.node(model.node_id);
   ContainerSpec resolved;
@@ -79,15 +88,10 @@ Result<CommandResult> run_one_off(const RunOneOff& command, state::Draft& draft,
   container.health_check = HealthCheck{{"NONE"}};
   task.resources.reservations = {};
   task.restart.condition = RestartCondition::kNone;
-  ES_CHECK(share_data_of(draft, *service, task));
+  ES_CHECK(share_data_of(draft, context.liveness, *service, task));
   // A replicated job would bind the data of a global service to the node of this one command.
-  const auto can_run_it = [&](const state::Ref<Node>& node) {
-    return context.liveness.of(node->id) == NodeState::kReady &&
-           node->spec.availability == NodeAvailability::kActive &&
-           state::meets_constraints(task.placement.constraints, *node);
-  };
   const bool is_pinned = task.placement != service->spec.task->placement;
-  if (is_global(*service) && is_pinned && std::ranges::any_of(draft.nodes(), can_run_it)) {
+  if (is_global(*service) && is_pinned) {
     spec.mode = {};
     spec.mode.global_job.emplace();
   }

@@ -216,7 +216,8 @@ Result<CommandResult> roll_back_stack(const RollBackStack& command, Draft& draft
                                       const CommandContext& context) {
   const Releases earlier = releases_of(draft, command.stack);
   if (is_repeated(earlier, command.origin)) return CommandResult{command.origin.request_id, {}};
-  Ref<StackRelease> target = command.number == 0 ? rollback_target(draft, earlier) : nullptr;
+  Ref<StackRelease> target =
+      command.number == 0 ? rollback_target(draft, earlier, context.wall) : nullptr;
   for (const Ref<StackRelease>& one : earlier) {
     if (one->number == command.number) target = one;
   }

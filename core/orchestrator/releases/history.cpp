@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/orchestrator/crash_loop.h"
 #include "core/state/image_catalog.h"
 
 namespace es::orchestrator {
@@ -46,13 +47,23 @@ bool is_stack_stopped(const state::Draft& draft, const std::string& stack) {
   });
 }
 
-ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases) {
+ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases, WallTime wall) {
   if (releases.empty()) return nullptr;
   const ReleaseRef& newest = releases.back();
   const bool is_good = newest->phase == ReleasePhase::kSucceeded &&
                        newest->trial.state != TrialState::kEndedCrashing;
   const bool was_changed_by_hand = !std::ranges::all_of(
       newest->services, [&](const ServiceSpec& spec) { return is_deployed(draft, spec); });
+  for (size_t i = 0; i < newest->plans.size() && !newest->is_first; ++i) {
+    // `service scale` may have ended the trial before the first crash.
+    const ServiceSpec& spec = newest->services[i];
+    const state::Ref<Service> service = draft.service_by_name(spec.name);
+    if (!service || service->spec.task->container != spec.task->container ||
+        service->spec.mode == spec.mode)
+      continue;
+    if (newest->plans[i].has_new_version() && is_crashing(draft, *service, wall))
+      return previous_good_release(releases);
+  }
   return is_good && was_changed_by_hand ? newest : previous_good_release(releases);
 }
 

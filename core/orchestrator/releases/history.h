@@ -17,7 +17,7 @@ std::vector<state::Ref<Service>> services_of(const state::Draft& draft, const st
 bool is_stack_stopped(const state::Draft& draft, const std::string& stack);
 
 // Returns where a rollback without a number leads; null if there is no such release.
-ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases);
+ReleaseRef rollback_target(const state::Draft& draft, const Releases& releases, WallTime wall);
 
 // Returns the newest release that has succeeded, or whose new version a service has; null if none.
 ReleaseRef running_release(const state::Draft& draft, const Releases& releases);

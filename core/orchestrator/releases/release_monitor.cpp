@@ -20,8 +20,9 @@ constexpr Duration kStepRetryDelay = seconds(90);
 // the nodes register with a new leader.
 constexpr Duration kBlockedStepTimeout = seconds(5);
 
-RolloutStage stage_after_failure(const ReleaseView& view, const ReleaseView::Member& member) {
-  if (member.plan.is_step && member.stage == RolloutStage::kUpdating && !view.lost_nodes().empty())
+RolloutStage stage_after_failure(const ReleaseView& view, const ReleaseView::Member& member,
+                                 bool has_seen_loss) {
+  if (member.plan.is_step && member.stage == RolloutStage::kUpdating && has_seen_loss)
     return RolloutStage::kAwaitingRetry;
   if (member.plan.is_required()) return RolloutStage::kFailed;
   const bool has_outage = std::ranges::any_of(view.members(), [](const auto& other) {
@@ -130,9 +131,10 @@ RolloutStage ReleaseMonitor::judge(Round& round, const StackRelease& release,
     return has_failed(round, release, view, index) ? kFailed : kPassed;
   }
   if (!awaits_verdict(member.stage)) return member.stage;
+  if (member.plan.is_step && !view.lost_nodes().empty()) watch.has_seen_loss = true;
   if (has_failed(round, release, view, index)) {
     watch.version = {};  // A step that is repeated begins without failures.
-    return stage_after_failure(view, member);
+    return stage_after_failure(view, member, watch.has_seen_loss);
   }
   if (has_passed(round, view, index)) return kPassed;
   const bool waits = member.progress.state == ServiceState::kWaiting;

@@ -34,6 +34,8 @@ class ReleaseMonitor {
     Instant passed_at = kNever;
     Instant blocked_since = kNever;
     Instant retry_at = kNever;
+    // A board was lost while this step ran. The step may notice that only when the board is back.
+    bool has_seen_loss = false;
   };
 
   bool may_be_waiting_for_dependency(const Round& round, const StackRelease& release,

@@ -143,7 +143,10 @@ void finish_success(Round& round, StackRelease& release, bool has_trial) {
       release.completed.push_back(member.spec.name);
   }
   for (const std::string& name : release.pruned) {
-    if (const Ref<Service> old = round.draft.service_by_name(name)) round.draft.remove(old->id);
+    const Ref<Service> old = round.draft.service_by_name(name);
+    if (!old) continue;
+    remember_image(round.draft, old->spec);
+    round.draft.remove(old->id);
   }
   if (has_trial && release.withdrawn.empty()) begin_trial(round.draft, release);
   end_release(release, release.cause.empty() ? ReleasePhase::kSucceeded : ReleasePhase::kReplaced);

@@ -215,7 +215,8 @@ std::set<NodeId> ReleaseView::lost_nodes() const {
   for (const Member& member : members_) {
     if (!member.service) continue;
     for (const state::Ref<Task>& task : draft_.tasks_of_service(member.service->id)) {
-      if (state::holds_reservation(*task) && liveness_.of(task->node_id) != NodeState::kReady)
+      if (!state::holds_reservation(*task)) continue;
+      if (liveness_.of(task->node_id) != NodeState::kReady || is_interrupted(task->status))
         lost.insert(task->node_id);
     }
   }

@@ -41,7 +41,7 @@ class ReleaseView {
   std::vector<state::Ref<Service>> services_to_stop_first(size_t index) const;
   // Returns true if a service for which this one waits has no verdict yet, or is starting.
   bool has_busy_prerequisite(size_t index) const;
-  // Returns the nodes that have a task of the stack, and are not ready.
+  // Returns the nodes that have a task of the stack, and are not ready or are rebooting.
   std::set<NodeId> lost_nodes() const;
   // Returns "SERVICE: REASON" if the release cannot go on until a node, a registry or a user does
   // something; otherwise an empty text.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/restart_policy.h"
 #include "core/orchestrator/crash_loop.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_monitor.h"
@@ -15,22 +16,14 @@ using state::Ref;
 // After the loss or the reboot of a board, services start in any order, and crash until the others
 // are there.
 constexpr Duration kOutageGracePeriod = minutes(2);
+// A crash can come before the leader knows of the outage that has caused it. This must exceed the time
+// in which gossip detects a dead board.
+constexpr Duration kVerdictDelay = seconds(8);
 
 bool is_on_trial(const StackRelease& release, size_t index) {
   const ServiceMode& mode = release.services[index].mode;
   if (mode.replicated_job || mode.global_job) return false;
   return release.plans[index].has_new_version() && !release.plans[index].is_step;
-}
-
-bool is_dependency_down(const Round& round, const std::string& name) {
-  const Ref<Service> service = round.draft.service_by_name(name);
-  if (!service) return false;
-  const ServiceProgress progress = progress_of(round.draft, round.liveness, *service, false);
-  if (progress.is_up() || progress.ready > 0) return false;
-  // A check that has never passed says nothing about the service.
-  return std::ranges::none_of(progress.unhealthy, [](const Ref<Task>& task) {
-    return task->status.state < TaskState::kRunning;
-  });
 }
 
 TrialMonitor::CrashLoop describe_crash_loop(const state::Draft& draft, size_t index,
@@ -88,6 +81,7 @@ TrialMonitor::TrialMonitor(const Round& round, const StackRelease& release) : Tr
   const Duration age = round.wall - release.meta.updated_at;
   if (age.ns > 0 && age < kReleaseTrialPeriod) ends_at_ = round.now + (kReleaseTrialPeriod - age);
   outage_until_ = round.now + kOutageGracePeriod;
+  ends_at_ = std::max(ends_at_, outage_until_ + kStableRunTime);  // An outage must not use it up.
 }
 
 // A board that reboots quickly is never down, but its daemon has a new incarnation.
@@ -99,6 +93,21 @@ void TrialMonitor::observe_nodes(const Round& round) {
     const bool has_rebooted = before.incarnation != now.incarnation;
     if (was_lost || has_rebooted) outage_until_ = round.now + kOutageGracePeriod;
   }
+}
+
+bool TrialMonitor::is_dependency_down(const Round& round, const std::string& name) {
+  const Ref<Service> service = round.draft.service_by_name(name);
+  if (!service || service->is_skipped) return false;
+  const ServiceProgress progress = progress_of(round.draft, round.liveness, *service, false);
+  if (progress.is_up() || progress.ready > 0) {
+    seen_healthy_.insert(name);
+    return is_crashing(round.draft, *service, round.wall);
+  }
+  // A check that has never passed says nothing about the service.
+  const auto has_never_passed = [](const Ref<Task>& task) {
+    return task->status.state < TaskState::kRunning;
+  };
+  return seen_healthy_.contains(name) || std::ranges::none_of(progress.unhealthy, has_never_passed);
 }
 
 bool TrialMonitor::is_excused(const Round& round, const StackRelease& release, size_t index) {
@@ -136,12 +145,14 @@ std::optional<TrialMonitor::CrashLoop> TrialMonitor::find_crash_loop(Round& roun
       version.count_crash(slot.key, slot.tasks.back()->id, 0);
       if (failures > known) crashed = &slot;
     }
-    if (crashed == nullptr || has_excuse) continue;
+    if (has_excuse && suspected_ && suspected_->index == i) suspected_.reset();
+    if (crashed == nullptr || has_excuse || suspected_) continue;
     if (version.has_failed(service->spec.update.value_or(UpdateConfig()), slots.size()) ||
         version.failed_count() == slots.size())
-      return describe_crash_loop(round.draft, i, *crashed);
+      suspected_ = describe_crash_loop(round.draft, i, *crashed);
   }
-  return std::nullopt;
+  const bool is_due = has_lasted(round, suspected_.has_value(), suspected_since_, kVerdictDelay);
+  return is_due || round.now >= ends_at_ ? suspected_ : std::nullopt;
 }
 
 }  // namespace es::orchestrator

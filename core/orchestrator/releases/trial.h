@@ -34,7 +34,7 @@ class TrialMonitor {
   // Continues the trial that an earlier leader has begun.
   TrialMonitor(const Round& round, const StackRelease& release);
 
-  // Returns a crash loop in which a task has crashed since the last call, without an excuse.
+  // Call this in each round. Returns a crash loop in which a task has crashed without an excuse.
   std::optional<CrashLoop> find_crash_loop(Round& round, const StackRelease& release);
   Instant ends_at() const { return ends_at_; }
 
@@ -45,6 +45,7 @@ class TrialMonitor {
   };
 
   void observe_nodes(const Round& round);
+  bool is_dependency_down(const Round& round, const std::string& name);
   bool is_excused(const Round& round, const StackRelease& release, size_t index);
 
   Instant ends_at_;
@@ -53,6 +54,9 @@ class TrialMonitor {
   // For each service, when a dependency was last down; kNever: one still is.
   std::map<size_t, Instant> dependency_down_until_;
   std::map<SlotKey, uint64_t> failures_;  // The last results of failures_in_a_row().
+  std::set<std::string> seen_healthy_;    // The dependencies that have served in this trial.
+  std::optional<CrashLoop> suspected_;
+  Instant suspected_since_ = kNever;
 };
 
 }  // namespace es::orchestrator

@@ -146,7 +146,7 @@ void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
     found.error("release-stalled",
                 release + " has kept " + joined_with(stack.long_stopped, ", ") +
                     " stopped for more than a minute",
-                "edgeswarm stack ps " + stack.name + "; to give up: edgeswarm stack rollback {}");
+                "wait for it, or give up: edgeswarm stack rollback {}");
   else if (!stack.slow_steps.empty())
     found.warn("release-stalled",
                "step " + joined_with(stack.slow_steps, ", ") + " of " + release +
@@ -157,7 +157,7 @@ void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
   if (stack.phase == ReleasePhase::kFailed && stack.trial == TrialState::kFailed &&
       stack.kept.empty() && !is_reported)
     found.error("release-failed", release + " has failed its trial, and went back: " + stack.cause,
-                "deploy a corrected version, or accept the old one: edgeswarm stack rollback {}");
+                "deploy a correction, or: edgeswarm stack rollback {}");
   if (!stack.kept.empty())
     found.error("release-mixed",
                 "its versions are mixed: " + release + " has failed, but " +

@@ -333,12 +333,13 @@ def test_failure(lab, channel):
 
 
 def test_data_stays(lab, channel):
-    """What has data does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
-    lab.load_everywhere(lab.image("keeps:1", config='{"Volumes": {"/data": {}}}'))
+    """What has data and a new image does not go back. `bundle dismiss` ends the problem, and still nobody tries again."""
+    for tag in "12":
+        lab.load_everywhere(lab.image(f"keeps:{tag}", config='{"Volumes": {"/data": {}}}'))
 
     def stack(version, works):
-        return {"web": service(version), "log": service(version, image="keeps:1"),
-                "db": service(version, works, volumes=["data:/data"], depends_on=["log"]),
+        return {"web": service(version), "log": service(version, image=f"keeps:{version}"),
+                "db": service(version, works, image=f"keeps:{version}", volumes=["data:/data"], depends_on=["log"]),
                 "migrate": service(version, command=["true"], restart="no")}
     channel.publish(**stack("1", True))
     expect(channel.tick(), 0, "Applied bundle")

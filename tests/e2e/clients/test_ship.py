@@ -93,9 +93,10 @@ def test_rollback(lab):
 
 
 def test_release_as_a_whole(lab):
-    """Other images come from the laptop, too. A service with data pauses; a rollback restores its secret, and keeps its data."""
+    """Other images come from the laptop, too. A service pauses as its file says; a rollback restores its secret, and keeps its data."""
     def deploy_store(secret, command, **more):
-        store = {"image": "busybox", "command": ["sh", "-c", command], "secrets": ["key"], "volumes": ["data:/data"], "init": True}
+        store = {"image": "busybox", "command": ["sh", "-c", command], "secrets": ["key"], "volumes": ["data:/data"], "init": True,
+                 "deploy": {"update_config": {"failure_action": "pause"}}}
         lab.write("store/key", secret)
         path = lab.write("store/compose.yaml", json.dumps(
             {"services": {"db": store, **more}, "secrets": {"key": {"file": "key"}}, "volumes": {"data": {}}}))

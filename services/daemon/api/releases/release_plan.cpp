@@ -335,7 +335,11 @@ class ReleasePlanner {
     for (size_t i = 0; i < release.plans.size(); ++i) {
       const ServiceSpec& spec = release.services[i];
       const Ref<Service> service = draft_.base().service_by_name(spec.name);
-      const ServiceChange change = is_new ? release.plans[i].change : ServiceChange::kNone;
+      // The same files again only continue a release that is under way.
+      const bool continues = service && service->rollout && !release.plans[i].is_step &&
+                             is_same_version(spec, service->spec);
+      const ServiceChange change =
+          is_new && !continues ? release.plans[i].change : ServiceChange::kNone;
       if (release.plans[i].is_orphan && change == ServiceChange::kNone) continue;
       std::vector<std::string> changes =
           service ? service_changes(service->spec, spec) : std::vector<std::string>();
