@@ -123,6 +123,7 @@ def test_stacks_of_a_bundle_use_each_others_networks(lab):
     settings = lab.write("edgeswarm.conf", board.on_board("bundle", "key", key).stdout)
     stacks = [f"--stack={own}=" + project(lab, own, {"main": service(networks=[own, other])},
                                           networks={own: {"name": own}, other: {"external": True}}) for own, other in ("az", "za")]
-    for done in (board.on_board("bundle", "create", "-k", key, *stacks, bundle), board.on_board("bundle", "apply", "--config", settings, bundle)):
+    for done in (board.on_board("bundle", "create", "-k", key, *stacks, bundle),
+                 board.on_board("bundle", "apply", "--config", settings, bundle)):
         assert done.returncode == 0, done
     assert board.running("a_main") and board.running("z_main")
