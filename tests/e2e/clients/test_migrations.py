@@ -104,7 +104,7 @@ def expect_failure(lab, *parts):
     with client(lab, "2"):
         status, said = push(lab)
     git(lab, "revert", "--no-edit", "HEAD")
-    assert status == 1 and all(part in said for part in (*parts, "went back to release 2")), said
+    assert status == 1 and all(part in said for part in (*parts, "went back to release 3")), said
     assert not problems(lab["m1"])
 
 
@@ -121,6 +121,7 @@ def test_good_release(lab):
 def test_unchanged_build_sends_nothing(lab):
     status, said = push(lab)
     assert status == 0 and "Sent" not in said and "Updating" not in said, said
+    assert "the step runs again" in said, said  # That is release 3.
 
 
 def test_failing_migration(lab):
