@@ -31,8 +31,12 @@ es_e2e_test(e2e.clients.oldest_docker_cli clients.docker_cli dev --docker-client
 
 set(tier full)
 foreach(unit daemon distribution gossip growth linux_mirrors linux_store node state) # check.scripts fails if another one has such cases
-  es_test(unit.${unit}.slow FIRST USES background NEEDS build.units COMMAND ${programs}/unit_${unit} --test-case=slow:*)
+  es_test(unit.${unit}.slow FIRST USES background NEEDS build.units
+          COMMAND ${programs}/unit_${unit} --test-case=slow:* --source-file-exclude=*/stalled_disk_test.cpp)
 endforeach()
+# A lab that starts meanwhile would copy the loop mounts of these cases, and keep them busy.
+es_test(unit.linux_mirrors.stalled_disk ALONE NEEDS build.units
+        COMMAND ${programs}/unit_linux_mirrors --test-case=slow:* --source-file=*/stalled_disk_test.cpp)
 es_test(scenario.cluster.slow FIRST ${simulation} ${programs}/scenario cluster ${slow_scenarios})
 es_test(sim.random.cluster ${simulation} ${dev} sim --random --seeds 100 --jobs 1)
 es_test(sim.random.stacks ${simulation} ${dev} sim --random --stacks --seeds 100 --jobs 1)

@@ -153,7 +153,7 @@ es_test(qemu.system ${qemu} build.x86_64 TIMEOUT 9000 COMMAND ${dev} qemu system
 set(tier release.alone)
 foreach(test clients.https:power_cut cluster.address_changes:gossip_blocked cluster.join_and_leave:leave_kills
         network.floating_address:power_cut network.published_ports:rules_restored operate.alerts:power_cut outages.failover:power_cut
-        storage.dying_owner:card_stops tasks.devices:follows)
+        storage.dying_owner:card_stops tasks.devices:follows clients.large_inputs:large_inputs)
   string(REPLACE : ";" test ${test})
   list(POP_FRONT test file keyword)
   es_e2e_test(alone.${file} ${file} dev -k ${keyword} ALONE NEEDS tools.e2e)

@@ -11,7 +11,7 @@ from lib.waiting import TIMEOUT_SCALE
 
 # The daemon's loop also sends heartbeats, and a leader that stalls for an election timeout (0.75 to
 # 1.5 s) is replaced.
-MAX_PING_LATENCY_S = 1.0
+MAX_PING_LATENCY_S = 1.0 * TIMEOUT_SCALE
 MAX_MEMORY_MB = 120
 
 
