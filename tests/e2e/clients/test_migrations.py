@@ -104,7 +104,7 @@ def expect_failure(lab, *parts):
     with client(lab, "2"):
         status, said = push(lab)
     git(lab, "revert", "--no-edit", "HEAD")
-    assert status == 1 and all(part in said for part in (*parts, "went back to release 3")), said
+    assert status == 1 and all(part in said for part in (*parts, "went back to release 2")), said
     assert not problems(lab["m1"])
 
 
@@ -116,12 +116,6 @@ def test_good_release(lab):
     assert status == 0, said
     release = lab["m1"].json_lines("stack", "history", "notes")[-1]
     assert (release["User"], release["Commit"]) == ("ci", git(lab, "rev-parse", "--short", "HEAD").strip())
-
-
-def test_unchanged_build_sends_nothing(lab):
-    status, said = push(lab)
-    assert status == 0 and "Sent" not in said and "Updating" not in said, said
-    assert "the step runs again" in said, said  # That is release 3.
 
 
 def test_failing_migration(lab):
@@ -178,3 +172,9 @@ def test_migration_goes_on_after_a_power_cut(lab):
     with client(lab, "6"):
         assert query(lab, "SELECT half FROM halves ORDER BY 1") == ["1", "2"]
         assert query(lab, "SELECT version FROM schema_migrations ORDER BY 1") == ["0001", "0002", "0003"]
+
+
+def test_unchanged_build_sends_nothing(lab):
+    status, said = push(lab)
+    assert status == 0 and "Sent" not in said and "Updating" not in said, said
+    assert "the step runs again" in said, said
