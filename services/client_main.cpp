@@ -28,9 +28,9 @@ Error needs_ssh(const std::string& what) {
                      "set one up with `edgeswarm node add USER@BOARD`");
 }
 
-Result<int> refuse_daemon(cli::Call&) { return needs_board("the daemon"); }
+Result<int> refuse_daemon(client::cli::Call&) { return needs_board("the daemon"); }
 
-constexpr cli::Command kDaemon{"daemon", "", "", "", refuse_daemon, false};
+constexpr client::cli::Command kDaemon{"daemon", "", "", "", refuse_daemon, false};
 
 }  // namespace
 
@@ -47,16 +47,16 @@ Status client::adopt_project(const Console&, const std::string&, const compose::
   return needs_board("--adopt");
 }
 
-Result<int> cli::provision(Call&) { return needs_board("provision"); }
+Result<int> client::cli::provision(Call&) { return needs_board("provision"); }
 
-Result<int> cli::site_apply(Call&) { return needs_board("site apply"); }
+Result<int> client::cli::site_apply(Call&) { return needs_board("site apply"); }
 
 Result<int> client::check_this_board(const Console&, const std::string&, const std::string&,
                                      DoctorMode) {
   return needs_ssh("doctor");
 }
 
-Result<int> cli::shut_down_this_board(Call&, const std::string&, bool) {
+Result<int> client::cli::shut_down_this_board(Call&, const std::string&, bool) {
   return needs_ssh("shutdown");
 }
 
