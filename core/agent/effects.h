@@ -92,6 +92,7 @@ struct RemoveContainer {
 struct SetVolumeAside {
   std::string name;
   std::string new_name;
+  SetAside set_aside;
 };
 
 // The functions of ports::Mirrors. Results: see NodeVolumes.

@@ -216,11 +216,11 @@ bool NodeVolumes::is_in_transit(const std::string& name) const {
 }
 
 void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const {
-  for (const auto& [name, new_name, demoted_to] : assignments_->volumes) {
+  for (const auto& [name, new_name, demoted_to, set_aside] : assignments_->volumes) {
     if (find_volume(name) == nullptr || find_volume(new_name) != nullptr || is_open(name)) continue;
     // One that was not handed over may have changes that the new owner lacks.
     if (demoted_to.empty() || find_volume(name)->handed_over.empty())
-      requests[new_name] = SetVolumeAside{name, new_name};
+      requests[new_name] = SetVolumeAside{name, new_name, set_aside};
     else
       requests[new_name] = MirrorRequest{Change{Change::Kind::kDemote, demoted_to, name}};
   }
@@ -231,7 +231,7 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
         !has_mirror(one.id) || is_open(one.name))
       continue;
     const std::string new_name = set_aside_name(one.name, ".abandoned-", one.id.to_string());
-    requests[new_name] = SetVolumeAside{one.name, new_name};
+    requests[new_name] = SetVolumeAside{one.name, new_name, {SetAsideReason::kAbandoned, one.name}};
   }
   for (const auto& [name, replacement] : assignments_->replacements) {
     if (find_volume(replacement) != nullptr && !is_open(name))
@@ -240,8 +240,7 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
   }
   for (const std::string& name : assignments_->discarded) {
     const VolumeSummary* const volume = find_volume(name);
-    if (volume != nullptr && !is_open(name) &&
-        (!volume->is_bindable || !original_volume_name(name).empty()))
+    if (volume != nullptr && !is_open(name) && (!volume->is_bindable || volume->set_aside))
       requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
   }
   for (const VolumeSummary& volume : *volumes_) {

@@ -33,12 +33,13 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
     }
   }
   for (const auto& copy : tables.copies_on(node)) {
-    if (copy->is_host_path() && copy->exists) all.bound_paths.push_back(copy->name);
+    if (copy->is_host_path() && copy->exists()) all.bound_paths.push_back(copy->name);
     if (copy->state == CopyState::kAbandoned) {
       const bool has_moved =
           std::ranges::count(all.incoming, demoted_id(*copy), &wire::IncomingMirror::id) > 0;
       all.volumes.push_back({copy->name, state::unused_set_aside_name(tables, *copy),
-                             has_moved ? demoted_id(*copy) : VolumeMirrorId()});
+                             has_moved ? demoted_id(*copy) : VolumeMirrorId(),
+                             copy->set_aside.value_or(SetAside{.original_name = copy->name})});
       continue;
     }
     if (!copy->promoted_from.empty()) {

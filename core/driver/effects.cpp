@@ -236,7 +236,7 @@ void Driver::execute(agent::MirrorRequest& effect) {
 }
 
 void Driver::execute(agent::SetVolumeAside& effect) {
-  ports_.runtime.set_volume_aside(effect.name, effect.new_name);
+  ports_.runtime.set_volume_aside(effect.name, effect.new_name, effect.set_aside);
 }
 
 }  // namespace es::driver

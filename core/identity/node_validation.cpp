@@ -215,8 +215,13 @@ void sanitize_inventory(std::vector<VolumeSummary>& volumes) {
          one.mirror->freeze_timeout.ns < 0 || one.mirror->freeze_timeout > minutes(1) ||
          one.mirror->failover_delay.ns < 0 || one.mirror->failover_delay > hours(24)))
       one.mirror.reset();
-    sanitize_text(one.damage);
-    one.damage = shortened(one.damage, kMaxPassErrorBytes);
+    if (one.set_aside && (one.set_aside->reason > SetAsideReason::kReplaced ||
+                          !check_volume_name(one.set_aside->original_name).ok()))
+      one.set_aside.reset();
+    if (!one.set_aside || !one.set_aside->damage) continue;
+    std::string& description = one.set_aside->damage->description;
+    sanitize_text(description);
+    description = shortened(description, kMaxPassErrorBytes);
   }
 }
 

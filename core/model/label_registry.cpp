@@ -104,10 +104,8 @@ constexpr KnownLabel kKnownLabels[] = {
     // Of secrets, configs and volumes
     {kFormerNameLabel, LabelPlace::kFile},
     {kDisposableLabel, LabelPlace::kVolume},
-    {kFormerVolumeNameLabel, LabelPlace::kVolume},
     {kSingleFileLabel, LabelPlace::kVolume},
     {kProjectFilesLabel, LabelPlace::kVolume},
-    {kDamageLabel, LabelPlace::kVolume},
     {kMirrorLabel, LabelPlace::kVolume, check_mirror_label},
     {kFailoverLabel, LabelPlace::kVolume, check_mirror_label},
     {kFreezeTimeoutLabel, LabelPlace::kVolume, check_mirror_label},

@@ -9,6 +9,7 @@
 #include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/model/meta.h"
+#include "core/model/set_aside.h"
 
 namespace es {
 
@@ -17,16 +18,11 @@ constexpr const char* kVolumeDriver = "local";
 constexpr const char* kAnonymousLabel = "com.docker.volume.anonymous";
 // With the value "true": the volume is a cache, and its tasks may start elsewhere without it.
 constexpr const char* kDisposableLabel = "edgeswarm.volume.disposable";
-// Marks a copy that was set aside; the value is its former name. `volume prune` keeps these.
-constexpr const char* kFormerVolumeNameLabel = "edgeswarm.volume.former-name";
 // Marks the volume of a single file of a stack. Its mounts give a container only that file, and it
 // holds no state until a container has written to it, which only its node knows.
 constexpr const char* kSingleFileLabel = "edgeswarm.volume.single-file";
 // Marks a directory of a project. It binds its tasks only after a container has written to it.
 constexpr const char* kProjectFilesLabel = "edgeswarm.volume.project-files";
-// Marks a mirror that was set aside because its owner's data is damaged; the value is the ID of
-// that node, a space, and what its disk has done.
-constexpr const char* kDamageLabel = "edgeswarm.volume.damage";
 
 // Limit for the volumes of one node, which reports the named ones in one message.
 constexpr size_t kMaxVolumesPerNode = 4'096;
@@ -36,10 +32,12 @@ struct Volume {
   Labels labels;
   Labels options;  // "type", "device" and "o", as for mount(8); empty: a directory on the data disk
   WallTime created_at = {};
+  std::optional<SetAside> set_aside = {};  // `volume prune` keeps such a copy
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &Volume::name), field(2, "Labels", &Volume::labels),
-                 field(3, "Options", &Volume::options), field(4, "CreatedAt", &Volume::created_at));
+                 field(3, "Options", &Volume::options), field(4, "CreatedAt", &Volume::created_at),
+                 field(5, "SetAside", &Volume::set_aside));
   bool operator==(const Volume&) const = default;
 
   std::string option(const std::string& key) const;       // empty if it is not set

@@ -34,7 +34,7 @@ struct VolumeSummary {
   DiskFault fault = DiskFault::kNone;  // with `is_absent`: the volume is there, but counts as lost
   // A counter beside the data, as of the last listing. A pass with changes raises and syncs it.
   uint64_t stamp = 0;
-  std::string damage = {};  // the value of kDamageLabel
+  std::optional<SetAside> set_aside = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeSummary::name), field(2, "CreatedAt", &VolumeSummary::created_at),
@@ -43,19 +43,19 @@ struct VolumeSummary {
       field(5, "Mirror", &VolumeSummary::mirror),
       field(6, "HasOptions", &VolumeSummary::has_options),
       field(7, "Absent", &VolumeSummary::is_absent), field(8, "Fault", &VolumeSummary::fault),
-      field(9, "Stamp", &VolumeSummary::stamp), field(10, "Damage", &VolumeSummary::damage));
+      field(9, "Stamp", &VolumeSummary::stamp), field(20, "SetAside", &VolumeSummary::set_aside));
   bool operator==(const VolumeSummary&) const = default;
 };
 
 // A copy that was set aside keeps its labels, but needs no mirror.
 inline VolumeSummary summary_of(const Volume& volume, VolumeMoveId handed_over = {}) {
-  return {volume.name,
-          volume.created_at,
-          is_bindable(volume),
-          handed_over,
-          volume.labels.contains(kFormerVolumeNameLabel) ? std::nullopt
-                                                         : mirror_settings_of(volume.labels),
-          !volume.options.empty()};
+  return {.name = volume.name,
+          .created_at = volume.created_at,
+          .is_bindable = is_bindable(volume),
+          .handed_over = handed_over,
+          .mirror = volume.set_aside ? std::nullopt : mirror_settings_of(volume.labels),
+          .has_options = !volume.options.empty(),
+          .set_aside = volume.set_aside};
 }
 
 enum class CopyState : uint8_t {
@@ -70,6 +70,23 @@ constexpr auto enum_names(CopyState) {
                     EnumName{kAbandoned, "abandoned"}, EnumName{kExempt, "exempt"}};
 }
 
+// Whether the node has the copy. Only kAbsent can come with a VolumeCopy::fault.
+enum class CopyPresence : uint8_t {
+  kExpected = 0,  // a task or a promotion is about to create it
+  kPresent = 1,
+  // The node expects it back: without a fault, its disk may be unplugged. With a fault, the volume
+  // is there, but counts as lost.
+  kAbsent = 2,
+  // A restored backup says that it is bound, but the node knows nothing of it
+  // (core/orchestrator/volume_disputes.h).
+  kMissing = 3,
+};
+constexpr auto enum_names(CopyPresence) {
+  using enum CopyPresence;
+  return std::array{EnumName{kExpected, "expected"}, EnumName{kPresent, "present"},
+                    EnumName{kAbsent, "absent"}, EnumName{kMissing, "missing"}};
+}
+
 // A slot whose tasks use a copy. It has the service's name, so that it outlasts `stack rm`.
 struct VolumeClaim {
   std::string service;
@@ -80,20 +97,6 @@ struct VolumeClaim {
   bool operator==(const VolumeClaim&) const = default;
 };
 
-// Returns "db" for "db.abandoned-4fjq8c1x" and the like; empty for any other name.
-inline std::string original_volume_name(const std::string& name) {
-  for (const char* mark : {".abandoned-", ".restored-", ".replaced-", ".mirror-"}) {
-    if (const size_t at = name.rfind(mark); at != name.npos) return name.substr(0, at);
-  }
-  return {};
-}
-
-// The name that the earlier data of a volume gets when `replacement` takes its place.
-inline std::string replaced_volume_name(const std::string& replacement) {
-  return original_volume_name(replacement) + ".replaced" +
-         replacement.substr(replacement.rfind('-'));
-}
-
 struct VolumeCopy {
   VolumeCopyId id;
   Meta meta;
@@ -102,10 +105,9 @@ struct VolumeCopy {
   std::string hostname;  // of the node, for messages after it was removed
   CopyState state = CopyState::kUnbound;
   std::vector<VolumeClaim> claims;  // oldest first, at most kMaxTasksPerNode
-  bool exists = false;              // the node has reported it; a binding comes before that
-  WallTime created_at;              // as in VolumeSummary
+  CopyPresence presence = CopyPresence::kExpected;
+  WallTime created_at;  // as in VolumeSummary
   // Only after a restore from a backup (core/orchestrator/volume_disputes.h).
-  bool is_missing = false;       // it is bound, but its node no longer has it
   bool is_disputed = false;      // the backup has another owner for its claims
   WallTime replaced_created_at;  // it has the backup's data of the copy with this `created_at`
 
@@ -118,7 +120,6 @@ struct VolumeCopy {
   VolumeMirrorId promoted_from = {};
   bool has_options = false;  // as in VolumeSummary
 
-  bool is_absent = false;  // as in VolumeSummary
   // The target of the last move, if that has failed; a drain then tries again.
   NodeId move_failed_on = {};
   VolumeFailover failover = {};
@@ -126,7 +127,11 @@ struct VolumeCopy {
   uint64_t leased_epoch = 0;
   std::optional<PastFailover> failed_over = {};
   DiskFault fault = DiskFault::kNone;  // as in VolumeSummary
-  std::string damage = {};             // from VolumeSummary, as "the disk of pi-2 has lost …"
+  // What its node has reported. For an abandoned copy, it is what the node must record.
+  std::optional<SetAside> set_aside = {};
+  // The former mirrors that were kept because this data is damaged, oldest first, and at most
+  // kMaxMirrorsPerCopy. One that a user has removed no longer counts. A restore clears the list.
+  std::vector<VolumeCopyId> sound_copies = {};
   // The first name of the volumes that are mirrored as of one instant; empty if it is alone.
   std::string group = {};
   std::optional<MirrorSettings> service_mirror = {};  // what its services have asked for last
@@ -137,20 +142,16 @@ struct VolumeCopy {
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
   std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
-  // It was abandoned, or imported beside a volume of its name, and no task has mounted it since.
-  bool is_set_aside() const {
-    return state == CopyState::kUnbound &&
-           (name.find(".abandoned-") != name.npos || name.find(".restored-") != name.npos);
-  }
+  // Whether its node has reported it; it may be absent since.
+  bool exists() const { return presence == CopyPresence::kPresent || is_absent(); }
+  bool is_absent() const { return presence == CopyPresence::kAbsent; }
+  bool is_missing() const { return presence == CopyPresence::kMissing; }
   bool is_mirrored() const { return mirror && mirror->max_age.ns > 0; }
   bool wants_failover() const { return mirror && mirror->failover_delay.ns > 0; }
-  // It was a mirror, and no task has mounted it since.
-  bool is_former_mirror() const {
-    return state == CopyState::kUnbound && name.find(".mirror-") != name.npos;
-  }
-  // It was set aside in any way, and no task has mounted it since.
-  bool is_old_copy() const {
-    return state == CopyState::kUnbound && !original_volume_name(name).empty();
+  // Whether it was set aside, and no task has mounted it since.
+  bool is_old_copy() const { return state == CopyState::kUnbound && set_aside.has_value(); }
+  bool is_old_copy(SetAsideReason reason) const {
+    return is_old_copy() && set_aside->reason == reason;
   }
   bool stops_tasks() const {
     return (move && move->phase >= MovePhase::kStopping) || !replacement.empty();
@@ -168,21 +169,20 @@ struct VolumeCopy {
       field(1, "ID", &VolumeCopy::id), field(2, "Meta", &VolumeCopy::meta),
       field(3, "Name", &VolumeCopy::name), field(4, "NodeID", &VolumeCopy::node_id),
       field(5, "Hostname", &VolumeCopy::hostname), field(6, "State", &VolumeCopy::state),
-      field(7, "Claims", &VolumeCopy::claims), field(8, "Exists", &VolumeCopy::exists),
-      field(9, "CreatedAt", &VolumeCopy::created_at), field(10, "Mirror", &VolumeCopy::mirror),
-      field(11, "Mirrors", &VolumeCopy::mirrors), field(12, "Move", &VolumeCopy::move),
-      field(13, "MoveError", &VolumeCopy::move_error),
+      field(7, "Claims", &VolumeCopy::claims), field(9, "CreatedAt", &VolumeCopy::created_at),
+      field(10, "Mirror", &VolumeCopy::mirror), field(11, "Mirrors", &VolumeCopy::mirrors),
+      field(12, "Move", &VolumeCopy::move), field(13, "MoveError", &VolumeCopy::move_error),
       field(14, "PromotedFrom", &VolumeCopy::promoted_from),
       field(15, "HasOptions", &VolumeCopy::has_options),
-      field(20, "Missing", &VolumeCopy::is_missing),
+      field(16, "Presence", &VolumeCopy::presence), field(17, "SetAside", &VolumeCopy::set_aside),
+      field(18, "SoundCopies", &VolumeCopy::sound_copies),
       field(21, "Disputed", &VolumeCopy::is_disputed),
       field(22, "Replaced", &VolumeCopy::replaced_created_at),
-      field(23, "Absent", &VolumeCopy::is_absent),
       field(24, "MoveFailedOn", &VolumeCopy::move_failed_on),
       field(25, "Failover", &VolumeCopy::failover),
       field(26, "LeasedEpoch", &VolumeCopy::leased_epoch),
       field(27, "FailedOver", &VolumeCopy::failed_over), field(28, "Fault", &VolumeCopy::fault),
-      field(29, "Damage", &VolumeCopy::damage), field(30, "Group", &VolumeCopy::group),
+      field(30, "Group", &VolumeCopy::group),
       field(31, "ServiceMirror", &VolumeCopy::service_mirror),
       field(32, "Replacement", &VolumeCopy::replacement),
       field(33, "Discarded", &VolumeCopy::is_discarded));
@@ -194,7 +194,8 @@ inline std::string set_aside_name(const std::string& name, const char* mark,
                                   const std::string& id) {
   constexpr size_t kMaxPrefixBytes = 200;
   constexpr size_t kSuffixDigits = 8;
-  return name.substr(0, kMaxPrefixBytes) + mark + id.substr(kIdLength - kSuffixDigits);
+  return name.substr(0, kMaxPrefixBytes) + mark +
+         id.substr(id.size() - std::min(id.size(), kSuffixDigits));
 }
 // The name that an abandoned copy gets on its node.
 inline std::string set_aside_name(const VolumeCopy& copy) {
@@ -203,6 +204,10 @@ inline std::string set_aside_name(const VolumeCopy& copy) {
 // The name that a mirror gets when its volume is gone or was abandoned.
 inline std::string set_aside_name(const std::string& name, VolumeMirrorId mirror) {
   return set_aside_name(name, ".mirror-", mirror.to_string());
+}
+// The name that the earlier data of volume `name` gets when `replacement` takes its place.
+inline std::string replaced_volume_name(const std::string& name, const std::string& replacement) {
+  return set_aside_name(name, ".replaced-", replacement);
 }
 
 // After a move, the old copy becomes the mirror with this ID.

@@ -48,7 +48,7 @@ void take_over_own_copies(state::Draft& draft, const Node& node,
   for (const VolumeSummary& volume : volumes) {
     for (const Ref<VolumeCopy>& copy : draft.copies_named(volume.name)) {
       const Ref<Node> owner = draft.node(copy->node_id);
-      if (!copy->exists || copy->created_at != volume.created_at || !owner ||
+      if (!copy->exists() || copy->created_at != volume.created_at || !owner ||
           !owner->is_unconfirmed)
         continue;
       fence_users(draft, *copy);
@@ -83,7 +83,7 @@ void adopt_mirrors(state::Draft& draft, NodeId node, const std::vector<MirrorSum
 void forget_adopted_mirrors(state::Draft& draft, NodeId owner) {
   for (const Ref<VolumeCopy>& known : draft.copies_on(owner)) {
     VolumeCopy copy = *known;
-    if (!copy.is_missing &&
+    if (!copy.is_missing() &&
         std::erase_if(copy.mirrors, [](const auto& one) { return one.is_adopted; }) > 0)
       draft.put(std::move(copy));
   }
@@ -93,7 +93,7 @@ void forget_adopted_mirrors(state::Draft& draft, NodeId owner) {
 
 bool is_lost(const state::Draft& draft, const VolumeCopy& copy) {
   const Ref<Node> owner = draft.node(copy.node_id);
-  return !owner || owner->is_unconfirmed || copy.is_missing || copy.is_absent;
+  return !owner || owner->is_unconfirmed || copy.is_missing() || copy.is_absent();
 }
 
 void record_surviving_volumes(state::Draft& draft, const Node& node,
@@ -102,12 +102,12 @@ void record_surviving_volumes(state::Draft& draft, const Node& node,
   if (node.manager) take_over_own_copies(draft, node, volumes);
   const std::vector<Ref<VolumeCopy>> before = draft.copies_on(node.id);
   for (const Ref<VolumeCopy>& copy : before) {
-    if (copy->state != CopyState::kBound || !copy->exists || copy->is_host_path() ||
+    if (copy->state != CopyState::kBound || !copy->exists() || copy->is_host_path() ||
         std::ranges::count(volumes, copy->name, &VolumeSummary::name) > 0)
       continue;
     VolumeCopy missing = *copy;
-    missing.is_missing = true;
-    missing.exists = false;
+    missing.presence = CopyPresence::kMissing;
+    missing.fault = DiskFault::kNone;
     fence_users(draft, missing);
     draft.put(std::move(missing));
   }
@@ -150,7 +150,8 @@ bool mounts_disputed_volume(const state::Draft& draft, const Node& node, const T
       if (copy->state == CopyState::kAbandoned && copy->node_id == node.id) return true;
       const bool is_its_own =
           copy->node_id == node.id || copy->has_claim({task.service_name, task.slot});
-      if (copy->state == CopyState::kBound && (copy->is_disputed || copy->is_missing) && is_its_own)
+      if (copy->state == CopyState::kBound && (copy->is_disputed || copy->is_missing()) &&
+          is_its_own)
         return true;
     }
   }

@@ -114,7 +114,7 @@ bool is_owner_gone(Round& round, const VolumeCopy& copy) {
   if (!owner) return true;
   // A system on trial may lack the disk or the network, and then the old one returns.
   const bool is_rebooting = owner->description.upgrade.is_rebooting;
-  if (copy.is_absent && !is_rebooting) return true;
+  if (copy.is_absent() && !is_rebooting) return true;
   if (round.liveness.of(copy.node_id) != NodeState::kDown) return false;
   const Instant due =
       round.down_since(copy.node_id) + (is_rebooting ? kMaxSystemTrialTime : kMinOwnerDownTime);
@@ -194,8 +194,8 @@ bool reconcile_failover(Round& round, const Ref<VolumeCopy>& known) {
   }
   // To disarm only frees the owner. While that is away, the mirror's node may yet return.
   if (round.liveness.of(copy.node_id) != NodeState::kReady ||
-      std::ranges::any_of(group,
-                          [](const auto& one) { return one->is_absent && one->wants_failover(); }))
+      std::ranges::any_of(
+          group, [](const auto& one) { return one->is_absent() && one->wants_failover(); }))
     return false;
   if (usable != copy.failover.mirror) start_epoch(copy.failover, usable);
   copy.failover.obstacle = obstacle;

@@ -4,7 +4,6 @@
 #include <map>
 #include <string>
 
-#include "core/base/text.h"
 #include "core/orchestrator/owner_check.h"
 #include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
@@ -18,7 +17,7 @@ using state::Ref;
 // A board that leaves and joins again has a new node ID, and still has its volumes.
 Ref<VolumeCopy> copy_of_removed_node(const state::Draft& draft, const VolumeSummary& volume) {
   for (const Ref<VolumeCopy>& copy : draft.copies_named(volume.name)) {
-    if (copy->exists && copy->created_at == volume.created_at && !draft.node(copy->node_id))
+    if (copy->exists() && copy->created_at == volume.created_at && !draft.node(copy->node_id))
       return copy;
   }
   return nullptr;
@@ -29,6 +28,7 @@ void record_mirror_settings(const Node& node, const VolumeSummary& volume, Volum
   if (copy.created_at != volume.created_at) {  // a new volume must not overwrite the old mirrors
     copy.mirrors.clear();
     copy.move.reset();
+    copy.sound_copies.clear();
   }
   copy.leased_epoch = 0;
   if (!copy.mirror && node.manager) copy.mirror = volume.mirror;
@@ -36,17 +36,31 @@ void record_mirror_settings(const Node& node, const VolumeSummary& volume, Volum
   copy.has_options = volume.has_options;
 }
 
+// Only the node of a volume's mirror can declare that volume damaged.
+void record_sound_copy(state::Draft& draft, const VolumeCopy& kept) {
+  if (!kept.is_old_copy(SetAsideReason::kFormerMirror) || !kept.set_aside->damage) return;
+  const Ref<VolumeCopy> known =
+      state::copy_on(draft, kept.set_aside->original_name, kept.set_aside->damage->node);
+  if (!known || std::ranges::count(known->mirrors, kept.node_id, &VolumeMirror::node_id) == 0)
+    return;
+  VolumeCopy damaged = *known;
+  std::erase_if(damaged.sound_copies, [&](VolumeCopyId id) { return !draft.find<VolumeCopy>(id); });
+  if (damaged.sound_copies.size() >= kMaxMirrorsPerCopy) return;
+  damaged.sound_copies.push_back(kept.id);
+  draft.put(std::move(damaged));
+}
+
 void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
                    Ref<VolumeCopy> known, Prng& prng) {
   // The node has the record of an absent volume with o=bind, so it reports that like any other.
   if (volume.is_absent && !volume.has_options) {
-    if (!known || (known->is_absent && known->fault == volume.fault) || !known->exists) return;
+    if (!known || (known->is_absent() && known->fault == volume.fault) || !known->exists()) return;
     VolumeCopy copy = *known;
-    copy.is_absent = true;
+    copy.presence = CopyPresence::kAbsent;
     copy.fault = volume.fault;
     return draft.put(std::move(copy));
   }
-  if (known && known->state == CopyState::kAbandoned && known->exists &&
+  if (known && known->state == CopyState::kAbandoned && known->exists() &&
       known->created_at != volume.created_at) {  // set aside, and another one created since
     draft.remove<VolumeCopy>(known->id);
     known = nullptr;
@@ -60,17 +74,10 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   copy.name = volume.name;
   copy.node_id = node.id;
   copy.hostname = node.description.hostname;
-  copy.exists = true;
+  copy.presence = volume.is_absent ? CopyPresence::kAbsent : CopyPresence::kPresent;
   record_mirror_settings(node, volume, copy);
-  copy.is_missing = false;
   copy.fault = DiskFault::kNone;
-  if (!volume.damage.empty() && copy.damage.empty()) {
-    const auto [owner, what] = cut_at(volume.damage, ' ');
-    copy.damage = "the disk of " +
-                  state::hostname_of(draft, NodeId::parse(owner).value_or(NodeId())) + " " +
-                  std::string(what);
-  }
-  copy.is_absent = volume.is_absent;
+  if (copy.state != CopyState::kAbandoned) copy.set_aside = volume.set_aside;
   copy.created_at = volume.created_at;
   if (!volume.is_bindable && copy.state != CopyState::kAbandoned) {
     copy.state = CopyState::kExempt;
@@ -79,7 +86,9 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
     copy.state = CopyState::kUnbound;
   }
   if (!known || copy != *known) draft.put(copy);
-  if (!known) dispute_if_replaced(draft, copy.id);
+  if (known) return;
+  dispute_if_replaced(draft, copy.id);
+  record_sound_copy(draft, copy);
 }
 
 }  // namespace
@@ -98,7 +107,7 @@ void record_inventory(state::Draft& draft, NodeId id, const std::vector<VolumeSu
   }
   for (const auto& [name, copy] : missing) {
     if (!copy->promoted_from.empty() && copy->state != CopyState::kAbandoned) continue;
-    if (copy->is_missing && copy->state == CopyState::kBound) continue;  // the user decides
+    if (copy->is_missing() && copy->state == CopyState::kBound) continue;  // the user decides
     // Tasks that came after it was abandoned wait for the end of this row.
     const auto may_create_it = [is_abandoned =
                                     copy->state == CopyState::kAbandoned](const auto& task) {
@@ -168,10 +177,12 @@ void record_host_paths(state::Draft& draft, NodeId node, const HostPaths& paths)
     if (!known->is_host_path() || found == nullptr) continue;
     const bool is_missing = found->kind == HostPathKind::kMissing;
     const bool is_needed = !state::tasks_using(draft, *known).empty() ||
-                           (known->exists && !live_claims(draft, {known}).empty());
+                           (known->exists() && !live_claims(draft, {known}).empty());
     VolumeCopy copy = *known;
-    copy.is_absent = is_missing && copy.exists;
-    copy.exists = copy.exists || !is_missing;
+    if (!is_missing)
+      copy.presence = CopyPresence::kPresent;
+    else if (copy.exists())
+      copy.presence = CopyPresence::kAbsent;
     if (!found->holds_data() || (is_missing && !is_needed))
       draft.remove<VolumeCopy>(copy.id);
     else if (copy != *known)

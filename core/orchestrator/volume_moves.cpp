@@ -113,8 +113,8 @@ Status check_movable(const state::Draft& draft, const state::Liveness& liveness,
     if (copy->fault != DiskFault::kNone)
       return refuse(where + "has a failed disk; use `edgeswarm volume promote " + copy->name + "`");
     if (!copy->replacement.empty()) return refuse("is being restored; try again afterwards");
-    if (copy->is_absent) return refuse("is missing on its node; connect its disk");
-    if (!copy->exists) return refuse("is still being created; try again in a moment");
+    if (copy->is_absent()) return refuse("is missing on its node; connect its disk");
+    if (!copy->exists()) return refuse("is still being created; try again in a moment");
     if (copy->move)
       return refuse("is already moving to " + state::hostname_of(draft, copy->move->to));
     if (copies.size() > kMaxVolumesPerMove)
@@ -195,11 +195,13 @@ void fence_users(state::Draft& draft, const VolumeCopy& copy) {
   }
 }
 
-void abandon_copy(state::Draft& draft, const VolumeCopy& copy) {
+void abandon_copy(state::Draft& draft, const VolumeCopy& copy, const SetAside& set_aside) {
   fence_users(draft, copy);
   if (copy.is_host_path()) return draft.remove<VolumeCopy>(copy.id);  // its files are the user's
   VolumeCopy abandoned = copy;
   abandoned.state = CopyState::kAbandoned;
+  abandoned.set_aside = set_aside;
+  abandoned.sound_copies.clear();
   abandoned.claims.clear();
   abandoned.mirrors.clear();
   abandoned.move.reset();
@@ -221,6 +223,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.created_at = wall == copy.created_at ? wall + milliseconds(1) : wall;
   promoted.mirror = copy.mirror;
   promoted.service_mirror = copy.service_mirror;
+  promoted.sound_copies = copy.sound_copies;  // a later mirror has the damage, too
   promoted.promoted_from = mirror.id;
   const bool is_handed_over =
       copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id;
@@ -235,7 +238,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
       promoted.mirrors.push_back(other);
   }
   if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
-  abandon_copy(draft, copy);
+  abandon_copy(draft, copy, {SetAsideReason::kFormerOwner, copy.name});
   fence_users(draft, promoted);  // these have another volume with its name
   draft.put(std::move(promoted));
   // The tasks may have crashed again and again on a dying card, which says nothing about this one.

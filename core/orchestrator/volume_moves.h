@@ -49,7 +49,7 @@ void abort_move(state::Draft& draft, const VolumeCopies& copies, const std::stri
 // Shuts down the tasks that use the copy, and frees their slots whatever their restart policy is.
 void fence_users(state::Draft& draft, const VolumeCopy& copy);
 // Marks the copy as abandoned, and fences its tasks. Its mirrors are set aside by their nodes.
-void abandon_copy(state::Draft& draft, const VolumeCopy& copy);
+void abandon_copy(state::Draft& draft, const VolumeCopy& copy, const SetAside& set_aside);
 // Abandons the copy, and binds the volume to the node of `mirror`, one of its mirrors. If the copy
 // was handed over, it becomes a mirror; otherwise, it may have newer data, and is set aside.
 void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,

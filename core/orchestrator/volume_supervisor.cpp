@@ -114,14 +114,15 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   std::erase_if(copy.mirrors, [&](const auto& one) { return !round.draft.node(one.node_id); });
   if (!copy.replacement.empty() && !state::copy_on(round.draft, copy.replacement, copy.node_id)) {
     copy.replacement.clear();
+    copy.sound_copies.clear();
     if (copy.mirror) ++copy.mirror->requested_passes;
   }
-  if (is_node_lost(round, copy.node_id) || copy.is_absent) {
+  if (is_node_lost(round, copy.node_id) || copy.is_absent()) {
     for (VolumeMirror& mirror : copy.mirrors) {
       const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
       if (time && !mirror.age_at_loss) mirror.age_at_loss = round.now - *time;
     }
-  } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists &&
+  } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists() &&
              round.liveness.has_inventory(copy.node_id)) {
     for (VolumeMirror& mirror : copy.mirrors) {
       mirror.age_at_loss.reset();
@@ -137,15 +138,16 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
 void discard_old_copies(state::Draft& draft, NodeId node) {
   std::map<std::string, VolumeCopies> by_volume;
   for (const Ref<VolumeCopy>& one : draft.all<VolumeCopy>()) {
-    if (one->is_old_copy() && !one->is_discarded && !one->is_absent && one->meta.created_index != 0)
-      by_volume[original_volume_name(one->name)].push_back(one);
+    if (one->is_old_copy() && !one->is_discarded && !one->is_absent() &&
+        one->meta.created_index != 0)
+      by_volume[one->set_aside->original_name].push_back(one);
   }
   for (auto& [name, copies] : by_volume) {
     std::ranges::sort(copies, {}, [](const auto& one) { return one->meta.created_index; });
     const Ref<VolumeCopy> present = state::copy_on(draft, name, node);
     for (size_t i = 1; i + 1 < copies.size(); ++i) {
       VolumeCopy copy = *copies[i];
-      copy.is_discarded = copy.node_id == node && copy.damage.empty() &&
+      copy.is_discarded = copy.node_id == node && !copy.set_aside->damage &&
                           !(present && present->replacement == copy.name);
       if (copy.is_discarded) draft.put(std::move(copy));
     }

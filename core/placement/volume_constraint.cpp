@@ -29,10 +29,10 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
   for (const state::Ref<VolumeCopy>& copy : copies) {
     if (copy->is_disputed && newer == nullptr)
       newer = copy.get();
-    else if (older == nullptr || copy->is_missing)
+    else if (older == nullptr || copy->is_missing())
       older = copy.get();
   }
-  if (older == nullptr || (newer == nullptr && !older->is_missing)) return {};
+  if (older == nullptr || (newer == nullptr && !older->is_missing())) return {};
   const std::string& owner = state::hostname_of(draft, *older);
   const std::string other = newer == nullptr ? "" : state::hostname_of(draft, *newer);
   std::string text = "volume " + name;
@@ -40,7 +40,7 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
     text += " was restored from the backup to " + owner;
   else
     text += " is on " + owner + " according to the backup";
-  if (older->is_missing) text += ", but is no longer there";
+  if (older->is_missing()) text += ", but is no longer there";
   if (const VolumeMirror* mirror = state::newest_mirror(*older); mirror && newer == nullptr) {
     return PendingReason::advising(text + "; to start with its mirror on " +
                                        state::hostname_of(draft, mirror->node_id) + ", run",
@@ -160,7 +160,7 @@ Copies claimed_copies(const Draft& draft, const Service& service, const Task& ta
 }
 
 void exclude_if_in_transit(const VolumeCopy& copy, VolumeConstraint& constraint) {
-  if (copy.is_absent || copy.stops_tasks() || !copy.promoted_from.empty())
+  if (copy.is_absent() || copy.stops_tasks() || !copy.promoted_from.empty())
     constraint.excluded.insert(copy.node_id);
   if (copy.move) constraint.excluded.insert(copy.move->to);  // it must not get an empty one
 }
@@ -233,7 +233,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
                               const std::string& fault) {
   const std::string& hostname = state::hostname_of(draft, copy);
   const bool is_only_copy = in_state(draft.copies_named(copy.name), CopyState::kBound).size() <= 1;
-  const bool is_absent = copy.is_absent && owner != nullptr && owner->state == NodeState::kReady;
+  const bool is_absent = copy.is_absent() && owner != nullptr && owner->state == NodeState::kReady;
   const std::string where =
       copy.title() + (is_absent && copy.fault != DiskFault::kNone
                           ? " is on " + hostname + ", whose disk " + disk_fault_text(copy.fault)

@@ -12,6 +12,7 @@
 
 #include <utility>
 #include "core/base/result.h"
+#include "core/model/set_aside.h"
 #include "core/model/volume_mirror.h"
 
 namespace es::ports {
@@ -54,7 +55,7 @@ struct MirrorChange {
   enum class Kind : uint8_t {
     kPromote,   // the complete mirror becomes the volume `name`, which must not exist
     kDemote,    // the volume `name` becomes the complete mirror; mirrors_changed() comes first
-    kSetAside,  // the complete mirror becomes the volume `name`, with kFormerVolumeNameLabel
+    kSetAside,  // the complete mirror becomes the volume `name`, as a former mirror
     kRemove,    // the mirror is deleted
     kTakeBack,  // the volume `name` loses VolumeSummary::handed_over
     kReplace,   // the volume `name` gets the data of `replacement`; see replaced_volume_name()
@@ -65,7 +66,7 @@ struct MirrorChange {
   std::string name = {};
   WallTime created_at = {};  // for kPromote: of the new volume
   std::string replacement = {};
-  std::string damage = {};  // for kSetAside: see kDamageLabel
+  std::optional<VolumeDamage> damage = {};  // for kSetAside
 
   bool operator==(const MirrorChange&) const = default;
 };

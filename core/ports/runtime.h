@@ -18,6 +18,7 @@
 #include "core/model/log_driver.h"
 #include "core/model/network.h"
 #include "core/model/resources.h"
+#include "core/model/set_aside.h"
 #include "core/model/task.h"
 #include "core/model/task_settings.h"
 #include "core/wire/network.h"
@@ -139,10 +140,11 @@ class Runtime {
   // Deletes the remains of an exited container (bundle, cgroup, logs).
   virtual void remove(TaskId task) = 0;
 
-  // Renames the volume, and gives it kFormerVolumeNameLabel. No effect if it does not exist, or if
+  // Renames the volume, and puts `why` into its record. No effect if it does not exist, or if
   // `new_name` exists. The host reports the result with the next node::VolumesChanged. Pre: no
   // running container mounts it.
-  virtual void set_volume_aside(const std::string& name, const std::string& new_name) = 0;
+  virtual void set_volume_aside(const std::string& name, const std::string& new_name,
+                                const SetAside& why) = 0;
   // The containers of these volumes, also later ones, are killed within about a second after the
   // deadline, whatever has happened to the daemon. All others no longer have one.
   virtual void fence_volumes(const VolumeDeadlines& deadlines) = 0;

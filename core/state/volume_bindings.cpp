@@ -123,7 +123,8 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
       copy.name = name;
       copy.node_id = node->id;
       copy.has_options = copy.is_host_path();  // it is neither mirrored nor moved
-      copy.exists = copy.is_host_path() && find_path(paths, name)->kind != HostPathKind::kMissing;
+      if (copy.is_host_path() && find_path(paths, name)->kind != HostPathKind::kMissing)
+        copy.presence = CopyPresence::kPresent;
     }
     if (copy.state == CopyState::kAbandoned || copy.state == CopyState::kExempt) continue;
     copy.state = CopyState::kBound;
@@ -178,6 +179,18 @@ const VolumeMirror* newest_mirror(const VolumeCopy& copy) {
       newest = &one;
   }
   return newest;
+}
+
+Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy) {
+  for (const VolumeCopyId id : copy.sound_copies) {
+    const Ref<VolumeCopy> kept = draft.find<VolumeCopy>(id);
+    if (kept && !kept->is_discarded && kept->set_aside && kept->set_aside->damage) return kept;
+  }
+  return nullptr;
+}
+
+std::string damage_text(const Draft& draft, const VolumeDamage& damage) {
+  return "the disk of " + hostname_of(draft, damage.node) + " " + damage.description;
 }
 
 std::string hostname_of(const Draft& draft, NodeId id) {

@@ -41,6 +41,12 @@ std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task);
 // The most recent complete mirror of the copy; null: there is none.
 const VolumeMirror* newest_mirror(const VolumeCopy& copy);
 
+// Returns the oldest former mirror that is kept because the data of `copy` is damaged. It has a
+// SetAside::damage. Null if no damage is known.
+Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy);
+// Returns "the disk of pi-2 has lost the file base/1", or the like.
+std::string damage_text(const Draft& draft, const VolumeDamage& damage);
+
 // The node's host name, or its ID if it was removed.
 std::string hostname_of(const Draft& draft, NodeId node);
 // The present name of the copy's node, or its last one.

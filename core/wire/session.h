@@ -117,10 +117,12 @@ struct AbandonedVolume {
   std::string name;
   std::string new_name;
   VolumeMirrorId demoted_to = {};  // set after a move: it becomes this mirror instead
+  SetAside set_aside = {};         // for its record
 
   static constexpr auto kFields = field_list(field(1, "Name", &AbandonedVolume::name),
                                              field(2, "NewName", &AbandonedVolume::new_name),
-                                             field(3, "DemotedTo", &AbandonedVolume::demoted_to));
+                                             field(3, "DemotedTo", &AbandonedVolume::demoted_to),
+                                             field(10, "SetAside", &AbandonedVolume::set_aside));
   bool operator==(const AbandonedVolume&) const = default;
 };
 

@@ -449,9 +449,7 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_sentence(line, "trouble", condition));
   std::vector<std::string> volumes;  // without the random end of a name
   for (const auto& [volume, settings] : board->runtime().volumes()) {
-    const bool is_set_aside =
-        volume.find(".abandoned-") != volume.npos || volume.find(".mirror-") != volume.npos;
-    volumes.push_back(is_set_aside ? volume.substr(0, volume.rfind('-')) : volume);
+    volumes.push_back(settings.set_aside ? volume.substr(0, volume.rfind('-')) : volume);
   }
   ES_CHECK(expect_name(line, "volumes", list_text(volumes)));
   ES_CHECK(expect_number(line, "mirrors", board->mirrors().count()));

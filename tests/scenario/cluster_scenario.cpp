@@ -282,6 +282,9 @@ Status ClusterScenario::volume(Line& line) {
     });
   }
   if (!node) return invalid("'volume' needs node=");
+  ES_TRY(const auto original_name, line.option("copy-of"));
+  Volume created{name, {}, {}};
+  if (original_name) created.set_aside = SetAside{SetAsideReason::kRestored, *original_name};
   ES_TRY(sim::Board * board, world_.board(*node));
   ES_CHECK(line.finish());
   BoardDescription state;
@@ -291,7 +294,7 @@ Status ClusterScenario::volume(Line& line) {
   else if (verb == "newer-mirror")
     board->mirrors().set_newer(name);
   else if (verb == "create")
-    board->runtime().create_volume({name, {}, {}});
+    board->runtime().create_volume(created);
   else if (verb == "rm")
     board->runtime().remove_volume(name);
   else if (verb == "no-space" || verb == "space")

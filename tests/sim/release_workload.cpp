@@ -174,10 +174,10 @@ std::string ReleaseWorkload::check_services() {
 std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
   const state::Tables& now = *cluster_.tables();
   for (const auto& [id, copy] : before.rows<VolumeCopy>()) {
-    if (!copy->name.starts_with("data") || copy->state != CopyState::kBound || !copy->exists)
+    if (!copy->name.starts_with("data") || copy->state != CopyState::kBound || !copy->exists())
       continue;
     const auto is_as_safe = [was_mirrored = copy->is_mirrored()](const auto& one) {
-      return one->exists && (one->is_mirrored() || !was_mirrored);
+      return one->exists() && (one->is_mirrored() || !was_mirrored);
     };
     if (std::ranges::none_of(now.copies_named(copy->name), is_as_safe))
       return "volume " + copy->name + " or its mirror has gone";

@@ -131,7 +131,11 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   const bool has_volume = found != runtime_.volumes().end();
   if (change.kind == kDiscard) return runtime_.remove_volume(change.name);
   if (change.kind == kReplace) {
-    runtime_.create_volume({replaced_volume_name(change.replacement), {}, {}});
+    runtime_.create_volume({replaced_volume_name(change.name, change.replacement),
+                            {},
+                            {},
+                            {},
+                            SetAside{SetAsideReason::kReplaced, change.name}});
     return runtime_.remove_volume(change.replacement);
   }
   if (change.kind == kTakeBack || change.kind == kDemote) {
@@ -147,7 +151,8 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   auto removed = stored_.extract(change.mirror);
   if (change.kind != kRemove) {
     Volume& volume = removed.mapped().volume;
-    if (change.kind == kSetAside) volume.labels[kFormerVolumeNameLabel] = volume.name;
+    if (change.kind == kSetAside)
+      volume.set_aside = SetAside{SetAsideReason::kFormerMirror, volume.name, change.damage};
     volume.name = change.name;
     if (change.kind == kPromote) volume.created_at = change.created_at;
     runtime_.put_volume(std::move(volume));

@@ -167,12 +167,13 @@ void ScriptedRuntime::remove_volume(const std::string& name) {
   if (volumes_.erase(name) > 0) report_volumes();
 }
 
-void ScriptedRuntime::set_volume_aside(const std::string& name, const std::string& new_name) {
+void ScriptedRuntime::set_volume_aside(const std::string& name, const std::string& new_name,
+                                       const SetAside& why) {
   if (!volumes_.contains(name) || volumes_.contains(new_name)) return;
   Volume volume = std::move(volumes_.extract(name).mapped());
   volume.name = new_name;
   volume.labels.erase(kHandedOverLabel);
-  volume.labels[kFormerVolumeNameLabel] = name;
+  volume.set_aside = why;
   volumes_.emplace(new_name, std::move(volume));
   report_volumes();
 }

@@ -98,7 +98,8 @@ class ScriptedRuntime final : public ports::Runtime {
   // services without such a task.
   size_t count_backends() const;
   void fence_volumes(const ports::VolumeDeadlines& deadlines) override;
-  void set_volume_aside(const std::string& name, const std::string& new_name) override;
+  void set_volume_aside(const std::string& name, const std::string& new_name,
+                        const SetAside& why) override;
 
   // Volumes outlast a power loss. `on_change` is called at once, and after each change until the
   // next set_listener().

@@ -122,8 +122,7 @@ std::string VolumeInvariants::check_opening(const Board& board, const VolumeOpen
   }
   if (std::ranges::any_of(failovers_, [&](const auto& one) {
         return one.second.is_in_use && one.second.copy == opening.volume.created_at &&
-               one.second.board == &board &&
-               !opening.volume.labels.contains(kFormerVolumeNameLabel);
+               one.second.board == &board && !opening.volume.set_aside;
       }))
     return "although another board has taken it over";
   if (opening.has_stopping_user) return "while a task that has it open is stopping";

@@ -62,11 +62,11 @@ bool suits_manager(const state::Draft& draft, const VolumeCopy& copy, const Node
 
 // A node sets a mirror aside if the tables cannot tell whose it is.
 bool is_mirror_of_restored(const state::Draft& draft, const VolumeCopy& copy) {
-  const size_t mark = copy.name.rfind(".mirror-");
-  return mark != std::string::npos && copy.replaced_created_at == WallTime{} &&
-         std::ranges::any_of(draft.copies_named(copy.name.substr(0, mark)), [](const auto& one) {
-           return one->replaced_created_at != WallTime{};
-         });
+  return copy.is_old_copy(SetAsideReason::kFormerMirror) &&
+         copy.replaced_created_at == WallTime{} &&
+         std::ranges::any_of(
+             draft.copies_named(copy.set_aside->original_name),
+             [](const auto& one) { return one->replaced_created_at != WallTime{}; });
 }
 
 }  // namespace
@@ -106,7 +106,7 @@ Result<NodeId> restore_target(const state::Draft& draft, const std::string& name
 Result<CommandResult> restore_volume(const RestoreVolume& command, state::Draft& draft) {
   const state::Ref<VolumeCopy> imported = state::copy_on(draft, command.name, command.to);
   // An inventory from before the import would delete a record that is bound too early.
-  if (!imported || !imported->exists)
+  if (!imported || !imported->exists())
     return not_found("volume " + command.name + " has not been reported by its new node");
   VolumeCopy copy = *imported;
   copy.replaced_created_at = copy.created_at;

@@ -85,7 +85,7 @@ Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft&
   }
   CommandResult result;
   for (const state::Ref<VolumeCopy>& copy : copies) {
-    abandon_copy(draft, *copy);
+    abandon_copy(draft, *copy, {SetAsideReason::kAbandoned, copy->name});
     warn_about_abandonment(draft, liveness, *copy, result.warnings);
     if (copy->is_mirrored()) {
       result.warnings.push_back(

@@ -86,7 +86,7 @@ Labels changed_mirror_labels(const Labels& before, const Labels& after, bool is_
 
 // Its card may be full or read-only, or no node may be able to run its tasks.
 bool cannot_move(const VolumeCopy& copy, const Node& owner) {
-  return !copy.move && (copy.is_absent || !copy.move_error.empty() ||
+  return !copy.move && (copy.is_absent() || !copy.move_error.empty() ||
                         owner.spec.availability == NodeAvailability::kDrain);
 }
 
@@ -100,7 +100,7 @@ Status start_replacement(state::Draft& draft, const std::string& name,
       name == replacement)
     return precondition(
         "only a plain volume can be replaced, and only by a copy that was set aside");
-  if (known->move || known->is_absent ||
+  if (known->move || known->is_absent() ||
       !(known->replacement.empty() || known->replacement == replacement))
     return precondition("volume " + name +
                         " is missing, or is being moved or restored; see `edgeswarm status`");
@@ -164,7 +164,7 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
   ES_CHECK(check_no_host_path(mounted_together(draft, copy)));
   const Ref<Node> owner = draft.node(copy->node_id);
   const bool is_movable = owner && context.liveness.of(owner->id) == NodeState::kReady &&
-                          copy->exists && !cannot_move(*copy, *owner);
+                          copy->exists() && !cannot_move(*copy, *owner);
   if (state::newest_mirror(*copy) == nullptr) {
     if (is_movable)
       return refuse("has no complete mirror, but its node is ready; use `edgeswarm volume move " +

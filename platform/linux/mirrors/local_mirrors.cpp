@@ -198,7 +198,7 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
               set_aside_name(state->origin.volume.name, suffix),
               {},
               {},
-              from.to_string() + " " + status.error().message});
+              VolumeDamage{from, status.error().message}});
     }
     end_job(mirror);
     os::release_free_memory();

@@ -20,9 +20,8 @@ Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
   if (change.kind == Kind::kPromote)
     volume.created_at = change.created_at;
   else
-    volume.labels[kFormerVolumeNameLabel] = volume.name;
+    volume.set_aside = SetAside{SetAsideReason::kFormerMirror, volume.name, change.damage};
   volume.name = change.name;
-  if (!change.damage.empty()) volume.labels[kDamageLabel] = change.damage;
   return store.move_in(mirror.path(), volume);
 }
 

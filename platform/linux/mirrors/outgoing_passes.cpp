@@ -64,8 +64,7 @@ OutgoingPasses::OutgoingPasses(const MirrorPorts& ports, ports::Mirrors::Listene
   const auto scan = [this](const loop::Job& job) {
     return ports_.volumes.inspect([&](const volumes::VolumeStore& store) {
       for (const Volume& one : store.list().value_or({})) {
-        if (!one.labels.contains(kFormerVolumeNameLabel) &&
-            volumes::read_stamp(store.directory_of(one.name)) > 0)
+        if (!one.set_aside && volumes::read_stamp(store.directory_of(one.name)) > 0)
           at_boot_[one.name] = scan_directories(store.data_path(one.name), job.cancellation());
       }
       return Status();
@@ -123,8 +122,7 @@ Result<Origin> OutgoingPasses::origin_of(const ports::MirrorPass& request) const
     ES_TRY(found, find_origin(store, request.volume));
     return {};
   }));
-  if (found.volume.created_at != request.created_at ||
-      found.volume.labels.contains(kFormerVolumeNameLabel))
+  if (found.volume.created_at != request.created_at || found.volume.set_aside)
     return conflict("the volume on this node was abandoned, or created again");
   found.node = ports_.self;
   return found;

@@ -38,8 +38,7 @@ Result<Hello> receive_hello(RecordStream& stream) {
   if (hello.key.size() != crypto::kHashKeyBytes || !volume.options.empty())
     return invalid("the greeting is malformed");
   volume.labels.erase(kAnonymousLabel);
-  volume.labels.erase(kFormerVolumeNameLabel);
-  volume.labels.erase(kDamageLabel);
+  volume.set_aside.reset();
   return hello;
 }
 

@@ -50,8 +50,9 @@ class ContainerRuntime final : public ports::Runtime {
     prober_.probe(task, std::move(done));
   }
   void remove(TaskId task) override;
-  void set_volume_aside(const std::string& name, const std::string& new_name) override {
-    volumes_.set_aside(name, new_name);
+  void set_volume_aside(const std::string& name, const std::string& new_name,
+                        const SetAside& why) override {
+    volumes_.set_aside(name, new_name, why);
   }
   void fence_volumes(const ports::VolumeDeadlines& deadlines) override;
   void update_network(const std::vector<wire::NetworkState>& states,

@@ -146,9 +146,9 @@ void LocalVolumes::release(TaskId task) {
   });
 }
 
-void LocalVolumes::set_aside(std::string name, std::string new_name) {
-  const auto work = [this, name, new_name = std::move(new_name)] {
-    return store_.set_aside(name, new_name);
+void LocalVolumes::set_aside(std::string name, std::string new_name, const SetAside& why) {
+  const auto work = [this, name, why, new_name = std::move(new_name)] {
+    return store_.set_aside(name, new_name, why);
   };
   disk_.start(with_rescan(work), [this, name = std::move(name)](const Status& renamed) {
     if (!renamed.ok())

@@ -45,7 +45,7 @@ class LocalVolumes final : public ports::Volumes {
   // uses them.
   void release(TaskId task);
   // See ports::Runtime::set_volume_aside(). Logs a failure.
-  void set_aside(std::string name, std::string new_name);
+  void set_aside(std::string name, std::string new_name, const SetAside& why);
   // Returns a path on the disk of the volumes for an import or export. It does not exist. What is
   // left there is removed by the next LocalVolumes.
   std::string new_transfer_path();

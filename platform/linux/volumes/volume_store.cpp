@@ -95,9 +95,8 @@ Result<bool> is_present(const std::string& path) {
   return os::os_error("cannot access " + path);
 }
 
-// The name that the volume had when it was abandoned; empty if it was not.
-std::string abandoned_name(const Volume& volume) {
-  return label_value(volume.labels, kFormerVolumeNameLabel);
+bool is_old_copy_of(const Volume& volume, const std::string& name) {
+  return volume.set_aside && volume.set_aside->original_name == name;
 }
 
 Volume absent_volume(const std::string& name, const VolumeIndex::Entry& entry) {
@@ -129,8 +128,7 @@ Status apply_definition(const std::string& directory, const VolumeOptions& wante
                     " defines; give it another name, or remove it with `edgeswarm volume rm " +
                     volume.name + "` on this node");
   }
-  if (owner != stack || volume.labels == wanted.labels || !abandoned_name(volume).empty())
-    return {};
+  if (owner != stack || volume.labels == wanted.labels || volume.set_aside) return {};
   volume.labels = wanted.labels;
   return save_volume(directory, volume);
 }
@@ -249,8 +247,7 @@ Result<std::vector<VolumeSummary>> VolumeStore::summarize_present() const {
     summaries.push_back(summary_of(volume, move));
     summaries.back().is_absent = volume.is_bind() && !check_has_disk(volume.option("device")).ok();
     summaries.back().stamp = read_stamp(directory_of(name));
-    summaries.back().damage = label_value(volume.labels, kDamageLabel);
-    if (!binds_when_written(volume) || !has_data || !abandoned_name(volume).empty()) continue;
+    if (!binds_when_written(volume) || !has_data || volume.set_aside) continue;
     ES_TRY(summaries.back().is_bindable, was_written(directory_of(name), volume));
   }
   return summaries;
@@ -357,8 +354,7 @@ bool VolumeStore::is_restored(const std::string& name) const {
 // The record comes first, so that a second attempt can tell whether the exchange has happened.
 Status VolumeStore::replace(const std::string& name, const std::string& replacement) const {
   ES_CHECK(check_volume_name(replacement));
-  if (original_volume_name(replacement).empty() || !holds_volume(directory_of(replacement)))
-    return {};
+  if (!find(replacement).value_or({}).set_aside) return {};
   const std::string record = directory_of(name) + kRestoredFile;
   if (os::read_small_file(record).value_or("") != inode_text(data_path(name)) + replacement) {
     if (const std::string version = merge_record_version(directory_of(name)); !version.empty())
@@ -374,7 +370,8 @@ Status VolumeStore::replace(const std::string& name, const std::string& replacem
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
   if (const std::string base = directory_of(replacement) + kMergeRecordFile; os::exists(base))
     ES_CHECK(os::rename_durably(base, directory_of(name) + kMergeRecordFile));
-  return set_aside(replacement, replaced_volume_name(replacement));
+  return set_aside(replacement, replaced_volume_name(name, replacement),
+                   {SetAsideReason::kReplaced, name});
 }
 
 // A damaged file still means that the volume was given up.
@@ -396,7 +393,7 @@ Status VolumeStore::check_device_not_abandoned(const Volume& volume) const {
   const std::string device = normalized_path(volume.option("device"));
   ES_TRY(const std::vector<Volume> all, list());
   for (const Volume& other : all) {
-    if (abandoned_name(other) != volume.name || !other.is_bind() ||
+    if (!is_old_copy_of(other, volume.name) || !other.is_bind() ||
         normalized_path(other.option("device")) != device)
       continue;
     return conflict(device +
@@ -406,8 +403,9 @@ Status VolumeStore::check_device_not_abandoned(const Volume& volume) const {
   return {};
 }
 
-// The label comes first, so that `volume prune` never sees the new name without it.
-Status VolumeStore::set_aside(const std::string& name, const std::string& new_name) const {
+// The record comes first, so that `volume prune` never sees the new name without it.
+Status VolumeStore::set_aside(const std::string& name, const std::string& new_name,
+                              const SetAside& why) const {
   ES_CHECK(check_volume_name(name));
   ES_CHECK(check_volume_name(new_name));
   ES_CHECK(index_.remove(name));  // the next scan adds it again if it stays
@@ -416,7 +414,7 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   if (!record.ok() && record.error().code != Errc::kCorrupt) return record.error();
   Volume volume = std::move(record).value_or({name, {}, {}});
   volume.labels.erase(kAnonymousLabel);
-  volume.labels[kFormerVolumeNameLabel] = name;
+  volume.set_aside = why;
   ES_CHECK(save_volume(directory_of(name), volume));
   ES_CHECK(set_handed_over(name, {}));
   return os::rename_durably(directory_of(name), directory_of(new_name));
@@ -456,7 +454,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
                                   const StackContents& contents) const {
   ES_TRY(Volume volume, create({mount.source, mount.volume.labels, mount.volume.driver.options}));
   const bool is_single_file = mount.volume.labels.contains(kSingleFileLabel);
-  if (abandoned_name(volume) == volume.name)
+  if (is_old_copy_of(volume, volume.name))
     return conflict("this copy was abandoned; to use it all the same, remove " +
                     directory_of(volume.name) + "/volume");
   ES_TRY(const VolumeMoveId move, handed_over(volume.name));
@@ -524,8 +522,10 @@ Status VolumeStore::merge(const std::string& name, const StackContents& contents
 Status VolumeStore::move_data_aside(const std::string& name, uint64_t serial) const {
   if (os::DirectoryReader(data_path(name)).next() != nullptr) {
     ES_TRY(const Volume aside, create({name + ".replaced-" + std::to_string(serial),
-                                       {{kFormerVolumeNameLabel, name}},
-                                       {}}));
+                                       {},
+                                       {},
+                                       {},
+                                       SetAside{SetAsideReason::kReplaced, name}}));
     ES_CHECK(move_entries(data_path(name), data_path(aside.name)));
   }
   return os::write_file_atomically(directory_of(name) + kMergeRecordFile,

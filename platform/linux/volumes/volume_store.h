@@ -60,7 +60,7 @@ class VolumeStore {
   // Errors: also kUnavailable if it is absent; kConflict for a volume with o=bind whose directory holds its abandoned copy.
   Result<Volume> create(Volume volume) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
-  Status set_aside(const std::string& name, const std::string& new_name) const;
+  Status set_aside(const std::string& name, const std::string& new_name, const SetAside& why) const;
   // Returns the number of bytes that were freed.
   Result<uint64_t> remove(const std::string& name) const;
   // Completes earlier removals, as far as possible. Returns a free path for the next one.

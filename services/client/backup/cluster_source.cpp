@@ -231,7 +231,7 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
                " FILE` on " + holder->description.hostname;
     return out_.add_failed_part(part, cause);
   };
-  if (copy.is_absent && copy.fault != DiskFault::kReadOnly)
+  if (copy.is_absent() && copy.fault != DiskFault::kReadOnly)
     return fail(copy.fault == DiskFault::kNone ? "it is missing on its node"
                                                : "its disk has failed");
   if (copy.is_host_path() || (copy.has_options && !with_binds)) {
@@ -260,7 +260,8 @@ Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
 Status ClusterCopy::copy_volumes(bool with_binds) {
   for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
     for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
-      const bool has_had_data = copy->exists || copy->is_missing || !copy->promoted_from.empty();
+      const bool has_had_data =
+          copy->exists() || copy->is_missing() || !copy->promoted_from.empty();
       if (copy->state == state && has_had_data && !copy->is_old_copy())
         ES_CHECK(copy_volume(*copy, with_binds));
     }

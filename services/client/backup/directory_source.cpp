@@ -162,7 +162,7 @@ Status DirectoryCopy::copy_volumes() {
   if (!all.ok()) return out_.add_failed_part(part_of(PartKind::kVolume, "*"), all.error().message);
   for (const Volume& volume : *all) {
     if (is_bindable(volume) && !volume.labels.contains(kAnonymousLabel) &&
-        (original_volume_name(volume.name).empty() ||
+        (!volume.set_aside ||
          std::ranges::any_of(tables_.copies_named(volume.name),
                              [](const auto& copy) { return copy->state == CopyState::kBound; })))
       ES_CHECK(copy_volume(volume, store.data_path(volume.name)));

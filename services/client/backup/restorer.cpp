@@ -152,7 +152,9 @@ Status Restorer::import_volume(const Part& part, const std::string& name, const 
   http::ClientRequest request;
   request.method = "PUT";
   request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +
-                   query({{"node", node}, {"labels", has_labels ? json::print(labels) : ""}});
+                   query({{"node", node},
+                          {"copy-of", name == part.name ? "" : part.name},
+                          {"labels", has_labels ? json::print(labels) : ""}});
   ES_CHECK(upload(std::move(request)));
   return {};
 }

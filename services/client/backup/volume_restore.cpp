@@ -91,6 +91,7 @@ Status restore_volume(const Console& console, const std::string& endpoint, const
   request.target =
       volume_path(imported) + "/import" +
       query({{"node", copy ? copy->node_id.to_string() : ""},
+             {"copy-of", copy ? name : ""},
              {"labels", copy || labels.empty() ? "" : json::print(json::write(labels))}});
   request.upload = [&] { return archive.next(); };
   ES_CHECK(EngineClient(endpoint).request(std::move(request)));
@@ -104,9 +105,9 @@ Status restore_volume(const Console& console, const std::string& endpoint, const
                                  Json::object());
   if (!begun.ok()) return prefixed("the data is in volume " + imported + ", but: ", begun.error());
   console.err("Stopping its tasks. The restore goes on after Ctrl-C.\n");
-  ES_CHECK(await_volume(endpoint, name, replaced_volume_name(imported)));
+  ES_CHECK(await_volume(endpoint, name, replaced_volume_name(name, imported)));
   console.err(one_line("Its tasks start again. The earlier data is kept as volume " +
-                       replaced_volume_name(imported)) +
+                       replaced_volume_name(name, imported)) +
               "\n");
   return {};
 }

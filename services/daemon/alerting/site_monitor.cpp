@@ -25,7 +25,7 @@ constexpr Duration kMinLeaderlessTime = seconds(3);     // above that of an elec
 bool repeats_an_event(const schema::Overview& overview, const schema::Problem& problem) {
   return problem.kind == "failed-over" &&
          std::ranges::none_of(overview.volumes, [&](const schema::VolumeOverview& volume) {
-           return volume.name == problem.name && volume.is_set_aside;
+           return volume.name == problem.name && volume.set_aside;
          });
 }
 

@@ -207,7 +207,7 @@ Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirr
 std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transfer& transfer) {
   const NodeId owner = transfer.node.empty() ? call.membership.status().node : transfer.node;
   for (const auto& copy : current_copies(call, false)) {
-    if (copy->node_id != owner || !copy->is_mirrored() || copy->move || copy->is_absent ||
+    if (copy->node_id != owner || !copy->is_mirrored() || copy->move || copy->is_absent() ||
         call.cluster.liveness(owner) != NodeState::kReady)
       continue;
     for (const VolumeMirror& one : copy->mirrors) {
@@ -288,7 +288,7 @@ void export_volume(const CallPtr& call) {
 }
 
 Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
-                    const Labels& labels, layers::ByteSource& archive) {
+                    Volume volume, layers::ByteSource& archive) {
   const Result<Volume> existing = find_volume(job, call);
   if (existing.ok())
     return conflict("volume " + transfer.volume +
@@ -303,11 +303,11 @@ Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   if (struct stat info{};
       lstat(record.c_str(), &info) == 0 && S_ISREG(info.st_mode) && info.st_nlink == 1)
     ES_CHECK(os::rename_durably(record, scratch.path + volumes::kMergeRecordFile));
+  volume.created_at = os::wall_now();
   return job.call<void>([&](Done<void> done) {
     runtime::ContainerRuntime* const runtime = context_of(call).runtime();
     if (runtime == nullptr) return done(no_runtime());
-    runtime->volumes().move_in(transfer.directory, {transfer.volume, labels, {}, os::wall_now()},
-                               std::move(done));
+    runtime->volumes().move_in(transfer.directory, volume, std::move(done));
   });
 }
 
@@ -319,12 +319,25 @@ Result<Labels> read_import_labels(const api::Call& call) {
   return labels;
 }
 
+// With ?copy-of=NAME, a restore imports the volume as an old copy of that one.
+Result<Volume> read_import_record(const api::Call& call) {
+  ES_TRY(const Labels labels, read_import_labels(call));
+  Volume volume{call.argument(0), labels, {}};
+  const std::string original_name(call.query("copy-of"));
+  if (original_name.empty()) return volume;
+  ES_CHECK(check_volume_name(original_name));
+  if (original_name == volume.name) return invalid("copy-of must name another volume");
+  volume.set_aside = SetAside{SetAsideReason::kRestored, original_name};
+  return volume;
+}
+
 Result<std::unique_ptr<http::BodySink>> import_volume(const CallPtr& call) {
-  ES_TRY(const Labels labels, read_import_labels(*call));
+  ES_TRY(const Volume volume, read_import_record(*call));
   ES_TRY(const Transfer transfer, plan_transfer(call, true));
-  const std::string more = "&labels=" + http::percent_encode(call->query("labels"));
+  const std::string more = "&labels=" + http::percent_encode(call->query("labels")) +
+                           "&copy-of=" + http::percent_encode(call->query("copy-of"));
   const auto work = [=](const loop::Job& job, layers::ByteSource& archive) -> Status {
-    if (transfer.node.empty()) return import_local(job, call, transfer, labels, archive);
+    if (transfer.node.empty()) return import_local(job, call, transfer, volume, archive);
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
     ES_CHECK(transfer.forward(request, *call, more, &archive));
     return layers::skip_all(request);

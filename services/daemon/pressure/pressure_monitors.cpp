@@ -45,9 +45,7 @@ BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
   else if (!listed.mirrors.empty())
     path = volumes_dir_ + ".mirrors/" + listed.mirrors.front().id.to_string() + "/mirror";
   board.disk_fault = probe_.poll(path);
-  const auto is_old = [](const VolumeSummary& one) {
-    return !original_volume_name(one.name).empty();
-  };
+  const auto is_old = [](const VolumeSummary& one) { return one.set_aside.has_value(); };
   if (std::ranges::any_of(listed.volumes, is_old)) {
     const auto disk = (has_volumes_disk() ? volumes_ : data_).readings();
     board.lacks_room = disk && disk->space().room() != Room::kEnough;

@@ -36,9 +36,9 @@ struct VolumeOverview {
   NodeId node_id;
   std::string node;  // the host name
   CopyState state = CopyState::kUnbound;
-  bool exists = false;                     // the node has reported the volume's directory
-  bool is_former_mirror = false;           // a mirror that its node has set aside
-  bool is_set_aside = false;               // an abandoned or restored copy that no task has mounted
+  bool exists = false;                       // the node has reported the volume's directory
+  std::optional<SetAsideReason> set_aside;   // only for an old copy that no task has mounted
+  std::optional<std::string> original_name;  // with that: the volume of which it is a copy
   bool is_absent = false;                  // its node had it and lacks it now, as without its disk
   std::optional<int64_t> max_age_s;        // only if the volume is to be mirrored
   std::optional<double> freeze_timeout_s;  // only if it is to be mirrored
@@ -61,14 +61,16 @@ struct VolumeOverview {
   std::optional<int64_t> lost_span_s;
   // Of its disk, if it is absent for that; or of the disk from which it has failed over.
   std::optional<DiskFault> fault;
-  std::optional<std::string> damage;  // of the volume whose mirror this was, and on which disk
+  std::optional<std::string> damage;  // for which this old copy was kept, and on which disk
+  // Of the copy in use: its own data is damaged. This ends when the volume is restored, or when the
+  // mirror that was kept for the damage is removed.
+  std::optional<std::string> present_damage;
   bool is_being_restored = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &VolumeOverview::name), field(2, "NodeID", &VolumeOverview::node_id),
       field(3, "Node", &VolumeOverview::node), field(4, "State", &VolumeOverview::state),
       field(5, "Exists", &VolumeOverview::exists),
-      field(6, "FormerMirror", &VolumeOverview::is_former_mirror),
       field(7, "MaxAgeSeconds", &VolumeOverview::max_age_s),
       field(8, "FreezeTimeoutSeconds", &VolumeOverview::freeze_timeout_s),
       field(9, "Mirrors", &VolumeOverview::mirrors),
@@ -79,7 +81,6 @@ struct VolumeOverview {
       field(14, "MirrorComplete", &VolumeOverview::is_mirror_complete),
       field(15, "MirrorError", &VolumeOverview::mirror_error),
       field(16, "MirrorAgeSeconds", &VolumeOverview::mirror_age_s),
-      field(17, "SetAside", &VolumeOverview::is_set_aside),
       field(18, "Absent", &VolumeOverview::is_absent),
       field(19, "RequestedComparisons", &VolumeOverview::requested_comparisons),
       field(20, "FailoverArmed", &VolumeOverview::is_failover_armed),
@@ -87,7 +88,10 @@ struct VolumeOverview {
       field(22, "FailedOverFrom", &VolumeOverview::failed_over_from),
       field(23, "LostSpanSeconds", &VolumeOverview::lost_span_s),
       field(24, "Fault", &VolumeOverview::fault), field(25, "Damage", &VolumeOverview::damage),
-      field(26, "Restoring", &VolumeOverview::is_being_restored));
+      field(26, "Restoring", &VolumeOverview::is_being_restored),
+      field(40, "SetAside", &VolumeOverview::set_aside),
+      field(41, "OriginalName", &VolumeOverview::original_name),
+      field(42, "PresentDamage", &VolumeOverview::present_damage));
 };
 
 }  // namespace es::schema

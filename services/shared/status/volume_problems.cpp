@@ -32,7 +32,7 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
       "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
       *volume.failed_over_from + " was lost" +
       (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
-  if (volume.is_set_aside)
+  if (volume.set_aside)
     found.warn("failed-over",
                "it is the copy from before a failover, and only it may have " + writes,
                "save what you need; then: edgeswarm volume rm {}");
@@ -47,14 +47,15 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   const Findings found(all, "volume", volume.name);
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
-  if (volume.damage)
+  const bool is_former_mirror = volume.set_aside == SetAsideReason::kFormerMirror;
+  if (is_former_mirror && volume.damage)
     return found.error("volume-damaged",
                        *volume.damage + ", so " + volume.node +
                            " has kept this copy of the mirror; to go on with the present data, "
                            "remove it with `edgeswarm volume rm " +
                            volume.name + "`",
                        "to go back to it: edgeswarm volume restore --from-volume {} " +
-                           original_volume_name(volume.name));
+                           volume.original_name.value_or(""));
   if (volume.is_absent && volume.fault)
     return found.error("volume-damaged",
                        "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
@@ -72,12 +73,12 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
         volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
                                           : "if it is lost: edgeswarm volume abandon {}");
   check_failover(volume, found);
-  if (volume.is_set_aside && !volume.failed_over_from)
+  if (volume.set_aside && !is_former_mirror && !volume.failed_over_from)
     found.warn("copy-set-aside",
-               "it is another copy of volume " + original_volume_name(volume.name) +
+               "it is another copy of volume " + volume.original_name.value_or("") +
                    ", and may have data that this lacks; mount it, or remove it",
                "edgeswarm volume rm {}");
-  if (volume.is_former_mirror) {
+  if (is_former_mirror) {
     found.warn(
         "mirror-set-aside",
         "it was a mirror, and may have data that its volume has lost; mount it, or remove it",

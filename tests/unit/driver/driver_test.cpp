@@ -154,7 +154,7 @@ class Bench final : private ports::Transport,
   void update_network(const std::vector<wire::NetworkState>&,
                       const std::vector<wire::NetworkStateId>&, wire::NetworkStateScope) override {}
   void fence_volumes(const ports::VolumeDeadlines&) override {}
-  void set_volume_aside(const std::string&, const std::string&) override {}
+  void set_volume_aside(const std::string&, const std::string&, const SetAside&) override {}
   void mark_node(NodeId, bool, bool) override {}
   void probe_paths(const std::vector<NodeId>&, bool, std::function<void(ProbedPaths)>) override {}
   void log(LogRecord record) override { lines.push_back(format_log_record(record)); }

@@ -122,7 +122,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mi
   a.local->change({Change::Kind::kSetAside, kMirror, "db.old"});
   a.await("volumes:1");
   CHECK(a.inventory.at(0).handed_over.empty());
-  CHECK(a.store.find("db.old")->labels.at(kFormerVolumeNameLabel) == "db");
+  CHECK(a.store.find("db.old")->set_aside->original_name == "db");
   CHECK(describe_tree(a.store.data_path("db.old")) == data);
 }
 
@@ -177,7 +177,7 @@ TEST_CASE_FIXTURE(TwoMirrorNodes, "passes that must not succeed") {
   }
   SUBCASE("the volume is abandoned meanwhile") {
     interrupt = [&] {
-      a.volumes.set_aside("db", "db.abandoned");
+      a.volumes.set_aside("db", "db.abandoned", {.original_name = "db"});
       a.local->finish_pass(kMirror);
     };
     expected = "get db: no such volume";

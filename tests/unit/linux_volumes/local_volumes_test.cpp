@@ -23,7 +23,7 @@ TEST_CASE("each change of the named volumes is reported once, before its result"
   local.attach(TaskId(), mounts, directory.make("root"), done);
   local.attach(TaskId(), {Mount{MountType::kVolume, "taken", "/data"}}, directory.make("root"),
                done);
-  local.set_aside("db", "db.abandoned-1");
+  local.set_aside("db", "db.abandoned-1", {.original_name = "db"});
   bool is_removed = false;
   local.remove({"taken"}, [&](const auto&) { is_removed = true; });
   REQUIRE(event_loop.run_until(event_loop.now() + seconds(10), [&] { return is_removed; }));

@@ -142,23 +142,24 @@ TEST_CASE("a volume that is set aside keeps its files, and is not reused") {
   const Disk disk;
   REQUIRE(disk.attach().ok());
   std::ofstream(disk.data + "/row") << "old";
-  REQUIRE(disk.store.set_aside("db", "db.abandoned-1").ok());
-  CHECK(disk.store.find("db.abandoned-1")->labels == Labels{{kFormerVolumeNameLabel, "db"}});
-  CHECK(disk.store.set_aside("db", "db.abandoned-2").ok());
+  REQUIRE(disk.store.set_aside("db", "db.abandoned-1", {.original_name = "db"}).ok());
+  CHECK(disk.store.find("db.abandoned-1")->set_aside->original_name == "db");
+  CHECK(disk.store.set_aside("db", "db.abandoned-2", {.original_name = "db"}).ok());
   CHECK(!disk.store.find("db.abandoned-2").ok());
 
   REQUIRE(disk.attach().ok());
   CHECK(count_files(disk.data) == 0);
-  CHECK(disk.store.set_aside("db", "db.abandoned-1").ok());  // a repeated request
-  CHECK(disk.store.find("db")->labels.empty());
+  CHECK(disk.store.set_aside("db", "db.abandoned-1", {.original_name = "db"})
+            .ok());  // a repeated request
+  CHECK(!disk.store.find("db")->set_aside);
   CHECK(read_file(disk.store.data_path("db.abandoned-1") + "/row") == "old");
 }
 
-TEST_CASE("after a power cut between the label and the new name, no task gets the volume") {
+TEST_CASE("after a power cut between the record and the new name, no task gets the volume") {
   const Disk disk;
-  REQUIRE(disk.store.create({"db", {{kFormerVolumeNameLabel, "db"}}, {}}).ok());
+  REQUIRE(disk.store.create({"db", {}, {}, {}, SetAside{.original_name = "db"}}).ok());
   CHECK(disk.attach().error().code == Errc::kConflict);
-  REQUIRE(disk.store.set_aside("db", "db.abandoned-1").ok());
+  REQUIRE(disk.store.set_aside("db", "db.abandoned-1", {.original_name = "db"}).ok());
   CHECK(disk.attach().ok());
 }
 
@@ -168,7 +169,7 @@ TEST_CASE("the directory of an abandoned volume with o=bind is not reused") {
     return Volume{"db", {}, {{"o", "bind"}, {"device", device}}};
   };
   REQUIRE(disk.store.create(at("/mnt/usb")).ok());
-  REQUIRE(disk.store.set_aside("db", "db.abandoned-1").ok());
+  REQUIRE(disk.store.set_aside("db", "db.abandoned-1", {.original_name = "db"}).ok());
   CHECK(disk.store.create(at("/mnt/usb/")).error().code == Errc::kConflict);
   REQUIRE(disk.store.remove("db.abandoned-1").ok());
   CHECK(disk.store.create(at("/mnt/usb")).ok());

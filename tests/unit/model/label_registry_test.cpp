@@ -98,10 +98,8 @@ TEST_CASE("docs/labels.md lists each label") {
       {"stack.in-place", kInternal},
       {"bundle.", kInternal},
       {"stack.former-name", kInternal},
-      {"volume.former-name", kInternal},
       {"volume.single-file", kInternal},
       {"volume.project-files", kInternal},
-      {"volume.damage", kInternal},
   };
   constexpr const char* kPlaces[] = {"container", "service",          "cluster", "node",
                                      "network",   "secret or config", "volume"};

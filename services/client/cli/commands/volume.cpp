@@ -263,9 +263,8 @@ Result<int> volume_verify(Call& call) {
     ES_TRY(auto copies,
            read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies?prefix=1")));
     for (const schema::VolumeOverview& copy : copies) {
-      if (copy.damage && original_volume_name(copy.name) == names.front())
-        return corrupt(*copy.damage + "; the mirror is kept as volume " + copy.name +
-                       "; see `edgeswarm status`");
+      if (copy.present_damage && copy.name == names.front())
+        return corrupt(*copy.present_damage + "; the mirror is kept; see `edgeswarm status`");
       if (copy.is_absent && copy.name == names.front())
         return unavailable("the volume is lost on " + copy.node + "; see `edgeswarm status`");
     }

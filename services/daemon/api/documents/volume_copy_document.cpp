@@ -18,14 +18,14 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
     if (copy.failover.state == FailoverState::kArming)
       out.failover_obstacle = "its mirror is too old, or its two nodes do not reach each other";
   }
-  const std::string name = copy.is_set_aside() ? original_volume_name(copy.name) : copy.name;
+  const std::string name = copy.is_old_copy() ? copy.set_aside->original_name : copy.name;
   for (const auto& other : tables.copies_named(name)) {
     const std::optional<PastFailover>& past =
-        copy.is_set_aside() ? other->failed_over : copy.failed_over;
-    if (!past || past->old_copy != (copy.is_set_aside() ? copy.name : set_aside_name(*other)))
+        copy.is_old_copy() ? other->failed_over : copy.failed_over;
+    if (!past || past->old_copy != (copy.is_old_copy() ? copy.name : set_aside_name(*other)))
       continue;
     out.failed_over_from = past->hostname;
-    if (past->fault != DiskFault::kNone && !copy.is_absent) out.fault = past->fault;
+    if (past->fault != DiskFault::kNone && !copy.is_absent()) out.fault = past->fault;
     out.lost_span_s = past->lost_span.ns / seconds(1).ns + 1;
   }
 }
@@ -39,12 +39,16 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   out.node_id = copy.node_id;
   out.node = state::hostname_of(draft, copy);
   out.state = copy.state;
-  out.exists = copy.exists;
-  out.is_former_mirror = copy.is_former_mirror();
-  out.is_set_aside = copy.is_set_aside();
-  out.is_absent = copy.is_absent;
+  out.exists = copy.exists();
+  out.is_absent = copy.is_absent();
   if (copy.fault != DiskFault::kNone) out.fault = copy.fault;
-  if (copy.is_old_copy()) out.damage = unless_empty(copy.damage);
+  if (copy.is_old_copy()) {
+    out.set_aside = copy.set_aside->reason;
+    out.original_name = copy.set_aside->original_name;
+    if (copy.set_aside->damage) out.damage = state::damage_text(draft, *copy.set_aside->damage);
+  }
+  if (const auto kept = state::sound_copy_of(draft, copy))
+    out.present_damage = state::damage_text(draft, *kept->set_aside->damage);
   out.is_being_restored = !copy.replacement.empty();
   if (copy.is_mirrored()) {
     out.requested_comparisons = copy.mirror->requested_comparisons;

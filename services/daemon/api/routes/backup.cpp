@@ -133,7 +133,7 @@ void plan_restored_volume(const CallPtr& call) {
   const auto node = tables.node(target);
   const auto copy = state::copy_on(state::Draft(tables), call->argument(0), target);
   call->reply(json::write(schema::RestorePlan{
-      node ? target.to_string() : "", copy && copy->state == CopyState::kUnbound && copy->exists,
+      node ? target.to_string() : "", copy && copy->state == CopyState::kUnbound && copy->exists(),
       node ? node->description.hostname : ""}));
 }
 

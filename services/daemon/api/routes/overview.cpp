@@ -218,8 +218,9 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   for (const auto& [id, copy] : tables.rows<VolumeCopy>()) {
     if (copy->state != CopyState::kAbandoned &&
         (copy->is_mirrored() || copy->wants_failover() || copy->move || !copy->move_error.empty() ||
-         copy->is_former_mirror() || copy->is_set_aside() ||
-         ((with_tasks || copy->is_absent) && copy->state == CopyState::kBound)))
+         !copy->sound_copies.empty() ||
+         (copy->is_old_copy() && !copy->is_old_copy(SetAsideReason::kReplaced)) ||
+         ((with_tasks || copy->is_absent()) && copy->state == CopyState::kBound)))
       out.volumes.push_back(volume_overview(tables, *copy));
   }
   return out;

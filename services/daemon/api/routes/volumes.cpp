@@ -46,11 +46,11 @@ class VolumeUsers {
     }
   }
 
-  std::optional<TaskId> of(const std::string& name) const {
+  std::optional<TaskId> of(const Volume& volume) const {
+    const std::string& name = volume.name;
     auto user = users_.find(name);
     const auto owner = TaskId::parse(name.substr(0, name.find('-')));
-    const bool is_set_aside = name.find('.') != std::string::npos;  // see set_aside_name()
-    if (user == users_.end() && owner && !is_set_aside)
+    if (user == users_.end() && owner && !volume.set_aside)
       user = users_.find(anonymous_volume(*owner, 0));
     return user == users_.end() ? std::nullopt : std::optional(user->second);
   }
@@ -69,7 +69,7 @@ std::vector<std::string> bound_nodes(const Backends& backends, const std::string
   if (tables == nullptr) return nodes;
   for (const auto& copy : tables->copies_named(name)) {
     if (copy->state != CopyState::kBound && (!copy->is_old_copy() || copy->is_discarded)) continue;
-    if (!is_here && copy->exists && copy->node_id == backends.membership.status().node) continue;
+    if (!is_here && copy->exists() && copy->node_id == backends.membership.status().node) continue;
     const auto node = tables->node(copy->node_id);
     nodes.push_back(node ? node->description.hostname : copy->hostname + " (removed)");
   }
@@ -137,7 +137,7 @@ void list_volumes(const CallPtr& call, ports::Volumes& volumes) {
     Json list = Json::array();
     const auto add = [&](const Volume& volume, bool is_here) {
       // Scripts remove what is dangling, so that must be on this node.
-      const bool is_dangling = is_here && !users.of(volume.name);
+      const bool is_dangling = is_here && !users.of(volume);
       if (dangling.value_or(is_dangling) == is_dangling &&
           filters.matches_pattern("name", volume.name) &&
           filters.matches_exactly("driver", kVolumeDriver) &&
@@ -192,11 +192,20 @@ void create_volume(const CallPtr& call, ports::Volumes& volumes) {
                  }));
 }
 
+bool is_known_as_old_copy(const Backends& backends, const std::string& name) {
+  const state::Tables* tables = backends.cluster.tables();
+  if (tables == nullptr) return false;
+  for (const auto& copy : tables->copies_named(name)) {
+    if (copy->set_aside && copy->state != CopyState::kAbandoned) return true;
+  }
+  return false;
+}
+
 void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
   volumes.find(call->argument(0), [call](const Result<Volume>& found) {
     const std::string& name = call->argument(0);
     if (!found.ok() && found.error().code == Errc::kNotFound) {
-      if (!original_volume_name(name).empty() && !bound_nodes(*call, name, false).empty())
+      if (is_known_as_old_copy(*call, name) && !bound_nodes(*call, name, false).empty())
         return submit_for_status(
             call, orchestrator::UpdateVolume{.name = name, .labels = {}, .discards = true}, 204);
       return call->flag("force") ? call->reply_empty(204)
@@ -205,7 +214,8 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
     // Its task waits for it, and `volume abandon` takes only named volumes.
     const bool is_missing = found.ok() && found->labels.contains(kAnonymousLabel) &&
                             found->labels.contains(ports::kMissingVolumeLabel);
-    if (const auto user = VolumeUsers(*call).of(name); user && !is_missing)
+    if (const auto user = VolumeUsers(*call).of(found.ok() ? *found : Volume{name, {}, {}});
+        user && !is_missing)
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
     call->storage.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
@@ -227,8 +237,7 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
     std::vector<std::string> names;
     for (const Volume& volume : all) {
       // Like Docker, this keeps volumes with options.
-      const bool is_kept = users.of(volume.name) || !volume.options.empty() ||
-                           volume.labels.contains(kFormerVolumeNameLabel) ||
+      const bool is_kept = users.of(volume) || !volume.options.empty() || volume.set_aside ||
                            filters.excludes(volume.labels);
       const bool is_meant = takes_named == true || volume.labels.contains(kAnonymousLabel);
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
@@ -265,7 +274,7 @@ Json volume_usages(const Backends& backends, const std::vector<Volume>& volumes)
   Json list = Json::array();
   for (const Volume& volume : volumes)
     list.emplace_back(volume_document(backends, volume))["UsageData"]["RefCount"] =
-        users.of(volume.name) ? 1 : 0;
+        users.of(volume) ? 1 : 0;
   return list;
 }
 
