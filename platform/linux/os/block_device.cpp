@@ -53,13 +53,21 @@ std::string block_counters_file(const std::string& path) {
 }
 
 std::optional<BlockCounters> read_block_counters(const std::string& file) {
-  constexpr size_t kWrites = 4, kInFlight = 8, kIoTicks = 9;
+  constexpr size_t kReads = 0, kWrites = 4, kWrittenSectors = 6, kInFlight = 8, kIoTicks = 9;
+  constexpr size_t kDiscards = 11, kDiscardTicks = 14;  // since Linux 4.19
+  constexpr uint64_t kStatSectorBytes = 512;
   const std::string text = read_small_file(file).value_or("");
   const auto columns = split_nonempty(text, ' ');
   if (columns.size() <= kIoTicks) return std::nullopt;
-  return BlockCounters{
-      leading_number<uint64_t>(columns[kWrites]), leading_number<uint64_t>(columns[kIoTicks]),
-      leading_number<uint64_t>(columns[kInFlight]), leading_number<uint64_t>(columns[0])};
+  const auto column = [&](size_t index) -> uint64_t {
+    return index < columns.size() ? leading_number<uint64_t>(columns[index]) : 0;
+  };
+  return BlockCounters{.completed_writes = column(kWrites) + column(kDiscards),
+                       .busy_ms = column(kIoTicks),
+                       .requests_in_flight = column(kInFlight),
+                       .completed_reads = column(kReads),
+                       .discard_ms = column(kDiscardTicks),
+                       .written_bytes = column(kWrittenSectors) * kStatSectorBytes};
 }
 
 }  // namespace es::os

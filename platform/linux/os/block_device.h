@@ -21,10 +21,13 @@ std::set<uint64_t> mounted_block_devices(int64_t pid);
 
 // All but the requests in flight count since the boot, and may wrap around on a 32-bit kernel.
 struct BlockCounters {
+  // Discards are among them: for a minute, a card that is being trimmed may complete nothing else.
   uint64_t completed_writes = 0;
   uint64_t busy_ms = 0;  // time with requests in flight
   uint64_t requests_in_flight = 0;
   uint64_t completed_reads = 0;
+  uint64_t discard_ms = 0;  // the sum of the times that discards have taken
+  uint64_t written_bytes = 0;
 };
 
 // Returns the file in sysfs for the device of the file system that has `path`; empty if that has no

@@ -9,6 +9,8 @@ namespace es::daemon {
 namespace {
 
 constexpr int64_t kSaturatedPercent = 90;  // of the time between two polls
+// With this share of discards, the disk is being trimmed. That ends by itself, and needs no warning.
+constexpr int64_t kTrimmingPercent = 50;
 
 }  // namespace
 
@@ -19,10 +21,13 @@ void SaturationMonitor::poll(uint64_t device) {
   }
   const auto before = std::exchange(counters_, os::read_block_counters(counters_file_));
   const Instant began_at = std::exchange(polled_at_, loop_.now());
-  const bool is_saturated =
-      before && counters_ &&
-      int64_t{static_cast<uint32_t>(counters_->busy_ms - before->busy_ms)} * 100 >=
-          (polled_at_ - began_at).ms() * kSaturatedPercent;
+  const auto reaches = [&](uint64_t os::BlockCounters::* time_ms, int64_t percent) {
+    const int64_t spent_ms = static_cast<uint32_t>((*counters_).*time_ms - (*before).*time_ms);
+    return spent_ms * 100 >= (polled_at_ - began_at).ms() * percent;
+  };
+  const bool is_saturated = before && counters_ &&
+                            reaches(&os::BlockCounters::busy_ms, kSaturatedPercent) &&
+                            !reaches(&os::BlockCounters::discard_ms, kTrimmingPercent);
   if (is_saturated && saturated_since_ == kNever) written_before_bytes_ = written_bytes();
   saturated_since_ = is_saturated ? earlier(saturated_since_, began_at) : kNever;
 }
