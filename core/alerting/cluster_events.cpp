@@ -5,7 +5,8 @@
 namespace es::alerting {
 
 std::optional<wire::ProblemRecord> event_of(const state::Event& change,
-                                            const std::function<NodeState(NodeId)>& liveness) {
+                                            const std::function<NodeState(NodeId)>& liveness,
+                                            const std::function<bool(NodeId)>& has_disk_error) {
   using wire::ProblemRecord;
   constexpr auto kEvent = wire::RecordLevel::kEvent;
   if (const auto* copy = std::get_if<state::Altered<VolumeCopy>>(&change)) {
@@ -27,15 +28,17 @@ std::optional<wire::ProblemRecord> event_of(const state::Event& change,
   if (const auto* node = std::get_if<state::Altered<Node>>(&change)) {
     if (node->created() || node->removed() || node->before->spec.role != NodeRole::kManager ||
         node->after->spec.role == NodeRole::kManager ||
-        !node->after->spec.labels.contains(kManagerCandidateLabel) ||
-        liveness(node->after->id) != NodeState::kDown)
+        !node->after->spec.labels.contains(kManagerCandidateLabel))
       return std::nullopt;
+    const bool is_down = liveness(node->after->id) == NodeState::kDown;
+    if (!is_down && !has_disk_error(node->after->id)) return std::nullopt;
     return ProblemRecord{0,
                          kEvent,
                          "manager-replaced",
                          "node",
                          node->after->description.hostname,
-                         "it was down for too long, so another node has replaced it as a manager",
+                         std::string(is_down ? "it was down" : "its disk accepted no writes") +
+                             " for too long, so another node has replaced it as a manager",
                          "edgeswarm node ls"};
   }
   const auto* service = std::get_if<state::Altered<Service>>(&change);

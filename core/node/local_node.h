@@ -104,6 +104,10 @@ class LocalNode {
   // Returns true if the manager takes part in Raft. The leader knows this; other nodes use the
   // manager's liveness.
   bool is_reachable(NodeId manager, Instant now) const;
+  // Returns true if this node leads, and `other` has told it that its store accepts no writes.
+  bool has_disk_error(NodeId other) const {
+    return leads() && manager_.leader()->has_disk_error(other);
+  }
   // What the operator should know about the node's liveness; empty: nothing.
   std::string liveness_message(NodeId node) const;
 

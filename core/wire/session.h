@@ -357,12 +357,14 @@ struct SessionCheck {
   uint64_t report_sequence = 0;      // of the last report sent
   uint64_t assignment_sequence = 0;  // repeats the last AssignmentsAck, which may be lost
   uint32_t info_hash = 0;            // of the last SessionInfo that has arrived
+  bool has_disk_error = false;  // its store accepts no writes, so it cannot be part of a quorum
 
   static constexpr auto kFields =
       field_list(field(1, "Session", &SessionCheck::session),
                  field(2, "ReportSequence", &SessionCheck::report_sequence),
                  field(3, "AssignmentSequence", &SessionCheck::assignment_sequence),
-                 field(4, "InfoHash", &SessionCheck::info_hash));
+                 field(4, "InfoHash", &SessionCheck::info_hash),
+                 field(5, "DiskError", &SessionCheck::has_disk_error));
 };
 
 // Leader to agent: which assignments the agent must have by now, and whether its reports have

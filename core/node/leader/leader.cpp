@@ -42,9 +42,11 @@ void Leader::register_node(Step& step, NodeId from, const wire::Register& regist
 
 bool Leader::session_check(Step& step, NodeId from, NodeRole certificate,
                            const wire::SessionCheck& check) {
-  const bool current = sessions_.session_check(step, from, check);
-  if (current) certificates_.observe_role(from, certificate);
-  return current;
+  if (!sessions_.session_check(step, from, check)) return false;
+  certificates_.observe_role(from, certificate);
+  if (liveness_.set_disk_error(from, check.has_disk_error))
+    managers_.mark_dirty(*replica_.tables().cluster());
+  return true;
 }
 
 void Leader::leaving(NodeId from, const Leaving& message) {

@@ -86,6 +86,7 @@ class Leader {
   }
 
   uint64_t term() const { return term_; }
+  bool has_disk_error(NodeId node) const { return liveness_.info_of(node).has_disk_error; }
   // Returns true if this member of Raft has replied within kPeerActivityTimeout.
   bool is_active(Instant now, raft::PeerId peer) const { return roles_.is_active(now, peer); }
   // Number of sessions that have more assignments than fit into their window.

@@ -38,8 +38,9 @@ void ManagerReconciler::mark_dirty(const Cluster& cluster) {
 }
 
 bool ManagerReconciler::is_ready(const Node& node) const {
-  return liveness_.states().of(node.id) == NodeState::kReady &&
-         !liveness_.info_of(node.id).is_shutting_down;
+  const LivenessInfo info = liveness_.info_of(node.id);
+  return liveness_.states().of(node.id) == NodeState::kReady && !info.is_shutting_down &&
+         !info.has_disk_error;
 }
 
 // The best one is last. A board with little memory is the first to fail under a large state.
@@ -49,6 +50,7 @@ ManagerReconciler::Nodes ManagerReconciler::ready_candidates(const state::Draft&
   std::erase_if(nodes, [&](const auto& node) {
     return node->spec.role == NodeRole::kManager || node->manager ||
            !is_manager_candidate(node->spec.labels) || !is_ready(*node) ||
+           node->description.board.disk_fault != DiskFault::kNone ||
            node->feature_level < draft.cluster()->feature_level;
   });
   std::ranges::sort(nodes, {}, [](const auto& node) {
@@ -68,7 +70,8 @@ ManagerReconciler::Nodes ManagerReconciler::overdue_managers(Instant now, const 
   const std::map<NodeId, Instant> earlier_since = std::exchange(down_since_, {});
   Nodes overdue;
   for (const state::Ref<Node>& node : managers) {
-    if (liveness_.states().of(node->id) != NodeState::kDown) continue;
+    const bool is_down = liveness_.states().of(node->id) == NodeState::kDown;
+    if (!is_down && !liveness_.info_of(node->id).has_disk_error) continue;
     const auto known = earlier_since.find(node->id);
     const Instant since = down_since_[node->id] =
         known == earlier_since.end() ? now : known->second;
@@ -115,8 +118,11 @@ std::map<NodeId, const char*> ManagerReconciler::process(Instant now, state::Dra
       change(*surplus, NodeRole::kWorker, "the cluster has more managers than it should");
   } else if (!overdue.empty() && !candidates.empty()) {
     if (!has_quorum_without(managers, *overdue.front())) return {};
-    change(*overdue.front(), NodeRole::kWorker, "it has been down for too long");
-    promote("it replaces a manager that is down");
+    const bool has_disk_error = liveness_.info_of(overdue.front()->id).has_disk_error;
+    change(*overdue.front(), NodeRole::kWorker,
+           has_disk_error ? "its disk has accepted no writes for too long"
+                          : "it has been down for too long");
+    promote("it replaces a manager that is out of the quorum");
   } else {
     const size_t possible = std::min(policy.count, managers.size() + candidates.size());
     for (size_t count = managers.size(); count < possible - (possible + 1) % 2; ++count)

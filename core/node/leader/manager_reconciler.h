@@ -6,6 +6,7 @@
 //   one has long been down  demotes it, and promotes a ready candidate
 //   too many                demotes some, those that are not ready first
 //
+// A node whose store accepts no writes counts as down here, because it can acknowledge no entry.
 // A demotion needs a majority of the remaining managers to be ready. The demoted node becomes a
 // candidate; no node is removed. With autolock nothing is promoted, because nobody could unlock
 // the new manager without knowing of it.

@@ -90,6 +90,7 @@ struct LivenessInfo {
   bool is_stalled = false;              // a connection made no progress since the last message
   bool is_shutting_down = false;        // according to its last registration
   Duration extra_timeout = {};          // for its session, because its link is slow
+  bool has_disk_error = false;  // according to its last session check; no state depends on it
 };
 
 // The link of the leader itself.
@@ -125,6 +126,10 @@ class NodeLiveness {
   void record_leave(NodeId node);
   // The node, which may be the leader's own, has registered with this Register::is_shutting_down.
   void set_shutting_down(NodeId node, bool is_shutting_down);
+  // Takes SessionCheck::has_disk_error of another node. Returns true if that has changed.
+  bool set_disk_error(NodeId node, bool has_error) {
+    return node != self_ && std::exchange(nodes_[node].has_disk_error, has_error) != has_error;
+  }
   void record_inventory(Instant now, NodeId node, const wire::VolumeInventory& inventory) {
     states_.set_has_inventory(node);
     states_.set_mirrors(now, node, inventory.mirrors);

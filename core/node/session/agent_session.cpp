@@ -146,6 +146,7 @@ bool AgentSession::advance(Step& step) {
   wire::SessionCheck check = agent_.session_check();
   check.assignment_sequence = acknowledged_assignments_;
   check.info_hash = info_hash_;
+  check.has_disk_error = disk_.error().has_value();
   late_ack_bytes_ = 0;
   step.send(*link_.leader(), check);
   return true;

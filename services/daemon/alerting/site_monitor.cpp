@@ -94,7 +94,9 @@ void SiteMonitor::on_notification(const api::Notification& notification) {
   if (change == nullptr || !session_ || !*session_->is_live || member == nullptr ||
       !member->node().leads())
     return;
-  auto event = alerting::event_of(*change, [this](NodeId id) { return node_.member.liveness(id); });
+  auto event = alerting::event_of(
+      *change, [this](NodeId id) { return node_.member.liveness(id); },
+      [member](NodeId id) { return member->node().has_disk_error(id); });
   if (!event) return;
   session_->replica.tracker().add_event(std::move(*event), node_.member.tables()->cluster()->alerts,
                                         backends_.system.now());
