@@ -50,6 +50,7 @@ inline constexpr Kind kKinds[] = {
     {"undervoltage", kNode, "the voltage is too low, or has been since the last boot"},
     {"node-hot", kNode, "a board has 80 °C, or was throttled since the last boot"},
     {"card-worn", kNode, "the card reports that it is worn out"},
+    {"card-wearing", kNode, "a card has taken more than 10 GB a day for two days"},
     {"disk-failed", kNode, "the disk of a mirrored volume is read-only, or hangs"},
     {"disk-low", kNode, "a disk is running out of space or inodes"},
     {"disk-missing", kNode, "a task runs without a disk that it mounts"},

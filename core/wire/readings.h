@@ -20,7 +20,8 @@
 namespace es::wire {
 
 // With these limits, a reply stays below the 64 KiB that a manager accepts.
-constexpr size_t kMaxTaskReadings = 1'000;
+constexpr size_t kMaxTaskReadings = 800;
+constexpr size_t kMaxCardReadings = 4;
 constexpr size_t kMaxMirrorReadings = 40;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
 constexpr size_t kMaxIncidents = 8;
@@ -28,12 +29,14 @@ constexpr size_t kMaxIncidents = 8;
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
 struct TaskReadings {
   TaskId task;
-  std::optional<int64_t> cpu_ns;        // since the container started
-  std::optional<int64_t> memory_bytes;  // without inactive files, as in `docker stats`
+  std::optional<int64_t> cpu_ns;              // since the container started
+  std::optional<int64_t> memory_bytes;        // without inactive files, as in `docker stats`
+  std::optional<int64_t> written_bytes = {};  // to all disks, since the container started
 
-  static constexpr auto kFields = field_list(field(1, "Task", &TaskReadings::task),
-                                             field(2, "CPUNanoseconds", &TaskReadings::cpu_ns),
-                                             field(3, "MemoryBytes", &TaskReadings::memory_bytes));
+  static constexpr auto kFields = field_list(
+      field(1, "Task", &TaskReadings::task), field(2, "CPUNanoseconds", &TaskReadings::cpu_ns),
+      field(3, "MemoryBytes", &TaskReadings::memory_bytes),
+      field(4, "WrittenBytes", &TaskReadings::written_bytes));
   bool operator==(const TaskReadings&) const = default;
 };
 
@@ -91,6 +94,22 @@ struct DiskReadings {
                  field(9, "AvailableInodes", &DiskReadings::available_inodes),
                  field(10, "HolderInodes", &DiskReadings::holder_inodes));
   bool operator==(const DiskReadings&) const = default;
+};
+
+// What all programs have written to an SD card or eMMC in the last 48 full hours.
+struct CardWrites {
+  std::string device;  // "mmcblk0"
+  int64_t last_day_bytes = 0;
+  int64_t previous_day_bytes = 0;
+  std::string writer = {};   // the task that has written most, such as "web.1"; may be empty
+  int64_t writer_bytes = 0;  // on both days
+
+  static constexpr auto kFields = field_list(
+      field(1, "Device", &CardWrites::device),
+      field(2, "LastDayBytes", &CardWrites::last_day_bytes),
+      field(3, "PreviousDayBytes", &CardWrites::previous_day_bytes),
+      field(4, "Writer", &CardWrites::writer), field(5, "WriterBytes", &CardWrites::writer_bytes));
+  bool operator==(const CardWrites&) const = default;
 };
 
 enum class IncidentKind : uint8_t {
@@ -166,6 +185,7 @@ struct NodeReadings {
   ClockReadings clock = {};
   // The names of the volumes of Docker on this board; only with the tasks.
   std::vector<std::string> docker_volumes = {};
+  std::vector<CardWrites> card_writes = {};  // empty until the daemon has run for two days
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -187,7 +207,8 @@ struct NodeReadings {
       field(18, "Incidents", &NodeReadings::incidents), field(19, "Time", &NodeReadings::time),
       field(20, "TimeSource", &NodeReadings::time_source), field(21, "Clock", &NodeReadings::clock),
       field(25, "History", &NodeReadings::history),
-      field(26, "DockerVolumes", &NodeReadings::docker_volumes));
+      field(26, "DockerVolumes", &NodeReadings::docker_volumes),
+      field(27, "CardWrites", &NodeReadings::card_writes));
   bool operator==(const NodeReadings&) const = default;
 };
 

@@ -37,15 +37,6 @@ Counters read_counters(const std::string& path) {
   return counters;
 }
 
-// Adds up the numbers that follow `key`.
-int64_t sum_after(const std::string& path, std::string_view key) {
-  const std::string text = "\n" + os::read_small_file(path).value_or("");
-  int64_t sum = 0;
-  for (size_t at = text.find(key); at != text.npos; at = text.find(key, at + 1))
-    sum += leading_number<int64_t>(std::string_view(text).substr(at + key.size()));
-  return sum;
-}
-
 std::set<std::string> directories_in(const std::string& path) {
   std::set<std::string> names;
   os::DirectoryReader directory(path);
@@ -245,12 +236,16 @@ Usage Tree::usage(const std::string& name) const {
     used.system_ns = tick_ns * ticks["system"];
     used.throttled_ns = cpu["throttled_time"];
   }
-  const std::string disks = unified()
-                                ? control_file("io", name, "io.stat")
-                                : control_file("blkio", name, "blkio.throttle.io_service_bytes");
-  used.read_bytes = sum_after(disks, unified() ? " rbytes=" : " Read ");
-  used.written_bytes = sum_after(disks, unified() ? " wbytes=" : " Write ");
   return used;
+}
+
+// In v1, and without the memory controller, the kernel charges buffered writes to the root cgroup.
+BlockIo Tree::block_io(const std::string& name, const std::string& disk) const {
+  if (unified() && host_.has("memory")) {
+    if (const auto text = os::read_small_file(control_file("io", name, "io.stat")); text.ok())
+      return sum_io_stat(*text, disk);
+  }
+  return sum_process_io(processes(name), disk);
 }
 
 Memory Tree::memory(const std::string& name) const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "platform/linux/cgroup/block_io.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/os/file_handle.h"
 
@@ -31,8 +32,6 @@ struct Usage {
   Counters memory_stat;          // the names differ between v1 and v2
   int64_t pids = 0;
   int64_t max_pids = 0;
-  int64_t read_bytes = 0;
-  int64_t written_bytes = 0;
 };
 
 // The memory of a cgroup and those below it. 0: unknown.
@@ -72,6 +71,9 @@ class Tree {
   void update_parents() const;
 
   Usage usage(const std::string& name) const;
+  // `disk` is a name such as "mmcblk0"; empty: all disks. The result is only an estimate without the
+  // controllers io and memory of v2.
+  BlockIo block_io(const std::string& name, const std::string& disk = {}) const;
   // An empty `name` stands for all tasks.
   Memory memory(const std::string& name) const;
   // Above the ceiling, the kernel reclaims memory from the tasks and throttles them, but kills none

@@ -54,6 +54,8 @@ void add_task_metrics(const std::vector<Task>& tasks,
                 in_seconds(used.cpu_ns), labels);
     all.gauge("edgeswarm_task_memory_bytes", "Memory of a task's container, without inactive files",
               used.memory_bytes, labels);
+    all.counter("edgeswarm_task_written_bytes_total",
+                "Bytes that a task's container has written to disks", used.written_bytes, labels);
     if (const int64_t limit = task->spec->resources.limits.memory_bytes; limit > 0)
       all.gauge("edgeswarm_task_memory_limit_bytes", "Memory limit of a task", limit, labels);
   }

@@ -56,8 +56,9 @@ Result<Json> sample(const CallPtr& call, const Task& task) {
   memory["failcnt"] = used.memory_failures;
   memory["stats"]["inactive_file"] = 0;  // clients subtract it, also without a memory controller
   for (const auto& [name, value] : used.memory_stat) memory["stats"][name] = value;
+  const cgroup::BlockIo disks = containers->cgroups().block_io(task.id.to_string());
   for (const auto& [operation, bytes] :
-       {std::pair("read", used.read_bytes), std::pair("write", used.written_bytes)})
+       {std::pair("read", disks.read_bytes), std::pair("write", disks.written_bytes)})
     out["blkio_stats"]["io_service_bytes_recursive"].push_back(
         {{"op", operation}, {"value", bytes}});
   if (has_own_network(*task.spec)) out["networks"] = network_counters(devices.get());

@@ -98,8 +98,9 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   if (!with_tasks || runtime == nullptr) return readings;
   readings.docker_volumes = docker_volume_names(machine);
   for (const auto& [id, local] : member->node().agent().tasks()) {
-    if (container_runs(local.status) && readings.tasks.size() < wire::kMaxTaskReadings)
-      readings.tasks.push_back(read_task(runtime->cgroups(), id));
+    if (!container_runs(local.status) || readings.tasks.size() == wire::kMaxTaskReadings) continue;
+    readings.tasks.push_back(read_task(runtime->cgroups(), id));
+    readings.tasks.back().written_bytes = member->pressure().written_bytes(id);
   }
   return readings;
 }

@@ -36,6 +36,12 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   for (wire::TaskReadings& task : readings.tasks) {
     keep_between(task.cpu_ns, 0);
     keep_between(task.memory_bytes, 0);
+    keep_between(task.written_bytes, 0);
+  }
+  readings.card_writes.resize(std::min(readings.card_writes.size(), wire::kMaxCardReadings));
+  for (wire::CardWrites& card : readings.card_writes) {
+    for (std::string* name : {&card.device, &card.writer})
+      *name = shortened(*name, wire::kMaxReadingsErrorBytes);
   }
   readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
   for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);

@@ -7,6 +7,7 @@ PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Po
                                    MountMonitor::BundleDirectory bundle_directory)
     : work_(ports),
       memory_(ports.loop, cgroups, work_),
+      wear_(ports.loop, cgroups, work_),
       mounts_(ports.loop, post, data_dir, std::move(bundle_directory), work_),
       data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
       volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
@@ -34,6 +35,7 @@ void PressureMonitors::poll_disks() {
   data_.poll();
   if (has_volumes_disk()) volumes_.poll();
   mounts_.poll();
+  wear_.poll();
 }
 
 BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
@@ -56,6 +58,7 @@ BoardDescription PressureMonitors::with_disk_state(BoardDescription board,
 void PressureMonitors::container_changed(TaskId task, const ports::ContainerEvent& event) {
   memory_.container_changed(task, event);
   mounts_.container_changed(task);
+  wear_.container_changed(task);
   if (std::holds_alternative<ports::ContainerStarted>(event)) start_timer_.after({});
 }
 
@@ -65,6 +68,7 @@ void PressureMonitors::add_readings(wire::NodeReadings& readings) {
   if (has_volumes_disk()) readings.volumes_disk = volumes_.readings();
   readings.incidents = work_.incidents();
   mounts_.add_readings(readings);
+  wear_.add_readings(readings);
 }
 
 }  // namespace es::daemon

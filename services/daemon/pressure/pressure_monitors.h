@@ -9,6 +9,7 @@
 #include "services/daemon/pressure/mount_monitor.h"
 #include "services/daemon/pressure/saturation_monitor.h"
 #include "services/daemon/pressure/space_monitor.h"
+#include "services/daemon/pressure/wear_monitor.h"
 
 namespace es::daemon {
 
@@ -26,6 +27,8 @@ class PressureMonitors {
   // Call this before the agent gets the event.
   void container_changed(TaskId task, const ports::ContainerEvent& event);
   void add_readings(wire::NodeReadings& readings);
+  // See WearMonitor::written_bytes().
+  int64_t written_bytes(TaskId task) { return wear_.written_bytes(task); }
 
  private:
   struct Disk {
@@ -40,6 +43,7 @@ class PressureMonitors {
 
   LocalWork work_;
   MemoryMonitor memory_;
+  WearMonitor wear_;
   MountMonitor mounts_;
   Disk data_;
   Disk volumes_;

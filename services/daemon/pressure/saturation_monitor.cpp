@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "platform/linux/board/machine.h"
-
 namespace es::daemon {
 
 namespace {
@@ -32,16 +30,10 @@ void SaturationMonitor::poll(uint64_t device) {
   saturated_since_ = is_saturated ? earlier(saturated_since_, began_at) : kNever;
 }
 
-// The cgroups would know this only with the io controller of v2. A process's count includes the
-// children that it has waited for.
 std::map<TaskId, int64_t> SaturationMonitor::written_bytes() const {
   std::map<TaskId, int64_t> all;
-  for (const agent::LocalTask* local : work_.running()) {
-    for (const int pid : cgroups_.processes(local->task.id.to_string())) {
-      const std::string text = board::Machine().text("/proc/" + std::to_string(pid) + "/io");
-      all[local->task.id] += board::first_number(board::value_of(text, "write_bytes")).value_or(0);
-    }
-  }
+  for (const agent::LocalTask* local : work_.running())
+    all[local->task.id] = cgroups_.block_io(local->task.id.to_string()).written_bytes;
   return all;
 }
 

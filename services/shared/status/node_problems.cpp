@@ -22,6 +22,10 @@ constexpr int64_t kMemoryPressurePercent = 10;    // of the last minute, and of 
 // Memory is low below a twentieth. On a small board, that is too close to the point at which a task
 // is ended, so it is a twelfth there.
 constexpr int64_t kAmpleMemoryBytes = 64 << 20;
+constexpr int64_t kMaxCardBytesPerDay = 10'000'000'000;
+// The count of a task lacks the journal of the file system, and can be as little as 5 % of what the
+// task causes. Below this share, something else wears the card.
+constexpr int64_t kMinWriterPercent = 2;
 
 constexpr std::string_view kDoctor = "on {}: sudo edgeswarm doctor";
 
@@ -107,6 +111,20 @@ void check_disk(const wire::DiskReadings& disk, const std::string& name, const F
                "edgeswarm node ps {}");
 }
 
+void check_wear(const wire::CardWrites& card, const Findings& found) {
+  if (std::min(card.last_day_bytes, card.previous_day_bytes) <= kMaxCardBytesPerDay) return;
+  const int64_t daily_bytes = card.last_day_bytes / 2 + card.previous_day_bytes / 2;
+  const int64_t writer_daily_bytes = card.writer_bytes / 2;
+  std::string cause = "its card " + card.device + " has taken " + size_text(daily_bytes) +
+                      " a day for two days, which wears it out";
+  if (writer_daily_bytes > 0)
+    cause += "; of the tasks, " + card.writer + " writes most (" +
+             size_text(std::min(writer_daily_bytes, daily_bytes)) + " a day)";
+  if (writer_daily_bytes < daily_bytes / 100 * kMinWriterPercent)
+    cause += "; check mirrors, jobs and other programs";
+  found.warn("card-wearing", cause, "on {}: edgeswarm stats --no-stream");
+}
+
 void check_memory(const wire::NodeReadings& now, const Findings& found) {
   const wire::Pressure pressure = now.memory_pressure.value_or(wire::Pressure());
   const int64_t total_bytes = now.memory_total_bytes.value_or(0);
@@ -131,6 +149,7 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
   disk.available_bytes = now.disk_available_bytes.value_or(disk.total_bytes);
   check_disk(now.data_disk.value_or(disk), "its disk", found);
   if (now.volumes_disk) check_disk(*now.volumes_disk, "the disk of its volumes", found);
+  for (const wire::CardWrites& card : now.card_writes) check_wear(card, found);
   check_memory(now, found);
   for (const wire::Incident& one : now.incidents) {
     const std::string when = " " + age_text(Duration{one.age_ns}) + " ago: ";

@@ -84,11 +84,14 @@ std::vector<std::string> stats_row(const std::string& name, const Json& before, 
   const int64_t permille = delta("/cpu_stats/cpu_usage/total_usage") *
                            number_at(now, "/cpu_stats/online_cpus") /
                            (delta("/cpu_stats/system_cpu_usage") / 1'000 + 1);
-  return {name, std::to_string(permille / 10) + "." + std::to_string(permille % 10) + "%",
+  return {name,
+          std::to_string(permille / 10) + "." + std::to_string(permille % 10) + "%",
           memory(number_at(now, "/memory_stats/usage") -
                  number_at(now, "/memory_stats/stats/inactive_file")) +
               " / " + memory(number_at(now, "/memory_stats/limit")),
           size_at(now, "/networks/eth0/rx_bytes") + " / " + size_at(now, "/networks/eth0/tx_bytes"),
+          size_at(now, "/blkio_stats/io_service_bytes_recursive/0/value") + " / " +
+              size_at(now, "/blkio_stats/io_service_bytes_recursive/1/value"),
           std::to_string(number_at(now, "/pids_stats/current"))};
 }
 
@@ -124,11 +127,9 @@ Result<int> container_stats(Call& call) {
     }
     Samples now = take_samples(tasks, errors);
     Listing listing;
-    listing.columns = {{"Name", "NAME", true, 16},
-                       {"CPUPerc", "CPU %"},
-                       {"MemUsage", "MEM USAGE / LIMIT"},
-                       {"NetIO", "NET I/O"},
-                       {"PIDs", "PIDS"}};
+    listing.columns = {{"Name", "NAME", true, 16},        {"CPUPerc", "CPU %"},
+                       {"MemUsage", "MEM USAGE / LIMIT"}, {"NetIO", "NET I/O"},
+                       {"BlockIO", "BLOCK I/O"},          {"PIDs", "PIDS"}};
     for (const auto& [name, sample] : now)
       listing.rows.push_back(stats_row(name, before[name], sample));
     if (!once && call.console.is_terminal) call.console.out("\033[H\033[J");
