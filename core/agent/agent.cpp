@@ -138,6 +138,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
   }
   update_endpoints();
 
+  volumes_.passes().set_shut_down(now, is_shut_down());
   const auto is_open = [this](const std::string& name) { return has_open(name); };
   next = std::min({next, volumes_.paths().advance(now, tasks(), effects_),
                    volumes_.tick(now, is_open, effects_), controller_.health().tick(now, effects_),

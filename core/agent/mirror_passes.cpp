@@ -39,6 +39,16 @@ Duration delay_after_failure(Duration max_age, Duration took, Duration backoff, 
   return std::max(delay, std::min(step * std::min(failures - 1, 1'000u), kMaxLongPassBackoff));
 }
 
+// A shutdown lets a running pass end, because the next one then has little to do. After this time,
+// it cancels the pass, which may be in a long comparison.
+constexpr Duration kMaxEarlierPassTime = seconds(10);
+
+ports::MirrorPass without_comparison(ports::MirrorPass pass) {
+  pass.comparison_time = {};
+  for (ports::MirrorPass& one : pass.companions) one.comparison_time = {};
+  return pass;
+}
+
 }  // namespace
 
 ports::MirrorPass MirrorPasses::Mirror::pass(bool is_interim) const {
@@ -90,6 +100,7 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
   const auto assigned = mirrors_.find(id);
   if (assigned == mirrors_.end() || !assigned->second.needs(ended)) return;
   Mirror& mirror = assigned->second;
+  if (ended.is_last && (result->ok() || !ended.is_cancelled)) shutdown_->ended.insert(id);
   const Duration max_age = mirror.assigned.settings.max_age;
   const Duration took = now - ended.started_at;
   const bool is_excused = !result->ok() && result->error().reason == Reason::kMirrorIsSound;
@@ -142,6 +153,41 @@ bool MirrorPasses::may_start(const ports::MirrorPass& pass,
   return !pass.move.empty() || !is_handing_over(pass.volume);
 }
 
+void MirrorPasses::set_shut_down(Instant now, bool is_shut_down) {
+  if (is_shut_down == shutdown_.has_value()) return;
+  shutdown_ = is_shut_down ? std::optional(Shutdown{now + kLastPassTimeout}) : std::nullopt;
+  for (auto& [id, running] : running_) running.is_last = false;
+}
+
+Instant MirrorPasses::advance_shutdown(Instant now, std::vector<Effect>& effects) {
+  if (!shutdown_) return kNever;
+  if (now >= shutdown_->deadline) shutdown_->deadline = kNever;
+  for (auto& [id, mirror] : mirrors_) {
+    if (lacks_last_pass(id) && !mirror.assigned.move) mirror.due = {};
+  }
+  Instant next = shutdown_->deadline;
+  for (auto& [id, running] : running_) {
+    if (running.is_last || running.is_cancelled || !running.pass.move.empty()) continue;
+    const Instant cancel_at = running.started_at + kMaxEarlierPassTime;
+    running.is_cancelled = now >= cancel_at;
+    if (running.is_cancelled)
+      effects.emplace_back(MirrorRequest{MirrorRequest::Cancel{id}});
+    else
+      next = earlier(next, cancel_at);
+  }
+  return next;
+}
+
+std::set<NodeId> MirrorPasses::awaited_nodes() const {
+  // While no pass runs, a mirror that lacks one cannot get it, as with a missing disk.
+  if (!shutdown_ || shutdown_->deadline == kNever || running_.empty()) return {};
+  std::set<NodeId> nodes;
+  for (const auto& [id, mirror] : mirrors_) {
+    if (lacks_last_pass(id) && !mirror.assigned.move) nodes.insert(mirror.assigned.to);
+  }
+  return nodes;
+}
+
 Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volumes,
                            const IsVolumeOpen& is_open, std::vector<Effect>& effects) {
   for (auto& [id, running] : running_) {
@@ -158,7 +204,7 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
   }
   // A move whose tasks have stopped goes first, and then what has waited longest.
   std::vector<const Mirror*> queue;
-  Instant next = kNever;
+  Instant next = advance_shutdown(now, effects);
   for (const auto& [id, mirror] : mirrors_) {
     if (now >= mirror.due)
       queue.push_back(&mirror);
@@ -179,8 +225,9 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
       next = earlier(next, mirror->interim_due);
       continue;
     }
-    running_.emplace(pass.mirror, Running{pass, now, is_interim});
-    effects.emplace_back(MirrorRequest{pass});
+    running_.emplace(pass.mirror, Running{pass, now, is_interim}).first->second.is_last =
+        shutdown_.has_value();
+    effects.emplace_back(MirrorRequest{shutdown_ ? without_comparison(pass) : pass});
   }
   return next;
 }
@@ -225,9 +272,12 @@ std::vector<VolumeMirrorId> MirrorPasses::failing() const {
 std::vector<wire::MirrorReadings> MirrorPasses::failures() const {
   std::vector<wire::MirrorReadings> all;
   for (const auto& [id, mirror] : mirrors_) {
-    if (mirror.error.empty()) continue;
+    const std::string error = mirror.error.empty() && lacks_last_pass(id)
+                                  ? "no pass has ended since the tasks stopped"
+                                  : mirror.error;
+    if (error.empty()) continue;
     for (const ports::MirrorPass& one : members_of(mirror.pass()))
-      all.push_back({one.mirror, one.volume, {}, mirror.error});
+      all.push_back({one.mirror, one.volume, {}, error});
   }
   return all;
 }

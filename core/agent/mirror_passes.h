@@ -50,13 +50,19 @@ class MirrorPasses {
   // Returns true if the last pass to the mirror has failed with Reason::kMirrorIsSound.
   bool is_age_excused(VolumeMirrorId mirror) const { return excused_.contains(mirror); }
 
+  // Says before each tick() whether the board shuts down and has no container left. From then on,
+  // each mirror gets one pass at once.
+  void set_shut_down(Instant now, bool is_shut_down);
+  // Returns the nodes whose mirrors still wait for that pass; none after kLastPassTimeout.
+  std::set<NodeId> awaited_nodes() const;
+
   bool has_move(VolumeMoveId move) const;
   // Returns true if no container may open the volume, because the last round of a move is due.
   bool is_handing_over(const std::string& volume) const;
   std::vector<wire::MoveReport> move_reports() const;
   // The mirrors with kMaxMirrorFailures.
   std::vector<VolumeMirrorId> failing() const;
-  // The mirrors whose last pass has failed.
+  // The mirrors whose last pass has failed, or that have had none since the tasks were shut down.
   std::vector<wire::MirrorReadings> failures() const;
 
  private:
@@ -67,6 +73,7 @@ class MirrorPasses {
     bool is_interim = false;  // it updates the mirror while the move to its node waits for its turn
     Stage stage = Stage::kCopying;
     bool is_cancelled = false;
+    bool is_last = false;  // it has begun after the tasks were shut down
   };
   struct Mirror {
     wire::OutgoingMirror assigned;  // with the strictest times of its group
@@ -86,12 +93,23 @@ class MirrorPasses {
     bool needs(const Running& running) const;
   };
 
+  struct Shutdown {
+    Instant deadline;                     // kNever after it has passed
+    std::set<VolumeMirrorId> ended = {};  // their last pass has succeeded or failed
+  };
+
+  bool lacks_last_pass(VolumeMirrorId id) const {
+    return shutdown_ && !shutdown_->ended.contains(id);
+  }
+  // Makes the last passes due. Returns when to call it again.
+  Instant advance_shutdown(Instant now, std::vector<Effect>& effects);
   bool may_start(const ports::MirrorPass& pass, const std::vector<VolumeSummary>& volumes) const;
 
   std::map<VolumeMirrorId, Mirror> mirrors_;  // only the first of each group
   std::set<VolumeMirrorId> unchecked_;
   std::set<VolumeMirrorId> excused_;
   std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned
+  std::optional<Shutdown> shutdown_;
 };
 
 }  // namespace es::agent

@@ -47,6 +47,7 @@ class NodeVolumes {
   void set_unconfirmed(std::set<std::string> names) { unconfirmed_ = std::move(names); }
   void set_behind_mirror(std::set<std::string> names) { behind_mirror_ = std::move(names); }
   MirrorPasses& passes() { return passes_; }
+  const MirrorPasses& passes() const { return passes_; }
   // Marks the volumes that count as lost, given the fault that their disk has now. Returns when to
   // call it again.
   Instant apply_faults(Instant now, DiskFault fault);

@@ -32,6 +32,8 @@ constexpr size_t kMaxMirrorsPerCopy = 4;
 // Volumes that move together. Their passes run at once, beside those of mirrors (ports::kMaxPasses).
 constexpr size_t kMaxVolumesPerMove = 6;
 constexpr size_t kMaxPassErrorBytes = 256;
+// How long a board that shuts down waits for its last passes, after its tasks have stopped.
+constexpr Duration kLastPassTimeout = seconds(30);
 
 struct MirrorSettings {
   Duration max_age = {};  // 0: no mirror

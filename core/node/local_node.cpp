@@ -161,7 +161,14 @@ Instant LocalNode::announce_leave(Step& step) {
 }
 
 bool LocalNode::is_shut_down() const {
-  return agent_.is_shut_down() && !manager_.is_handing_over() && !election_.carries_traffic();
+  // When a whole site shuts down, the node of a mirror may be off already.
+  const bool awaits_pass =
+      std::ranges::any_of(agent_.volumes().passes().awaited_nodes(), [this](NodeId node) {
+        const auto member = gossip_.members().find(node);
+        return member == gossip_.members().end() || member->second.record.live();
+      });
+  return agent_.is_shut_down() && !awaits_pass && !manager_.is_handing_over() &&
+         !election_.carries_traffic();
 }
 
 std::optional<NodeId> LocalNode::leader() const {

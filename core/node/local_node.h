@@ -91,8 +91,9 @@ class LocalNode {
   // not lead.
   size_t waiting_sessions() const { return leads() ? manager_.leader()->waiting_sessions() : 0; }
   bool has_left() const { return left_; }
-  // Returns true after ShutdownChanged, when all containers have stopped, and leadership and the
-  // floating address were handed over, if that is possible. It takes at most a few seconds more than the longest grace period.
+  // Returns true after ShutdownChanged, when all containers have stopped, each mirror has had a last
+  // pass, and leadership and the floating address were handed over, as far as that is possible. It
+  // takes at most a few seconds more than the longest grace period and kLastPassTimeout.
   bool is_shut_down() const;
   std::optional<NodeId> leader() const;
   // Returns true if the cluster has other CA certificates than this node.

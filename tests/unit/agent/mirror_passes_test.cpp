@@ -80,5 +80,36 @@ TEST_CASE("a mirror is updated while the move to its node waits for another move
   CHECK(rig.tick() == "move b;");
 }
 
+TEST_CASE("a shutdown waits for one pass that begins after it, and for a limited time") {
+  PassRig rig;
+  rig.passes.assign({PassRig::mirror('a', false)});
+  REQUIRE(rig.tick() == "mirror a;");
+  const Instant deadline = rig.now + kLastPassTimeout;
+  rig.passes.set_shut_down(rig.now, true);
+  CHECK(rig.tick() == "");
+  rig.now = rig.next;
+  CHECK(rig.tick() == "other;");  // cancels the earlier pass, which still succeeds
+  rig.end('a', seconds(1));
+  CHECK(rig.tick() == "mirror a;");
+  CHECK(rig.passes.awaited_nodes().size() == 1);
+  CHECK((rig.next == deadline));
+
+  size_t failures = 1;
+  SUBCASE("it fails") { rig.end('a', seconds(1), unavailable("no link")); }
+  SUBCASE("it hangs") { rig.now = deadline; }
+  SUBCASE("it succeeds") {
+    rig.end('a', seconds(1));
+    failures = 0;
+  }
+  SUBCASE("the board stays on") {
+    rig.passes.set_shut_down(rig.now, false);
+    rig.end('a', seconds(1));
+    failures = 0;
+  }
+  CHECK(rig.tick() == "");
+  CHECK(rig.passes.awaited_nodes().empty());
+  CHECK(rig.passes.failures().size() == failures);
+}
+
 }  // namespace
 }  // namespace es::agent

@@ -110,7 +110,15 @@ void rebalance_all_services(const CallPtr& call) {
 
 // The client repeats its request until it no longer gets 202 Accepted.
 void begin_shutdown(const CallPtr& call) {
-  call->reply_empty(call->membership.request_shutdown(true) ? 200 : 202);
+  if (!call->membership.request_shutdown(true)) return call->reply_empty(202);
+  std::vector<std::string> warnings;
+  const wire::NodeReadings readings = call->host.readings(false);
+  for (const wire::MirrorReadings& mirror : readings.mirrors) {
+    if (mirror.error.empty()) continue;
+    warnings.push_back("the mirror of volume " + mirror.volume +
+                       " may lack the last writes, so keep this board's disk: " + mirror.error);
+  }
+  call->reply_warnings(warnings);
 }
 
 void cancel_shutdown(const CallPtr& call) {
