@@ -141,6 +141,8 @@ struct Node {
   // It has not reported since the cluster was restored, so its tasks and volumes are those of the
   // backup (core/orchestrator/survivors.h).
   bool is_unconfirmed = false;
+  // Its last registration has announced a shutdown. This only explains why it is down.
+  bool is_shut_down = false;
 
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
@@ -154,7 +156,8 @@ struct Node {
       field(9, "EarlierIncarnation", &Node::earlier_incarnation),
       field(10, "FeatureLevel", &Node::feature_level),
       field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
-      field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed));
+      field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed),
+      field(21, "ShutDown", &Node::is_shut_down));
   bool operator==(const Node&) const = default;
 };
 

@@ -120,7 +120,13 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   if (is_node_lost(round, copy.node_id) || copy.is_absent()) {
     for (VolumeMirror& mirror : copy.mirrors) {
       const auto time = round.liveness.mirror_time(mirror.node_id, mirror.id);
-      if (time && !mirror.age_at_loss) mirror.age_at_loss = round.now - *time;
+      if (!time) continue;
+      // An owner that shuts down counts as lost before its last pass.
+      const Ref<Node> owner = round.draft.node(copy.node_id);
+      const Duration age = round.now - *time;
+      if (!mirror.age_at_loss ||
+          (owner && owner->is_shut_down && age + seconds(1) < *mirror.age_at_loss))
+        mirror.age_at_loss = age;
     }
   } else if (round.liveness.of(copy.node_id) == NodeState::kReady && copy.exists() &&
              round.liveness.has_inventory(copy.node_id)) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/abandon_advice.h"
 #include "core/state/affinity.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
@@ -47,9 +48,10 @@ PendingReason dispute_reason(const state::Draft& draft, const std::string& name,
                                    "edgeswarm volume promote " + name + " --from " + owner);
   }
   if (newer == nullptr)
-    text += "; to start without its data";
+    text += "; to start without its data, all of which is then lost";
   else
-    text += "; " + other + " has a copy that may be newer; to use that one";
+    text += "; " + other +
+            " has a copy that may be newer; to use that one, and lose what only the first has";
   return PendingReason::advising(text + ", run",
                                  "edgeswarm volume abandon " + name + " --node " +
                                      (owner == other ? older->node_id.to_string() : owner));
@@ -140,7 +142,8 @@ Copies copies_for(const Draft& draft, const Service& service, const Task& task, 
   if (copies.size() > 1) {
     conflict = PendingReason::advising(
         location_of(draft, copies) +
-            ", and no copy is in use; choose one with a constraint, or set the others aside with",
+            ", and no copy is in use; choose one with a constraint, or as a last resort, lose the "
+            "data of the others with",
         "edgeswarm volume abandon " + copies.front()->name + " --node NODE");
   }
   return copies;
@@ -176,7 +179,7 @@ void restrict_to(const Draft& draft, const Copies& copies, VolumeConstraint& con
   if (common.empty()) {
     constraint.conflict = {
         location_of(draft, constraint.copies) + ", but " + location_of(draft, copies) +
-            "; bring them together with `edgeswarm volume move`, or start without the "
+            "; bring them together with `edgeswarm volume move`, or as a last resort, lose all "
             "data of one with `edgeswarm volume abandon`",
         "edgeswarm volume move " + copies.front()->name + " " +
             state::hostname_of(draft, *constraint.copies.front())};
@@ -243,7 +246,7 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
   const auto arguments = [&](const char* flag) {
     return copy.name + (is_only_copy ? "" : flag + hostname);
   };
-  const std::string abandon = "edgeswarm volume abandon " + arguments(" --node ");
+  const std::string abandon = abandon_advice(arguments(" --node "));
   const VolumeMirror* const mirror = state::newest_mirror(copy);
   const bool is_lost =
       owner != nullptr ? owner->state == NodeState::kDown : !draft.node(copy.node_id);
@@ -255,15 +258,20 @@ PendingReason stranded_reason(const Draft& draft, const VolumeCopy& copy, const 
             ", run",
         "edgeswarm volume promote " + arguments(" --from "));
   }
-  if (owner == nullptr || owner->state != NodeState::kReady || copy.has_options || is_absent)
-    return PendingReason::advising(where + "; to start without its data, run", abandon);
+  if (!draft.node(copy.node_id))
+    return {where + "; " + abandon, "edgeswarm volume abandon " + arguments(" --node ")};
+  const std::string inspect = "edgeswarm node inspect --pretty " + hostname;
+  if (is_absent) return {where + "; " + abandon, "on " + hostname + ": lsblk"};
+  if (copy.has_options && !is_lost) return {where + "; " + abandon, inspect};
+  // The mirror can be promoted as soon as its owner counts as down.
+  if (owner == nullptr || owner->state != NodeState::kReady)
+    return {where + "; bring " + hostname + " back" + (mirror != nullptr ? "" : "; " + abandon),
+            inspect};
   const std::string move =
       "edgeswarm volume move " + copy.name + " NODE" + (is_only_copy ? "" : " --from " + hostname);
   if (!copy.move_error.empty() && owner->node->spec.availability == NodeAvailability::kDrain)
     return PendingReason::advising(where + "; " + copy.move_error + "; try again with", move);
-  return {
-      where + "; move it with `" + move + "`, or to start without its data, run `" + abandon + "`",
-      move};
+  return {where + "; move it with `" + move + "`; " + abandon, move};
 }
 
 }  // namespace es::placement

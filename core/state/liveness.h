@@ -2,6 +2,7 @@
 // Liveness: the state of each node according to the leader, based on gossip and sessions. It is an
 // input of the control loop and never part of the log (docs/principles.md).
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -45,13 +46,16 @@ class Liveness {
     if (all == mirror_times_.end() || !all->second.contains(mirror)) return std::nullopt;
     return all->second.at(mirror);
   }
-  // Takes all mirrors of the node. A mirror's first age counts as a change of no node's state.
+  // Takes all mirrors of the node. A mirror's first age counts as a change of no node's state. So does
+  // a later pass while a node is down, because it may be the last one of a shutdown.
   void set_mirrors(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
     const auto known = mirror_times_.extract(node);
+    const auto is_down = [](const auto& one) { return one.second.state == NodeState::kDown; };
     for (const MirrorSummary& one : mirrors) {
       if (!one.age) continue;
       mirror_times_[node][one.id] = now - *one.age;
-      if (known.empty() || !known.mapped().contains(one.id)) ++changes_;
+      const bool is_first = known.empty() || !known.mapped().contains(one.id);
+      if (is_first || std::ranges::any_of(entries_, is_down)) ++changes_;
     }
   }
 

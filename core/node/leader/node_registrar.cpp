@@ -97,6 +97,7 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     Node node = *known;
     node.description = registration.description;
     node.feature_level = registration.feature_level;
+    node.is_shut_down = registration.is_shutting_down;
     if (!registration.address.empty()) node.address = registration.address;
     if (registration.incarnation != 0 && registration.incarnation != node.incarnation) {
       const uint64_t replaced = std::exchange(node.incarnation, registration.incarnation);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/model/abandon_advice.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
@@ -147,11 +148,12 @@ std::vector<std::string> stranded_volumes(const state::Draft& draft, NodeId node
       continue;
     }
     const bool has_mirror = state::newest_mirror(*copy) != nullptr;
-    warnings.push_back(copy->title() + " stays on " + state::hostname_of(draft, *copy) +
-                       ", and tasks that mount it wait; to start them " +
-                       (has_mirror ? "with its mirror, run `edgeswarm volume promote "
-                                   : "without its data, run `edgeswarm volume abandon ") +
-                       copy->name + "`");
+    warnings.push_back(
+        copy->title() + " stays on " + state::hostname_of(draft, *copy) +
+        ", and tasks that mount it wait; " +
+        (has_mirror
+             ? "to start them with its mirror, run `edgeswarm volume promote " + copy->name + "`"
+             : abandon_advice(copy->name)));
   }
   return warnings;
 }

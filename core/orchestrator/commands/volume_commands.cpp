@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/utf8.h"
+#include "core/model/abandon_advice.h"
 #include "core/model/label_registry.h"
 #include "core/model/stack.h"
 #include "core/model/task_volumes.h"
@@ -169,10 +170,8 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
     if (is_movable)
       return refuse("has no complete mirror, but its node is ready; use `edgeswarm volume move " +
                     copy->name + " NODE`");
-    return refuse(
-        "has no complete mirror; restore it from a backup, or start without its data with "
-        "`edgeswarm volume abandon " +
-        copy->name + "`");
+    return refuse("has no complete mirror; bring its disk back, or restore it from a backup; " +
+                  abandon_advice(copy->name));
   }
   VolumeCopy reachable = *copy;
   std::erase_if(reachable.mirrors, [&](const VolumeMirror& one) {

@@ -103,6 +103,7 @@ struct NodeOverview {
   bool has_task_networks = true;     // the kernel can give tasks their own network
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
   bool is_rebooting = false;         // it has a new system on trial
+  bool is_shut_down = false;         // it has announced a shutdown, and has not returned
   std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
   Labels labels;
@@ -138,7 +139,8 @@ struct NodeOverview {
       field(20, "Running", &NodeOverview::running), field(21, "Readings", &NodeOverview::readings),
       field(22, "CPUUsed", &NodeOverview::cpu_used), field(23, "System", &NodeOverview::system),
       field(24, "Rebooting", &NodeOverview::is_rebooting),
-      field(25, "SystemError", &NodeOverview::system_error));
+      field(25, "SystemError", &NodeOverview::system_error),
+      field(26, "ShutDown", &NodeOverview::is_shut_down));
 };
 
 // Some slots of a service, each counted by its newest task.

@@ -33,13 +33,17 @@ constexpr std::string_view kDoctor = "on {}: sudo edgeswarm doctor";
 bool check_liveness(const NodeOverview& node, const Findings& found) {
   const std::string detail = with_colon(node.message);
   if (node.state == NodeCondition::kDown && node.availability == NodeAvailability::kDrain) {
-    found.warn("node-down", "drained, and down" + detail,
+    found.warn("node-down",
+               (node.is_shut_down ? "drained, and shut down" : "drained, and down") + detail,
                "if it is gone for good: edgeswarm node rm {}");
   } else if (node.state == NodeCondition::kDown && node.is_rebooting) {
     found.error("node-down",
                 "down, to try a new system; leave its power on for up to " +
                     age_text(kMaxSystemTrialTime) + ", and do not abandon its volumes",
                 "edgeswarm status --watch");
+  } else if (node.state != NodeCondition::kReady && node.is_shut_down && detail.empty()) {
+    found.error("node-down", "it was shut down; unless it reboots, switch it on again",
+                "on {}, if it is still on: sudo edgeswarm shutdown --cancel");
   } else if (node.state == NodeCondition::kDown) {
     found.error("node-down", "down" + (detail.empty() ? "; check its power and network" : detail),
                 detail.empty() ? "on {}, if it runs: journalctl -u edgeswarm" : kDoctor);

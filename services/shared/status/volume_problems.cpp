@@ -1,6 +1,7 @@
 #include "services/shared/status/volume_problems.h"
 
 #include "core/base/text.h"
+#include "core/model/abandon_advice.h"
 #include "core/model/volume_mirror.h"
 #include "services/shared/status/findings.h"
 
@@ -66,12 +67,14 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
                                       volume.name + "`"
                                 : ""),
                        "to go on with its mirror: edgeswarm volume promote {}");
-  if (volume.is_absent)
-    return found.error(
-        "volume-missing",
-        "it is missing on " + volume.node + ", so its tasks wait; is its disk connected?",
-        volume.is_mirror_complete == true ? "if it is lost: edgeswarm volume promote {}"
-                                          : "if it is lost: edgeswarm volume abandon {}");
+  if (volume.is_absent) {
+    const std::string cause =
+        "it is missing on " + volume.node + ", so its tasks wait; connect its disk";
+    if (volume.is_mirror_complete == true)
+      return found.error("volume-missing", cause, "if it is lost: edgeswarm volume promote {}");
+    return found.error("volume-missing", cause + "; " + abandon_advice(volume.name),
+                       "on " + volume.node + ": lsblk");
+  }
   check_failover(volume, found);
   if (volume.set_aside && !is_former_mirror && !volume.failed_over_from)
     found.warn("copy-set-aside",

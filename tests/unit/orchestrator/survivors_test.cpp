@@ -194,7 +194,8 @@ TEST_CASE("a volume that has another owner than in the backup makes its task wai
       CHECK(restored.placement() ==
             "volume data is on old according to the backup" +
                 std::string(old == Old::kHasNone ? ", but is no longer there" : "") +
-                "; other has a copy that may be newer; to use that one, run `edgeswarm volume "
+                "; other has a copy that may be newer; to use that one, and lose what only the "
+                "first has, run `edgeswarm volume "
                 "abandon data --node old`");
       CHECK_FALSE(restore_target(restored.draft, "data", RT::kOld, RT::kFresh).ok());
       const bool keeps_old = old == Old::kHasOne && is_old_first;

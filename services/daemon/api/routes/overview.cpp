@@ -87,6 +87,7 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
                             : schema::Role::kWorker;
   from_string(to_string(view.state), out.state);
   out.availability = node.spec.availability;
+  out.is_shut_down = node.is_shut_down;
   out.is_reachable = view.is_reachable;
   out.message = view.message;
   out.data_path = view.data_path_message;
