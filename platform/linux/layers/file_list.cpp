@@ -71,7 +71,7 @@ std::string print_file_list(const FileList& files) {
   std::string text;
   for (const auto& [path, file] : files) {
     text += std::to_string(static_cast<int>(file.kind)) + (file.is_data ? ",1," : ",0,") +
-            std::to_string(file.serial) + " ";
+            std::to_string(file.serial) + (file.is_left_out ? ",1 " : ",0 ");
     for (const int64_t number :
          {int64_t{file.mode}, static_cast<int64_t>(file.size_bytes), file.modified_ns})
       text.append(std::to_string(number)).push_back(' ');
@@ -93,14 +93,16 @@ Result<FileList> parse_file_list(std::string_view text) {
         "/" + RootedDir::clean(rest).value_or("") != rest)
       return invalid("the list of files is damaged");
     if (files.size() == kMaxListedFiles) return too_many_files();
-    const auto [is_data, serial] = cut_at(cut_at(words[0], ',').second, ',');
+    const auto [is_data, more] = cut_at(cut_at(words[0], ',').second, ',');
+    const auto [serial, is_left_out] = cut_at(more, ',');
     files[std::string(rest)] = {kind,
                                 leading_number<uint32_t>(words[1]),
                                 leading_number<uint64_t>(words[2]),
                                 std::string(words[4]),
                                 leading_number<int64_t>(words[3]),
                                 is_data == "1",
-                                leading_number<uint64_t>(serial)};
+                                leading_number<uint64_t>(serial),
+                                is_left_out == "1"};
   }
   return files;
 }

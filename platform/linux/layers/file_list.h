@@ -21,10 +21,11 @@ struct ListedFile {
   TarEntry::Kind kind = TarEntry::Kind::kFile;
   uint32_t mode = 0;
   uint64_t size_bytes = 0;
-  std::string digest;       // see content_digest(); of a link, that of its target
-  int64_t modified_ns = 0;  // of a node's copy; 0: unknown
-  bool is_data = false;     // see is_data_file()
-  uint64_t serial = 0;      // in a node's list: of the earliest deploy that had the file
+  std::string digest;        // see content_digest(); of a link, that of its target
+  int64_t modified_ns = 0;   // of a node's copy; 0: unknown
+  bool is_data = false;      // see is_data_file()
+  uint64_t serial = 0;       // in a node's list: of the earliest deploy that had the file
+  bool is_left_out = false;  // in a node's list: the volume has not got this version
 };
 using FileList = std::map<std::string, ListedFile>;  // by paths such as "/a/b"
 
@@ -39,7 +40,7 @@ Result<std::string> content_digest(ByteSource& content);
 // of the walk.
 Result<FileList> list_files(SortedWalk walk);
 
-// The text has "KIND,DATA,SERIAL MODE SIZE MODIFIED DIGEST PATH" and a zero byte for each entry.
+// Each entry is "KIND,DATA,SERIAL,LEFT_OUT MODE SIZE MODIFIED DIGEST PATH" and a zero byte.
 std::string print_file_list(const FileList& files);
 // Errors: kInvalid, kLimit.
 Result<FileList> parse_file_list(std::string_view text);

@@ -11,6 +11,7 @@
 #include <set>
 #include "core/base/text.h"
 #include "core/model/config_archive.h"
+#include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/os/atomic_file.h"
@@ -27,12 +28,9 @@ using layers::ListedFile;
 using layers::parent_path;
 using FileKind = layers::TarEntry::Kind;
 
-// In the base, this ListedFile::modified_ns marks a version that the volume has not got.
-constexpr int64_t kLeftOut = -1;
-
-std::string version_of(const ports::VolumeContent& content) {
-  return " " + std::to_string(content.serial) + " " +
-         (content.image.empty() ? layers::digest_of(content.archive) : content.image);
+MergedContent version_of(const ports::VolumeContent& content) {
+  return {content.serial,
+          content.image.empty() ? layers::digest_of(content.archive) : content.image};
 }
 
 int64_t modified_ns_of(const struct stat& info) {
@@ -83,6 +81,10 @@ Status stage(const std::string& from, const std::string& to, std::optional<FileO
 
 }  // namespace
 
+Status save_merge_record(const std::string& directory, const MergeRecord& record) {
+  return os::write_file_atomically(directory + kMergeRecordFile, wire::encode(record), 0600);
+}
+
 std::string merge_record_version(const std::string& directory) {
   return os::read_small_file(directory + kMergeRecordFile, 256).value_or("");
 }
@@ -91,18 +93,21 @@ std::string merge_record_version(const std::string& directory) {
 Result<VolumeMerge> VolumeMerge::open(const std::string& directory) {
   ES_TRY(layers::RootedDir data, layers::RootedDir::open(directory + "/_data"));
   VolumeMerge merge(directory, std::move(data));
-  const Result<std::string> record =
+  Result<std::string> record =
       os::read_file(directory + kMergeRecordFile, layers::kMaxFileListBytes);
   if (!record.ok() && record.error().code == Errc::kIo) return record.error();
   if (!record.ok()) {
     merge.has_record_ = os::DirectoryReader(directory + "/_data").next() == nullptr;
     return merge;
   }
-  const auto [version, list] = cut_at(*record, '\0');
-  Result<layers::FileList> base = layers::parse_file_list(list);
-  merge.has_record_ = base.ok();
-  merge.version_ = base.ok() ? version : "";
-  merge.base_ = std::move(base).value_or({});
+  const auto decoded = wire::decode<MergeRecord>(std::exchange(*record, {}));
+  if (!decoded.ok()) return merge;
+  Result<layers::FileList> base = layers::parse_file_list(decoded->files);
+  if (!base.ok()) return merge;
+  merge.has_record_ = true;
+  merge.highest_serial_ = decoded->highest_serial;
+  merge.last_merge_ = decoded->last_merge;
+  merge.base_ = std::move(*base);
   return merge;
 }
 
@@ -143,7 +148,7 @@ MergePlan VolumeMerge::plan(const layers::FileList& project) const {
     const auto base = base_.find(path);
     const bool is_new = base == base_.end();
     const bool is_same = !is_new && is_same_version(base->second, file);
-    if (is_same && base->second.modified_ns != kLeftOut) continue;
+    if (is_same && !base->second.is_left_out) continue;
     const bool is_directory = file.kind == FileKind::kDirectory;
     if (is_new ? has_record_ && is_missing(path)
                : !is_same && !is_directory && base->second.kind != FileKind::kDirectory &&
@@ -223,7 +228,7 @@ void VolumeMerge::remove_later_files(std::vector<std::string> obsolete, uint64_t
 }
 
 bool VolumeMerge::has_merged(const ports::VolumeContent& content) const {
-  return version_.ends_with(version_of(content));
+  return last_merge_ == version_of(content);
 }
 
 // The project has had the file, so a failure here loses nothing that a container has written.
@@ -266,9 +271,9 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   const MergePlan changes = plan(project);
   struct stat top{};
   const bool is_directory = lstat(source.c_str(), &top) == 0 && S_ISDIR(top.st_mode);
-  if (has_record_ && version_.find(' ') == version_.npos) {
+  if (has_record_ && !last_merge_) {
     // Otherwise, the files of an interrupted first merge would count as those of a container.
-    ES_CHECK(os::write_file_atomically(directory_ + kMergeRecordFile, version_ + '\0', 0600));
+    ES_CHECK(save_merge_record(directory_, {highest_serial_}));
     if (is_directory) ES_CHECK(set_attributes(directory_ + "/_data", top, owner));
   }
   const auto staged = [&](size_t index) { return scratch + "/" + std::to_string(index); };
@@ -282,11 +287,10 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
   for (size_t i = 0; i < changes.taken.size(); ++i)
     ES_CHECK(install(changes.taken[i], staged(i), project.at(changes.taken[i])));
   // Data files that were left out are judged again, together, at each merge.
-  for (const std::string& path : changes.left_out) project.at(path).modified_ns = kLeftOut;
+  for (const std::string& path : changes.left_out) project.at(path).is_left_out = true;
   std::erase_if(project, [&](const auto& one) {
-    return one.second.kind == FileKind::kDirectory
-               ? is_missing(one.first)
-               : one.second.is_data && one.second.modified_ns == kLeftOut;
+    return one.second.kind == FileKind::kDirectory ? is_missing(one.first)
+                                                   : one.second.is_data && one.second.is_left_out;
   });
   if (syncfs(data_.descriptor()) != 0) return os::os_error("cannot sync " + directory_);
   while (!project.empty()) {
@@ -294,13 +298,14 @@ Status VolumeMerge::merge(const ports::VolumeContent& content, std::optional<Fil
     const auto [base, is_new] = base_.try_emplace(one.key());
     ListedFile& file = one.mapped();
     file.serial = is_new ? content.serial : std::min(base->second.serial, content.serial);
-    if (is_same_version(base->second, file) && base->second.modified_ns != kLeftOut)
+    if (is_same_version(base->second, file) && !base->second.is_left_out)
       file.modified_ns = base->second.modified_ns;
     base->second = std::move(file);
   }
-  version_ = std::to_string(std::max(highest_serial(), content.serial)) + version_of(content);
-  return os::write_file_atomically(directory_ + kMergeRecordFile,
-                                   version_ + '\0' + layers::print_file_list(base_), 0600);
+  highest_serial_ = std::max(highest_serial_, content.serial);
+  last_merge_ = version_of(content);
+  return save_merge_record(directory_,
+                           {highest_serial_, last_merge_, layers::print_file_list(base_)});
 }
 
 }  // namespace es::volumes

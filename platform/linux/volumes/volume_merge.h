@@ -8,8 +8,7 @@
 // Containers may use the volume meanwhile, so no link in it is followed. A merge that is interrupted
 // leaves each file whole, and the next one completes it. All functions block.
 //
-//   <volume>/merged     the highest serial number so far, the version of the last merge, a zero
-//                       byte, and a FileList
+//   <volume>/merged     the encoded MergeRecord
 //   <volume>/replaced/  the last file that a merge has replaced or removed at each path
 
 #include <cstdint>
@@ -17,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "core/base/text.h"
+#include "core/base/fields.h"
 #include "core/ports/runtime.h"
 #include "platform/linux/layers/file_list.h"
 #include "platform/linux/layers/rooted_dir.h"
@@ -41,6 +40,29 @@ struct MergePlan {
   std::vector<std::string> obsolete;  // gone from the project, and unchanged in the volume
 };
 
+// One version of the files that a stack has for a volume.
+struct MergedContent {
+  uint64_t serial = 0;  // of the deploy
+  std::string digest;   // of the archive, or the reference of the image
+
+  static constexpr auto kFields = field_list(field(1, "Serial", &MergedContent::serial),
+                                             field(2, "Digest", &MergedContent::digest));
+  bool operator==(const MergedContent&) const = default;
+};
+
+struct MergeRecord {
+  uint64_t highest_serial = 0;
+  std::optional<MergedContent> last_merge = {};  // not set until the first merge is complete
+  std::string files = {};  // the printed FileList; it is last for merge_record_version()
+
+  static constexpr auto kFields = field_list(
+      field(1, "HighestSerial", &MergeRecord::highest_serial),
+      field(2, "LastMerge", &MergeRecord::last_merge), field(3, "Files", &MergeRecord::files));
+};
+
+// `directory`: that of the volume. Errors: kIo.
+Status save_merge_record(const std::string& directory, const MergeRecord& record);
+
 // Returns the beginning of the record in `directory`, which changes with each merge; empty if there
 // is no record.
 std::string merge_record_version(const std::string& directory);
@@ -56,7 +78,7 @@ class VolumeMerge {
   bool is_written() const { return !written_paths(1).empty(); }
   const layers::FileList& base() const { return base_; }
 
-  uint64_t highest_serial() const { return leading_number<uint64_t>(version_); }
+  uint64_t highest_serial() const { return highest_serial_; }
   // Returns true if the last merge was that of `content`.
   bool has_merged(const ports::VolumeContent& content) const;
   // `scratch`: an empty directory on the volume's disk. New files belong to `owner` if it is set.
@@ -80,7 +102,8 @@ class VolumeMerge {
   std::string directory_;
   layers::RootedDir data_;
   bool has_record_ = false;
-  std::string version_;
+  uint64_t highest_serial_ = 0;
+  std::optional<MergedContent> last_merge_;
   layers::FileList base_;
 };
 

@@ -357,8 +357,10 @@ Status VolumeStore::replace(const std::string& name, const std::string& replacem
   if (!find(replacement).value_or({}).set_aside) return {};
   const std::string record = directory_of(name) + kRestoredFile;
   if (os::read_small_file(record).value_or("") != inode_text(data_path(name)) + replacement) {
-    if (const std::string version = merge_record_version(directory_of(name)); !version.empty())
-      ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile, version, 0600));
+    ES_TRY(const VolumeMerge files, VolumeMerge::open(directory_of(name)));
+    if (files.highest_serial() > 0)
+      ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile,
+                                         std::to_string(files.highest_serial()), 0600));
     ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
     ES_CHECK(
         os::write_file_atomically(record, inode_text(data_path(replacement)) + replacement, 0600));
@@ -528,8 +530,7 @@ Status VolumeStore::move_data_aside(const std::string& name, uint64_t serial) co
                                        SetAside{SetAsideReason::kReplaced, name}}));
     ES_CHECK(move_entries(data_path(name), data_path(aside.name)));
   }
-  return os::write_file_atomically(directory_of(name) + kMergeRecordFile,
-                                   std::to_string(serial) + '\0', 0600);
+  return save_merge_record(directory_of(name), {serial});
 }
 
 // `source`: a directory of an image, or -1. The copy is made where no task can see it, because
