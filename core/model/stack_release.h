@@ -145,18 +145,27 @@ struct ReleaseTrial {
   bool operator==(const ReleaseTrial&) const = default;
 };
 
+struct ReleaseBundle {
+  std::string series;
+  uint64_t sequence = 0;
+
+  static constexpr auto kFields = field_list(field(1, "Series", &ReleaseBundle::series),
+                                             field(2, "Sequence", &ReleaseBundle::sequence));
+  bool operator==(const ReleaseBundle&) const = default;
+};
+
 // Who has asked for a release. The client chooses all members.
 struct ReleaseOrigin {
   // A repeated request with this ID has no effect. The releases of one request succeed or go back
   // together. For a bundle, the ID is its sequence number, a space and its digest.
   std::string request_id;
   std::string user = {};
-  std::string commit = {};  // of the project's git repository
-  std::string bundle = {};  // the name of the series; empty unless the release is from a bundle
+  std::string commit = {};                   // of the project's git repository
+  std::optional<ReleaseBundle> bundle = {};  // set if the release is from a bundle
 
   static constexpr auto kFields = field_list(
       field(1, "RequestID", &ReleaseOrigin::request_id), field(2, "User", &ReleaseOrigin::user),
-      field(3, "Commit", &ReleaseOrigin::commit), field(4, "Bundle", &ReleaseOrigin::bundle));
+      field(3, "Commit", &ReleaseOrigin::commit), field(5, "Bundle", &ReleaseOrigin::bundle));
   bool operator==(const ReleaseOrigin&) const = default;
 };
 

@@ -45,8 +45,8 @@ Status ClusterScenario::stack(Line& line) {
   const std::optional<std::string> word = line.optional_word();
   ES_TRY(const auto request, line.option("request"));
   ES_TRY(const auto bundle, line.option("bundle"));
-  const ReleaseOrigin origin{
-      request.value_or(std::to_string(++request_count_)), {}, {}, bundle.value_or("")};
+  ReleaseOrigin origin{request.value_or(std::to_string(++request_count_))};
+  if (bundle) origin.bundle = ReleaseBundle{*bundle, request_count_};
   return submit_command(line, [&]() -> Result<Command> {
     if (verb == "rollback") {
       ES_TRY(const uint64_t number, parse_number(word.value_or("0")));

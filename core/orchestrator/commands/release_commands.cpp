@@ -156,7 +156,7 @@ void begin_release(Draft& draft, StackRelease release, WallTime wall) {
 // The bundle counts as the last of its series from now on, so that nobody tries it again.
 void record_bundle(Draft& draft, const ReleaseOrigin& origin) {
   Cluster cluster = *draft.cluster();
-  const std::string series = kBundleLabelPrefix + origin.bundle;
+  const std::string series = kBundleLabelPrefix + origin.bundle->series;
   std::erase_if(cluster.spec.labels,
                 [&](const auto& label) { return label.first.starts_with(series + "."); });
   cluster.spec.labels[series] = origin.request_id;
@@ -164,9 +164,9 @@ void record_bundle(Draft& draft, const ReleaseOrigin& origin) {
 }
 
 bool is_repeated(const Releases& earlier, const ReleaseOrigin& origin) {
-  return origin.bundle.empty() && std::ranges::any_of(earlier, [&](const Ref<StackRelease>& one) {
-           return one->origin.request_id == origin.request_id;
-         });
+  return !origin.bundle && std::ranges::any_of(earlier, [&](const Ref<StackRelease>& one) {
+    return one->origin.request_id == origin.request_id;
+  });
 }
 
 }  // namespace
@@ -194,7 +194,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
     if (changes_nothing(earlier, release)) {
-      if (origin.bundle.empty()) result.id = earlier.back()->origin.request_id;
+      if (!origin.bundle) result.id = earlier.back()->origin.request_id;
       continue;
     }
     const size_t bytes = wire::encoded_size(release);
@@ -208,7 +208,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     accepted[requested.stack] = std::move(release);
   }
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
-  if (!origin.bundle.empty()) record_bundle(draft, origin);
+  if (origin.bundle) record_bundle(draft, origin);
   return result;
 }
 

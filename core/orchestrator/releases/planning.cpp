@@ -99,7 +99,7 @@ void compare_with_history(const Draft& draft, const Releases& earlier, StackRele
   if (!same) return;
   const ReleaseRef running = running_release(draft, earlier);
   const bool is_older = first_success < running->first_number;
-  if (!release.origin.bundle.empty() && is_older) release.restored_number = first_success;
+  if (release.origin.bundle && is_older) release.restored_number = first_success;
   if (release.restored_number == 0) return;
   // A rollback to the running release undoes changes by hand, which have come later.
   release.is_downgrade = is_older || running == same;

@@ -154,8 +154,7 @@ void finish_success(Round& round, StackRelease& release, bool has_trial) {
 
 void finish_failure(Round& round, std::vector<StackRelease>& releases) {
   const ReleaseOrigin& origin = releases.front().origin;
-  std::string report = "sequence " + std::string(cut_at(origin.request_id, ' ').first) +
-                       " has failed: " + releases.front().cause;
+  std::string report = releases.front().cause;
   for (StackRelease& release : releases) {
     for (const Ref<Service>& service : services_of(round.draft, release.stack)) {
       if (service->rollout && service->rollout->stage == RolloutStage::kRemoving)
@@ -165,11 +164,11 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
     mark_superseded_images(round.draft, release.loaded_images);
     report += "; " + aftermath_of(round.draft, release);
   }
+  if (!origin.bundle) return;
+  report = "sequence " + std::to_string(origin.bundle->sequence) + " has failed: " + report;
   Cluster cluster = *round.draft.cluster();
-  const std::string series = kBundleLabelPrefix + origin.bundle;
-  if (origin.bundle.empty() ||
-      label_value(cluster.spec.labels, series.c_str()) != origin.request_id)
-    return;
+  const std::string series = kBundleLabelPrefix + origin.bundle->series;
+  if (label_value(cluster.spec.labels, series.c_str()) != origin.request_id) return;
   cluster.spec.labels[series + "." + kBundleFailureSuffix] =
       shortened(report, 2 * kMaxReleaseCauseBytes);
   round.draft.put(std::move(cluster));

@@ -245,7 +245,7 @@ Result<schema::ReleaseRequest> Installer::read_stacks(
       one.location = one.kind + " " + one.name + ": ";
     if (!list.empty())
       request.origin = {record(), text_at(list[0], "/User"), text_at(list[0], "/Commit"),
-                        manifest_.name};
+                        ReleaseBundle{manifest_.name, manifest_.sequence}};
   }
   return request;
 }

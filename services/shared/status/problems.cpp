@@ -153,7 +153,7 @@ void check_stack(const StackOverview& stack, std::vector<Problem>& all) {
                    " has run for more than ten minutes",
                "edgeswarm service logs " + stack.slow_steps.front());
   // The crash loop of a first release goes on, and a failed bundle has a problem of its own.
-  const bool is_reported = stack.is_first || !stack.origin.bundle.empty();
+  const bool is_reported = stack.is_first || stack.origin.bundle;
   if (stack.phase == ReleasePhase::kFailed && stack.trial == TrialState::kFailed &&
       stack.kept.empty() && !is_reported)
     found.error("release-failed", release + " has failed its trial, and went back: " + stack.cause,

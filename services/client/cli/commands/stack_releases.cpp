@@ -39,7 +39,7 @@ std::string release_images_text(const std::string& stack, const schema::Release&
 
 std::string source_text(const schema::Release& release) {
   if (release.restored_number != 0) return "rollback to " + std::to_string(release.restored_number);
-  return release.origin.bundle.empty() ? "deploy" : "bundle " + release.origin.bundle;
+  return !release.origin.bundle ? "deploy" : "bundle " + release.origin.bundle->series;
 }
 
 const char* trial_text(const schema::Release& release) {
