@@ -24,7 +24,7 @@ constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
 constexpr const char* kFailoverLabel = "edgeswarm.volume.failover";
 constexpr const char* kFreezeTimeoutLabel = "edgeswarm.volume.freeze-timeout";
 constexpr Duration kDefaultFreezeTimeout = seconds(5);
-// For a service that asks only for a failover.
+// For a service or a `volume update` that asks only for a failover.
 constexpr Duration kDefaultMirrorAge = minutes(1);
 
 // Of one copy: the present one, its replacement, the target of a move, and a discarded one.

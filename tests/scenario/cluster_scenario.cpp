@@ -267,10 +267,12 @@ Status ClusterScenario::volume(Line& line) {
   ES_TRY(const auto node, line.option("node"));
   if (verb == "move" || verb == "promote" || verb == "update") {
     ES_TRY(const auto value, line.option(verb == "move" ? "to" : "mirror"));
+    ES_TRY(const auto failover, line.option("failover"));
     return submit_command(line, [&]() -> Result<Command> {
       if (verb == "promote") return Command(orchestrator::PromoteVolume{name, node.value_or("")});
       if (verb == "move")
         return Command(orchestrator::MoveVolume{name, value.value_or(""), node.value_or("")});
+      if (failover) return Command(orchestrator::UpdateVolume{name, {{kFailoverLabel, *failover}}});
       return Command(orchestrator::UpdateVolume{name, {{kMirrorLabel, value.value_or("")}}});
     });
   }

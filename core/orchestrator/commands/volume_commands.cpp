@@ -235,11 +235,15 @@ Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& d
       }))
     return precondition("volume " + command.name +
                         " is not older than its mirror; see `edgeswarm status`");
+  const bool asks_for_failover =
+      mirror_settings_of(command.labels).value_or(MirrorSettings()).failover_delay.ns > 0;
   const auto settings_of = [&](const VolumeCopy& copy) {
     MirrorSettings settings = copy.mirror.value_or(MirrorSettings());
     settings.accepted_losses += command.accepts_loss;
     settings.requested_passes += command.requests_pass;
     settings.requested_comparisons += command.requests_comparison;
+    // A failover needs a mirror. A mirror label in the same command overrides this age.
+    if (asks_for_failover && !copy.is_mirrored()) settings.max_age = kDefaultMirrorAge;
     return mirror_settings_of(command.labels, settings).value_or(settings);
   };
   for (const Ref<VolumeCopy>& copy : copies) {
