@@ -238,7 +238,7 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
       requests[replacement] =
           MirrorRequest{Change{Change::Kind::kReplace, {}, name, {}, replacement}};
   }
-  for (const std::string& name : assignments_->discarded) {
+  for (const auto& [name, reason] : assignments_->discarded) {
     const VolumeSummary* const volume = find_volume(name);
     if (volume != nullptr && !is_open(name) && (!volume->is_bindable || volume->set_aside))
       requests["/" + name] = MirrorRequest{Change{Change::Kind::kDiscard, {}, name}};
@@ -270,6 +270,27 @@ void NodeVolumes::add_mirror_changes(Requests& requests) const {
   }
 }
 
+void NodeVolumes::log_deletion(const Effect& request, std::vector<Effect>& effects) const {
+  const auto* const call = std::get_if<MirrorRequest>(&request);
+  const Change* const change = call != nullptr ? std::get_if<Change>(&call->call) : nullptr;
+  if (change == nullptr) return;
+  const auto log = [&](Literal message, const std::string& name, std::string_view reason) {
+    effects.emplace_back(
+        LogRecord{LogLevel::kInfo, "volumes", message, {{"volume", name}, {"reason", reason}}});
+  };
+  if (change->kind == Change::Kind::kDiscard)
+    log("deleting volume", change->name, assignments_->discarded.at(change->name));
+  if (change->kind != Change::Kind::kRemove) return;
+  const bool is_assigned =
+      std::ranges::count(assignments_->incoming, change->mirror, &wire::IncomingMirror::id) > 0;
+  for (const MirrorSummary& mirror : *mirrors_) {
+    if (mirror.id != change->mirror) continue;
+    log("deleting mirror", mirror.name,
+        is_assigned ? "its volume no longer needs a mirror on this node"
+                    : "it is incomplete, and its volume is gone");
+  }
+}
+
 Instant NodeVolumes::tick(Instant now, const IsVolumeOpen& is_open, std::vector<Effect>& effects) {
   if (!assignments_ || !volumes_) return kNever;
   MirrorRequest::Accept accepted;
@@ -289,7 +310,10 @@ Instant NodeVolumes::tick(Instant now, const IsVolumeOpen& is_open, std::vector<
   Instant next = passes_.tick(now, *volumes_, is_open, effects);
   for (auto& [key, effect] : requests) {
     const auto [requested, is_new] = requested_at_.emplace(key, now);
-    if (is_new) effects.push_back(std::move(effect));
+    if (is_new) {
+      log_deletion(effect, effects);
+      effects.push_back(std::move(effect));
+    }
     next = earlier(next, requested->second + kSetAsideInterval);
   }
   return next;

@@ -84,6 +84,8 @@ class NodeVolumes {
   bool is_in_transit(const std::string& name) const;
   void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;
   void add_mirror_changes(Requests& requests) const;
+  // Adds a line for the log if the request deletes data.
+  void log_deletion(const Effect& request, std::vector<Effect>& effects) const;
   std::vector<MirrorSummary> mirrors_at(Instant now) const;
 
   std::optional<std::vector<VolumeSummary>> volumes_;

@@ -188,7 +188,7 @@ void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
   for (const state::Ref<VolumeCopy>& one : {copy.before, copy.after}) {
     if (!one) continue;
     if (one->state == CopyState::kAbandoned || !one->mirrors.empty() ||
-        !one->promoted_from.empty() || one->is_discarded || !one->replacement.empty())
+        !one->promoted_from.empty() || one->is_discarded() || !one->replacement.empty())
       dirty_.insert(one->node_id);
     for (const VolumeMirror& mirror : one->mirrors) dirty_.insert(mirror.node_id);
   }

@@ -48,7 +48,7 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
       continue;
     }
     if (!copy->replacement.empty()) all.replacements[copy->name] = copy->replacement;
-    if (copy->is_discarded) all.discarded.push_back(copy->name);
+    if (copy->is_discarded()) all.discarded[copy->name] = to_string(copy->discard_reason);
     if (copy->failover.epoch != 0) all.leases.push_back(lease_of(*copy));
     for (const VolumeMirror& mirror : copy->mirrors) {
       const bool is_target = copy->move && copy->move->to == mirror.node_id;

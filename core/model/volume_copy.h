@@ -87,6 +87,24 @@ constexpr auto enum_names(CopyPresence) {
                     EnumName{kAbsent, "absent"}, EnumName{kMissing, "missing"}};
 }
 
+// Why a node must delete a copy. The names are the reasons in the log.
+enum class DiscardReason : uint8_t {
+  kNone = 0,
+  kRequested = 1,
+  kDiskIsLow = 2,
+  kRoomForMirror = 3,
+  kUnwrittenFiles = 4,
+};
+constexpr auto enum_names(DiscardReason) {
+  using enum DiscardReason;
+  return std::array{
+      EnumName{kNone, "none"}, EnumName{kRequested, "requested by a client"},
+      EnumName{kDiskIsLow, "its disk is almost full, and an older and a newer copy stay"},
+      EnumName{kRoomForMirror, "a mirror needs the room, and the copy of a later owner stays"},
+      EnumName{kUnwrittenFiles,
+               "it has only the files of its project, and would keep a mirror away"}};
+}
+
 // A slot whose tasks use a copy. It has the service's name, so that it outlasts `stack rm`.
 struct VolumeClaim {
   std::string service;
@@ -137,8 +155,9 @@ struct VolumeCopy {
   std::optional<MirrorSettings> service_mirror = {};  // what its services have asked for last
   // A volume on the same node whose data this one is about to get. Its tasks stop meanwhile.
   std::string replacement = {};
-  bool is_discarded = false;  // it was set aside, and its node must delete it
+  DiscardReason discard_reason = DiscardReason::kNone;
 
+  bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
   std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
@@ -185,7 +204,7 @@ struct VolumeCopy {
       field(30, "Group", &VolumeCopy::group),
       field(31, "ServiceMirror", &VolumeCopy::service_mirror),
       field(32, "Replacement", &VolumeCopy::replacement),
-      field(33, "Discarded", &VolumeCopy::is_discarded));
+      field(19, "DiscardReason", &VolumeCopy::discard_reason));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -49,7 +49,8 @@ void reconcile_group(state::Draft& draft, const state::Ref<VolumeCopy>& copy) {
   for (const state::Ref<VolumeCopy>& known : draft.copies_named(copy->name)) {
     if (known->state != CopyState::kExempt || known->has_options) continue;
     VolumeCopy unused = *known;
-    unused.is_discarded = copy->is_mirrored() && state::tasks_using(draft, unused).empty();
+    const bool is_in_the_way = copy->is_mirrored() && state::tasks_using(draft, unused).empty();
+    unused.discard_reason = is_in_the_way ? DiscardReason::kUnwrittenFiles : DiscardReason::kNone;
     if (unused != *known) draft.put(std::move(unused));
   }
   const VolumeCopies group = mounted_together(draft, copy);

@@ -144,7 +144,7 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
 void discard_old_copies(state::Draft& draft, NodeId node) {
   std::map<std::string, VolumeCopies> by_volume;
   for (const Ref<VolumeCopy>& one : draft.all<VolumeCopy>()) {
-    if (one->is_old_copy() && !one->is_discarded && !one->is_absent() &&
+    if (one->is_old_copy() && !one->is_discarded() && !one->is_absent() &&
         one->meta.created_index != 0)
       by_volume[one->set_aside->original_name].push_back(one);
   }
@@ -153,9 +153,10 @@ void discard_old_copies(state::Draft& draft, NodeId node) {
     const Ref<VolumeCopy> present = state::copy_on(draft, name, node);
     for (size_t i = 1; i + 1 < copies.size(); ++i) {
       VolumeCopy copy = *copies[i];
-      copy.is_discarded = copy.node_id == node && !copy.set_aside->damage &&
-                          !(present && present->replacement == copy.name);
-      if (copy.is_discarded) draft.put(std::move(copy));
+      copy.discard_reason = DiscardReason::kDiskIsLow;
+      const bool goes = copy.node_id == node && !copy.set_aside->damage &&
+                        !(present && present->replacement == copy.name);
+      if (goes) draft.put(std::move(copy));
     }
   }
 }

@@ -138,7 +138,7 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task, const 
     // The volume supervisor fills this in.
     if (!copy.service_mirror && !copy.has_options && mirror_settings_of(service.spec.labels))
       copy.service_mirror.emplace();
-    copy.is_discarded = false;
+    copy.discard_reason = DiscardReason::kNone;
     if (claims && !copy.has_claim(claim)) copy.claims.push_back(claim);
     if (copy.claims.size() > kMaxTasksPerNode) copy.claims.erase(copy.claims.begin());
     if (own == copies.end() || copy != **own) draft.put(std::move(copy));
@@ -184,7 +184,7 @@ const VolumeMirror* newest_mirror(const VolumeCopy& copy) {
 Ref<VolumeCopy> sound_copy_of(const Draft& draft, const VolumeCopy& copy) {
   for (const VolumeCopyId id : copy.sound_copies) {
     const Ref<VolumeCopy> kept = draft.find<VolumeCopy>(id);
-    if (kept && !kept->is_discarded && kept->set_aside && kept->set_aside->damage) return kept;
+    if (kept && !kept->is_discarded() && kept->set_aside && kept->set_aside->damage) return kept;
   }
   return nullptr;
 }

@@ -190,8 +190,8 @@ struct VolumeAssignments {
   std::vector<std::string> paths = {};        // to examine: the bind sources of all services
   std::vector<std::string> bound_paths = {};  // those that have held data on this node
   std::vector<LeaseAssignment> leases = {};
-  Labels replacements = {};                 // VolumeCopy::replacement, by the name of the volume
-  std::vector<std::string> discarded = {};  // the volumes to delete
+  Labels replacements = {};  // VolumeCopy::replacement, by the name of the volume
+  Labels discarded = {};     // the volumes to delete, each with its reason for the log
 
   static constexpr auto kFields =
       field_list(field(1, "Volumes", &VolumeAssignments::volumes),
@@ -201,7 +201,7 @@ struct VolumeAssignments {
                  field(5, "BoundPaths", &VolumeAssignments::bound_paths),
                  field(6, "Leases", &VolumeAssignments::leases),
                  field(7, "Replacements", &VolumeAssignments::replacements),
-                 field(8, "Discarded", &VolumeAssignments::discarded));
+                 field(20, "Discarded", &VolumeAssignments::discarded));
   bool operator==(const VolumeAssignments&) const = default;
 };
 

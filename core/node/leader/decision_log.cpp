@@ -213,6 +213,8 @@ struct DraftDescriber {
         line("failover disarmed", copy.failover.obstacle.empty()
                                       ? "no lease is wanted or possible now"
                                       : copy.failover.obstacle);
+    } else if (copy.is_discarded() && !altered.before->is_discarded()) {
+      line("volume discarded", to_string(copy.discard_reason));
     } else if (copy.move && !altered.before->move) {
       line("moving volume", copy.move->is_drain ? "node drained" : kRequestedByClient);
     } else if (!copy.move && altered.before->move) {

@@ -121,7 +121,7 @@ Status discard_volume(state::Draft& draft, const std::string& name) {
   if (!known->is_old_copy())
     return precondition("volume " + name + " is in use; remove it on " + known->hostname);
   VolumeCopy copy = *known;
-  copy.is_discarded = true;
+  copy.discard_reason = DiscardReason::kRequested;
   draft.put(std::move(copy));
   return {};
 }

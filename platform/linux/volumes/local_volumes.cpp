@@ -140,6 +140,9 @@ void LocalVolumes::release(TaskId task) {
     for (const auto& [other, used] : uses_) {
       for (const std::string& name : used) std::erase(*names, name);
     }
+    for (const std::string& name : *names)
+      log_.info("deleting volume",
+                {{"volume", name}, {"reason", "it is anonymous, and its task was removed"}});
     disk_.start<uint64_t>(
         [this, unused = std::move(names).value()](const loop::Job&) { return remove_each(unused); },
         [](const auto&) {});

@@ -68,7 +68,8 @@ std::vector<std::string> bound_nodes(const Backends& backends, const std::string
   const state::Tables* tables = backends.cluster.tables();
   if (tables == nullptr) return nodes;
   for (const auto& copy : tables->copies_named(name)) {
-    if (copy->state != CopyState::kBound && (!copy->is_old_copy() || copy->is_discarded)) continue;
+    if (copy->state != CopyState::kBound && (!copy->is_old_copy() || copy->is_discarded()))
+      continue;
     if (!is_here && copy->exists() && copy->node_id == backends.membership.status().node) continue;
     const auto node = tables->node(copy->node_id);
     nodes.push_back(node ? node->description.hostname : copy->hostname + " (removed)");
@@ -218,6 +219,7 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
         user && !is_missing)
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
+    call->log.info("deleting volume", {{"volume", name}, {"reason", "requested by a client"}});
     call->storage.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
                                       publish_volume_event(*call, "destroy", call->argument(0));
                                       call->reply_empty(204);
@@ -243,6 +245,8 @@ void prune_volumes(const CallPtr& call, ports::Volumes& volumes) {
       if (is_meant && !is_kept && filters.matches_labels("label", volume.labels))
         names.push_back(volume.name);
     }
+    for (const std::string& name : names)
+      call->log.info("deleting volume", {{"volume", name}, {"reason", "pruned by a client"}});
     call->storage.volumes()->remove(
         names, Call::then<uint64_t>(call, [call, names](uint64_t freed) {
           for (const std::string& name : names) publish_volume_event(*call, "destroy", name);
