@@ -47,6 +47,7 @@ enum class Reason : uint8_t {
   kFenced = 7,         // another board has the node's identity
   kInterrupted = 8,    // the user has pressed Ctrl-C; only the command line has this reason
   kMirrorIsSound = 9,  // a pass has failed for an export or for the owner's disk
+  kNoRoom = 10,        // a disk is too full for the data
 };
 constexpr auto enum_names(Reason) {
   using enum Reason;
@@ -59,7 +60,8 @@ constexpr auto enum_names(Reason) {
                     EnumName{kShuttingDown, "shutting-down"},
                     EnumName{kFenced, "fenced"},
                     EnumName{kInterrupted, "interrupted"},
-                    EnumName{kMirrorIsSound, "mirror-is-sound"}};
+                    EnumName{kMirrorIsSound, "mirror-is-sound"},
+                    EnumName{kNoRoom, "no-room"}};
 }
 
 struct Error {

@@ -155,6 +155,9 @@ struct VolumeCopy {
   std::optional<MirrorSettings> service_mirror = {};  // what its services have asked for last
   // A volume on the same node whose data this one is about to get. Its tasks stop meanwhile.
   std::string replacement = {};
+  // For the copy of a former owner: a later promotion has a higher number, and the volumes of a
+  // group have the same. The leader sets it, so no node can make its own copy the newest. 0: unknown.
+  uint64_t promotion_number = 0;
   DiscardReason discard_reason = DiscardReason::kNone;
 
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
@@ -204,7 +207,8 @@ struct VolumeCopy {
       field(30, "Group", &VolumeCopy::group),
       field(31, "ServiceMirror", &VolumeCopy::service_mirror),
       field(32, "Replacement", &VolumeCopy::replacement),
-      field(19, "DiscardReason", &VolumeCopy::discard_reason));
+      field(19, "DiscardReason", &VolumeCopy::discard_reason),
+      field(50, "PromotionNumber", &VolumeCopy::promotion_number));
   bool operator==(const VolumeCopy&) const = default;
 };
 

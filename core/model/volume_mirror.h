@@ -91,6 +91,7 @@ struct VolumeMirror {
   bool is_failing = false;  // many passes to it have failed in a row
   PassFindings findings = {};
   bool has_disk_fault = false;  // it gets no passes, because one could hang
+  bool lacks_room = false;      // see MirrorSummary
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
@@ -99,7 +100,8 @@ struct VolumeMirror {
       field(5, "AgeAtLoss", &VolumeMirror::age_at_loss),
       field(6, "Adopted", &VolumeMirror::is_adopted),
       field(7, "Failing", &VolumeMirror::is_failing), field(8, "Findings", &VolumeMirror::findings),
-      field(9, "DiskFault", &VolumeMirror::has_disk_fault));
+      field(9, "DiskFault", &VolumeMirror::has_disk_fault),
+      field(20, "LacksRoom", &VolumeMirror::lacks_room));
   bool operator==(const VolumeMirror&) const = default;
 };
 
@@ -137,11 +139,13 @@ struct MirrorSummary {
   std::optional<Duration> age = {};
   WallTime created_at = {};  // of the volume
   uint64_t stamp = 0;        // that the owner had synced before the last pass; see VolumeSummary
+  bool lacks_room = false;   // the last pass has failed because this disk is too full
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &MirrorSummary::id), field(2, "Name", &MirrorSummary::name),
       field(3, "Complete", &MirrorSummary::is_complete), field(4, "Age", &MirrorSummary::age),
-      field(5, "CreatedAt", &MirrorSummary::created_at), field(6, "Stamp", &MirrorSummary::stamp));
+      field(5, "CreatedAt", &MirrorSummary::created_at), field(6, "Stamp", &MirrorSummary::stamp),
+      field(20, "LacksRoom", &MirrorSummary::lacks_room));
   bool operator==(const MirrorSummary&) const = default;
 };
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "core/orchestrator/old_copies.h"
 #include "core/orchestrator/owner_check.h"
 #include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
@@ -34,20 +35,6 @@ void record_mirror_settings(const Node& node, const VolumeSummary& volume, Volum
   if (!copy.mirror && node.manager) copy.mirror = volume.mirror;
   copy.promoted_from = {};
   copy.has_options = volume.has_options;
-}
-
-// Only the node of a volume's mirror can declare that volume damaged.
-void record_sound_copy(state::Draft& draft, const VolumeCopy& kept) {
-  if (!kept.is_old_copy(SetAsideReason::kFormerMirror) || !kept.set_aside->damage) return;
-  const Ref<VolumeCopy> known =
-      state::copy_on(draft, kept.set_aside->original_name, kept.set_aside->damage->node);
-  if (!known || std::ranges::count(known->mirrors, kept.node_id, &VolumeMirror::node_id) == 0)
-    return;
-  VolumeCopy damaged = *known;
-  std::erase_if(damaged.sound_copies, [&](VolumeCopyId id) { return !draft.find<VolumeCopy>(id); });
-  if (damaged.sound_copies.size() >= kMaxMirrorsPerCopy) return;
-  damaged.sound_copies.push_back(kept.id);
-  draft.put(std::move(damaged));
 }
 
 void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& volume,
@@ -88,7 +75,7 @@ void record_volume(state::Draft& draft, const Node& node, const VolumeSummary& v
   if (!known || copy != *known) draft.put(copy);
   if (known) return;
   dispute_if_replaced(draft, copy.id);
-  record_sound_copy(draft, copy);
+  record_old_copy(draft, copy.id);
 }
 
 }  // namespace
@@ -163,6 +150,7 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
         const auto found = std::ranges::find(inventory.mirrors, mirror.id, &MirrorSummary::id);
         if (mirror.is_discarded && found == inventory.mirrors.end()) continue;
         mirror.is_complete = found != inventory.mirrors.end() && found->is_complete;
+        mirror.lacks_room = found != inventory.mirrors.end() && found->lacks_room;
       }
       copy.mirrors.push_back(mirror);
     }

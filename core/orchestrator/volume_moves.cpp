@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "core/orchestrator/old_copies.h"
 #include "core/orchestrator/slot.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
@@ -201,6 +202,8 @@ void abandon_copy(state::Draft& draft, const VolumeCopy& copy, const SetAside& s
   VolumeCopy abandoned = copy;
   abandoned.state = CopyState::kAbandoned;
   abandoned.set_aside = set_aside;
+  if (set_aside.reason == SetAsideReason::kFormerOwner)
+    abandoned.promotion_number = next_promotion_number(draft.base());
   abandoned.sound_copies.clear();
   abandoned.claims.clear();
   abandoned.mirrors.clear();

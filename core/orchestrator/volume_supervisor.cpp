@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/orchestrator/old_copies.h"
 #include "core/orchestrator/volume_failover.h"
 #include "core/orchestrator/volume_groups.h"
 #include "core/state/image_catalog.h"
@@ -140,27 +141,6 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
   if (copy != *known) round.draft.put(std::move(copy));
 }
 
-// Of each volume, the oldest and the newest copy stay, and those that were kept for a damage.
-void discard_old_copies(state::Draft& draft, NodeId node) {
-  std::map<std::string, VolumeCopies> by_volume;
-  for (const Ref<VolumeCopy>& one : draft.all<VolumeCopy>()) {
-    if (one->is_old_copy() && !one->is_discarded() && !one->is_absent() &&
-        one->meta.created_index != 0)
-      by_volume[one->set_aside->original_name].push_back(one);
-  }
-  for (auto& [name, copies] : by_volume) {
-    std::ranges::sort(copies, {}, [](const auto& one) { return one->meta.created_index; });
-    const Ref<VolumeCopy> present = state::copy_on(draft, name, node);
-    for (size_t i = 1; i + 1 < copies.size(); ++i) {
-      VolumeCopy copy = *copies[i];
-      copy.discard_reason = DiscardReason::kDiskIsLow;
-      const bool goes = copy.node_id == node && !copy.set_aside->damage &&
-                        !(present && present->replacement == copy.name);
-      if (goes) draft.put(std::move(copy));
-    }
-  }
-}
-
 // Returns why the move cannot go on; empty: it can. It waits for an owner that is down.
 std::string fault_of_move(const Round& round, const VolumeCopies& copies) {
   const NodeId to = copies.front()->move->to;
@@ -286,7 +266,7 @@ std::set<NodeId> VolumeSupervisor::run(Round& round) {
   std::erase_if(retries_, [&](const auto& one) { return !round.draft.node(one.first); });
   for (const Ref<Node>& node : round.draft.nodes()) {
     advance_drain(round, *node);
-    if (node->description.board.lacks_room) discard_old_copies(round.draft, node->id);
+    discard_old_copies(round.draft, *node);
   }
   for (const VolumeCopyId id : std::set(watched_)) {
     const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);

@@ -29,6 +29,7 @@ void ScriptedMirrors::report() {
   for (const auto& [id, one] : stored_) {
     all.push_back(
         {id, one.volume.name, one.taken_at.has_value(), {}, one.volume.created_at, one.is_newer});
+    all.back().lacks_room = is_full_;
     if (one.taken_at) all.back().age = schedule_.now() - *one.taken_at;
   }
   if (listener_ != nullptr) listener_->mirrors_changed(std::move(all));
@@ -103,7 +104,11 @@ Status ScriptedMirrors::run(Pass& pass, const ports::MirrorPass& order, Step ste
   if (peer == nullptr || !peer->sources_.contains(order.mirror) ||
       peer->sources_.at(order.mirror) != self_)
     return unavailable("the connection was lost");
-  if (peer->is_full_) return Error{Errc::kIo, "no space left on device"};
+  if (peer->is_full_) {
+    peer->stored_.emplace(order.mirror, Stored{std::move(volume)});
+    peer->later({}, [peer] { peer->report(); });
+    return Error{Errc::kIo, "no space left on device"};
+  }
   if (peer->stored_.contains(order.mirror) && peer->stored_.at(order.mirror).is_newer) {
     peer->change({ports::MirrorChange::Kind::kSetAside, order.mirror,
                   set_aside_name(order.volume, order.mirror)});

@@ -81,7 +81,7 @@ std::vector<MirrorSummary> LocalMirrors::list() const {
     if (const std::optional<MirrorState>& state = slot.state)
       summaries.push_back({id, state->origin.volume.name, state->is_complete(),
                            state->is_complete() ? state->copied_at.age() : std::nullopt,
-                           state->origin.volume.created_at, state->stamp.number});
+                           state->origin.volume.created_at, state->stamp.number, slot.lacks_room});
   }
   return summaries;
 }
@@ -188,6 +188,8 @@ Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) 
                       {{"mirror", mirror}, {"node", from}, {"error", status.error()}});
     }
     slots_[mirror].is_recovered = status.ok();
+    const bool lacks_room = !status.ok() && status.error().reason == Reason::kNoRoom;
+    if (std::exchange(slots_[mirror].lacks_room, lacks_room) != lacks_room) report();
     // Otherwise a move or a new mirror would destroy what may be the last copy of the data.
     const std::optional<MirrorState>& state = slots_[mirror].state;
     if (!status.ok() && status.error().code == Errc::kConflict && state) {

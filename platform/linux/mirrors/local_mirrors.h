@@ -47,6 +47,7 @@ class LocalMirrors final : public ports::Mirrors {
     std::shared_ptr<os::Cancellation> cancellation;  // of the job
     NodeId sender;                                   // if the job is a pass
     bool is_recovered = false;                       // see receive_pass()
+    bool lacks_room = false;                         // see MirrorSummary
     std::weak_ptr<Hold> hold;
     std::shared_ptr<const TreeIndex> owner_index;  // if the last pass has brought it
   };

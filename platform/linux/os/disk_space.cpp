@@ -30,10 +30,12 @@ Status check_room(const DiskSpace& disk, uint64_t bytes, uint64_t inodes, Room l
   if (disk.room(needed_bytes, static_cast<int64_t>(inodes)) < limit) return {};
   const bool has_bytes =
       DiskSpace{disk.total_bytes, disk.available_bytes}.room(needed_bytes) < limit;
-  return over_limit("the disk is almost full: " +
-                    (has_bytes ? std::to_string(disk.available_inodes) + " inodes"
-                               : human_size(static_cast<uint64_t>(disk.available_bytes))) +
-                    " are free, and a part must stay so; remove what you do not need");
+  return Error{Errc::kLimit,
+               "the disk is almost full: " +
+                   (has_bytes ? std::to_string(disk.available_inodes) + " inodes"
+                              : human_size(static_cast<uint64_t>(disk.available_bytes))) +
+                   " are free, and a part must stay so; remove what you do not need",
+               Reason::kNoRoom};
 }
 
 }  // namespace es::os

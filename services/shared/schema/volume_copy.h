@@ -20,6 +20,8 @@ struct MirrorOverview {
   uint64_t comparison = 0;                     // the last requested comparison that has ended
   std::optional<std::string> difference = {};  // that the last comparison has found
   bool is_of_owner = false;  // otherwise, the difference was on the mirror's disk, and is repaired
+  // If it does not fit on its node: some old copies there, which only a user removes.
+  std::vector<std::string> copies_in_the_way = {};
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &MirrorOverview::id), field(2, "NodeID", &MirrorOverview::node_id),
@@ -27,7 +29,8 @@ struct MirrorOverview {
       field(5, "FullReadReason", &MirrorOverview::full_read_reason),
       field(6, "Comparison", &MirrorOverview::comparison),
       field(7, "Difference", &MirrorOverview::difference),
-      field(8, "OfOwner", &MirrorOverview::is_of_owner));
+      field(8, "OfOwner", &MirrorOverview::is_of_owner),
+      field(20, "CopiesInTheWay", &MirrorOverview::copies_in_the_way));
 };
 
 // GET /volumes/{name}/copies returns a list of these.

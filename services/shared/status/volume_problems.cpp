@@ -42,6 +42,30 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
                "when " + *volume.failed_over_from + " returns, it sets its copy aside");
 }
 
+void check_mirror(const VolumeOverview& volume, const Findings& found) {
+  std::string cause = with_colon(volume.mirror_error.value_or(""));
+  std::string command = "on " + volume.node + ": journalctl -u edgeswarm";
+  for (const MirrorOverview& mirror : volume.mirrors) {
+    if (mirror.copies_in_the_way.empty()) continue;
+    cause = ": " + mirror.node + " has no room; to free some, save what you need of " +
+            joined_with(mirror.copies_in_the_way, ", ") + ", and remove that";
+    command = "edgeswarm volume rm " + joined_with(mirror.copies_in_the_way, " ");
+  }
+  if (volume.mirrors.empty()) {
+    found.warn("mirror-missing",
+               "it has no mirror, because no other node that suits its services can keep one",
+               "edgeswarm node ls");
+  } else if (volume.is_mirror_complete != true) {
+    found.warn("mirror-missing", "its first mirror is not complete yet" + cause,
+               cause.empty() ? "edgeswarm volume ls" : command);
+  } else if (!volume.mirror_age_s || *volume.mirror_age_s > *volume.max_age_s) {
+    found.error("mirror-stale",
+                "its mirror (" + volume.mirror.value_or("") + ") should be at most " +
+                    age_text(seconds(*volume.max_age_s)) + " old" + cause,
+                command);
+  }
+}
+
 }  // namespace
 
 void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
@@ -87,22 +111,7 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
         "it was a mirror, and may have data that its volume has lost; mount it, or remove it",
         "edgeswarm volume rm {}");
   }
-  if (!volume.max_age_s) return;
-  const std::string cause = with_colon(volume.mirror_error.value_or(""));
-  const std::string journal = "on " + volume.node + ": journalctl -u edgeswarm";
-  if (volume.mirrors.empty()) {
-    found.warn("mirror-missing",
-               "it has no mirror, because no other node that suits its services can keep one",
-               "edgeswarm node ls");
-  } else if (volume.is_mirror_complete != true) {
-    found.warn("mirror-missing", "its first mirror is not complete yet" + cause,
-               cause.empty() ? "edgeswarm volume ls" : journal);
-  } else if (!volume.mirror_age_s || *volume.mirror_age_s > *volume.max_age_s) {
-    found.error("mirror-stale",
-                "its mirror (" + volume.mirror.value_or("") + ") should be at most " +
-                    age_text(seconds(*volume.max_age_s)) + " old" + cause,
-                journal);
-  }
+  if (volume.max_age_s) check_mirror(volume, found);
 }
 
 }  // namespace es::status

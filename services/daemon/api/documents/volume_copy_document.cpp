@@ -1,5 +1,6 @@
 #include "services/daemon/api/documents/volume_copy_document.h"
 
+#include "core/orchestrator/old_copies.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::daemon::api {
@@ -28,6 +29,18 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
     if (past->fault != DiskFault::kNone && !copy.is_absent()) out.fault = past->fault;
     out.lost_span_s = past->lost_span.ns / seconds(1).ns + 1;
   }
+}
+
+std::vector<std::string> copies_in_the_way(const state::Draft& draft, const VolumeMirror& mirror) {
+  constexpr size_t kMaxNames = 2 * kMaxVolumesPerMove;
+  std::vector<std::string> names;
+  if (!orchestrator::needs_room(draft, mirror)) return names;
+  for (const auto& copy : draft.copies_on(mirror.node_id)) {
+    if (copy->is_old_copy() && !copy->is_discarded()) names.push_back(copy->name);
+  }
+  std::ranges::sort(names);
+  names.resize(std::min(names.size(), kMaxNames));
+  return names;
 }
 
 }  // namespace
@@ -59,7 +72,7 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
       out.mirrors.push_back({one.id, one.node_id, state::hostname_of(draft, one.node_id),
                              one.is_complete, unless_empty(one.findings.full_read_reason),
                              one.findings.comparison, unless_empty(one.findings.difference),
-                             one.findings.is_of_owner});
+                             one.findings.is_of_owner, copies_in_the_way(draft, one)});
     }
   }
   add_failover(tables, copy, out);
