@@ -71,20 +71,44 @@ Result<Copies> copies_to_abandon(const AbandonVolume& command, const state::Draf
   return precondition(volume + " has copies on " + hostnames + "; choose one with --node");
 }
 
+// A database cannot start with one empty and one old volume. A volume outside the mirrored group may
+// be the sound data of another service, so it is only named.
+void add_rest_of_group(const state::Draft& draft, const state::Ref<VolumeCopy>& copy,
+                       Copies& copies, std::vector<std::string>& warnings) {
+  if (copy->is_host_path()) return;
+  for (const state::Ref<VolumeCopy>& other : mounted_together(draft, copy)) {
+    if (other->id == copy->id) continue;
+    if (!copy->group.empty() && other->group == copy->group) {
+      copies.push_back(other);
+      warnings.push_back(other->title() + " is abandoned, too: the two are mirrored together");
+    } else if (warnings.size() < kMaxVolumesNamed) {
+      warnings.push_back(left_behind_warning(draft, *other));
+    }
+  }
+}
+
 }  // namespace
+
+std::string left_behind_warning(const state::Draft& draft, const VolumeCopy& copy) {
+  return "its tasks also need " + copy.title() + ", which stays on " +
+         state::hostname_of(draft, copy) +
+         "; to start without that data, run `edgeswarm volume abandon " + copy.name + "`";
+}
 
 Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness) {
   ES_TRY(Copies copies, copies_to_abandon(command, draft, liveness));
+  CommandResult result;
+  for (const state::Ref<VolumeCopy>& copy : Copies(copies))
+    add_rest_of_group(draft, copy, copies, result.warnings);
   // The next task must not start on one of the stale copies instead.
-  if (std::ranges::any_of(
-          copies, [&](const auto& one) { return is_bound(*one) && !is_stale(draft, *one); })) {
-    for (const state::Ref<VolumeCopy>& other : draft.copies_named(command.name)) {
+  for (const state::Ref<VolumeCopy>& copy : Copies(copies)) {
+    if (!is_bound(*copy) || is_stale(draft, *copy)) continue;
+    for (const state::Ref<VolumeCopy>& other : draft.copies_named(copy->name)) {
       if (is_stale(draft, *other) && std::ranges::count(copies, other) == 0)
         copies.push_back(other);
     }
   }
-  CommandResult result;
   for (const state::Ref<VolumeCopy>& copy : copies) {
     abandon_copy(draft, *copy, {SetAsideReason::kAbandoned, copy->name});
     warn_about_abandonment(draft, liveness, *copy, result.warnings);

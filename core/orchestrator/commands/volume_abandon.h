@@ -12,6 +12,9 @@ namespace es::orchestrator {
 Result<CommandResult> abandon_volume(const AbandonVolume& command, state::Draft& draft,
                                      const state::Liveness& liveness);
 
+// Returns the warning for a copy that stays bound while another volume of its tasks does not.
+std::string left_behind_warning(const state::Draft& draft, const VolumeCopy& copy);
+
 // Adds what becomes of a copy that is abandoned.
 void warn_about_abandonment(const state::Draft& draft, const state::Liveness& liveness,
                             const VolumeCopy& copy, std::vector<std::string>& warnings);

@@ -204,9 +204,12 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
     result.warnings.push_back(holder + " " + fault + "; tasks wait until you change that");
   for (const Ref<VolumeCopy>& other : mounted_together(draft, copy)) {
     const VolumeMirror* const beside = other->mirror_on(mirror->node_id);
-    if (other->id == copy->id || beside == nullptr || !beside->is_complete ||
-        state::copy_on(draft, other->name, mirror->node_id))
+    if (other->id == copy->id) continue;
+    if (beside == nullptr || !beside->is_complete ||
+        state::copy_on(draft, other->name, mirror->node_id)) {
+      result.warnings.push_back(left_behind_warning(draft, *other));
       continue;
+    }
     result.warnings.push_back("volume " + other->name + " is promoted, too: a task mounts both");
     promote_mirror(draft, *other, *beside, context.wall, context.prng);
   }
