@@ -233,11 +233,13 @@ void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requ
     const std::string new_name = set_aside_name(one.name, ".abandoned-", one.id.to_string());
     requests[new_name] = SetVolumeAside{one.name, new_name, {SetAsideReason::kAbandoned, one.name}};
   }
-  for (const auto& [name, replacement] : assignments_->replacements) {
-    if (find_volume(replacement) != nullptr && !is_open(name))
-      requests[replacement] =
-          MirrorRequest{Change{Change::Kind::kReplace, {}, name, {}, replacement}};
-  }
+  Labels due = assignments_->replacements;
+  std::erase_if(due, [&](const auto& one) { return find_volume(one.second) == nullptr; });
+  // No task and no pass may see only a part of a group restored.
+  if (!due.empty() &&
+      std::ranges::none_of(due, [&](const auto& one) { return is_open(one.first); }))
+    requests[due.begin()->second] = MirrorRequest{
+        Change{.kind = Change::Kind::kReplace, .name = due.begin()->first, .replacements = due}};
   for (const auto& [name, reason] : assignments_->discarded) {
     const VolumeSummary* const volume = find_volume(name);
     if (volume != nullptr && !is_open(name) && (!volume->is_bindable || volume->set_aside))

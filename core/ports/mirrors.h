@@ -58,14 +58,14 @@ struct MirrorChange {
     kSetAside,  // the complete mirror becomes the volume `name`, as a former mirror
     kRemove,    // the mirror is deleted
     kTakeBack,  // the volume `name` loses VolumeSummary::handed_over
-    kReplace,   // the volume `name` gets the data of `replacement`; see replaced_volume_name()
+    kReplace,   // volumes get the data of their `replacements`; see replaced_volume_name()
     kDiscard,   // the volume `name` is deleted
   };
   Kind kind;
   VolumeMirrorId mirror = {};
   std::string name = {};
-  WallTime created_at = {};  // for kPromote: of the new volume
-  std::string replacement = {};
+  WallTime created_at = {};                 // for kPromote: of the new volume
+  Labels replacements = {};                 // for kReplace, by the name of the volume
   std::optional<VolumeDamage> damage = {};  // for kSetAside
 
   bool operator==(const MirrorChange&) const = default;

@@ -278,9 +278,16 @@ Status ClusterScenario::volume(Line& line) {
   }
   if (verb == "accept-loss" || verb == "restore" || verb == "discard") {
     ES_TRY(const auto from, line.option("from"));
+    Labels replacements;
+    if (from) {
+      const auto names = split_nonempty(name, ',');
+      const auto sources = split_nonempty(*from, ',');
+      if (names.size() != sources.size()) return invalid("from= needs a source for each volume");
+      for (size_t i = 0; i < names.size(); ++i) replacements[std::string(names[i])] = sources[i];
+    }
     return submit_command(line, [&]() -> Result<Command> {
       return Command(orchestrator::UpdateVolume{
-          name, {}, false, false, verb == "accept-loss", from.value_or(""), verb == "discard"});
+          name, {}, false, false, verb == "accept-loss", replacements, verb == "discard"});
     });
   }
   if (!node) return invalid("'volume' needs node=");

@@ -136,12 +136,13 @@ void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   const bool has_volume = found != runtime_.volumes().end();
   if (change.kind == kDiscard) return runtime_.remove_volume(change.name);
   if (change.kind == kReplace) {
-    runtime_.create_volume({replaced_volume_name(change.name, change.replacement),
-                            {},
-                            {},
-                            {},
-                            SetAside{SetAsideReason::kReplaced, change.name}});
-    return runtime_.remove_volume(change.replacement);
+    for (const auto& [name, replacement] : change.replacements) {
+      Volume earlier{replaced_volume_name(name, replacement), {}, {}};
+      earlier.set_aside = SetAside{SetAsideReason::kReplaced, name};
+      runtime_.create_volume(std::move(earlier));
+      runtime_.remove_volume(replacement);
+    }
+    return;
   }
   if (change.kind == kTakeBack || change.kind == kDemote) {
     if (!has_volume) return;

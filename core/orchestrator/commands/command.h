@@ -176,8 +176,9 @@ struct UpdateVolume {
   bool requests_pass = false;
   bool requests_comparison = false;
   bool accepts_loss = false;  // see MirrorSettings::accepted_losses
-  // See VolumeCopy::replacement. Errors: kNotFound until its node has reported it.
-  std::string replacement = {};
+  // VolumeCopy::replacement for this volume and others, by their names. All begin, or none does.
+  // Errors: kNotFound until their nodes have reported them.
+  Labels replacements = {};
   bool discards = false;  // the volume was set aside, and is deleted
 
   static constexpr auto kFields =
@@ -185,7 +186,7 @@ struct UpdateVolume {
                  field(3, "Pass", &UpdateVolume::requests_pass),
                  field(4, "Comparison", &UpdateVolume::requests_comparison),
                  field(5, "AcceptsLoss", &UpdateVolume::accepts_loss),
-                 field(6, "Replacement", &UpdateVolume::replacement),
+                 field(20, "Replacements", &UpdateVolume::replacements),
                  field(7, "Discards", &UpdateVolume::discards));
   bool operator==(const UpdateVolume&) const = default;
 };

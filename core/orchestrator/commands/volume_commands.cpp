@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/abandon_advice.h"
 #include "core/model/label_registry.h"
@@ -91,8 +92,9 @@ bool cannot_move(const VolumeCopy& copy, const Node& owner) {
                         owner.spec.availability == NodeAvailability::kDrain);
 }
 
-Status start_replacement(state::Draft& draft, const std::string& name,
-                         const std::string& replacement) {
+// Returns the copy with its VolumeCopy::replacement.
+Result<VolumeCopy> with_replacement(const state::Draft& draft, const std::string& name,
+                                    const std::string& replacement) {
   const VolumeCopies found = draft.copies_named(replacement);
   if (found.empty()) return not_found("no node has reported a volume " + shortened(replacement));
   ES_TRY(const Ref<VolumeCopy> known,
@@ -112,8 +114,30 @@ Status start_replacement(state::Draft& draft, const std::string& name,
   }
   VolumeCopy copy = *known;
   copy.replacement = replacement;
-  draft.put(std::move(copy));
-  return {};
+  return copy;
+}
+
+Result<CommandResult> start_replacements(state::Draft& draft, const Labels& replacements) {
+  std::vector<VolumeCopy> copies;
+  for (const auto& [name, replacement] : replacements) {
+    if (std::ranges::count(copies, replacement, &VolumeCopy::replacement) > 0)
+      return invalid("volume " + replacement + " can replace only one volume");
+    ES_TRY(copies.emplace_back(), with_replacement(draft, name, replacement));
+  }
+  std::set<std::string> others;
+  for (const VolumeCopy& copy : copies) {
+    for (const Ref<VolumeCopy>& other : mounted_together(draft, draft.find<VolumeCopy>(copy.id))) {
+      if (!other->has_options && !replacements.contains(other->name)) others.insert(other->name);
+    }
+    draft.put(copy);
+  }
+  CommandResult result;
+  if (!others.empty())
+    result.warnings.push_back(
+        "its tasks also mount " + joined_with({others.begin(), others.end()}, ", ") +
+        ", whose data stays as it is. A database needs all of its volumes from one instant; to "
+        "restore them together, name them in one command");
+  return result;
 }
 
 Status discard_volume(state::Draft& draft, const std::string& name) {
@@ -218,9 +242,9 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
 }
 
 Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& draft) {
-  if (command.discards || !command.replacement.empty()) {
-    ES_CHECK(command.discards ? discard_volume(draft, command.name)
-                              : start_replacement(draft, command.name, command.replacement));
+  if (!command.replacements.empty()) return start_replacements(draft, command.replacements);
+  if (command.discards) {
+    ES_CHECK(discard_volume(draft, command.name));
     return CommandResult();
   }
   for (const auto& [name, value] : command.labels) {

@@ -48,6 +48,7 @@ Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string&
   if (!volume.options.empty())
     return unsupported(
         "it has driver options, and only plain directories on the data disk are copied");
+  ES_CHECK(store.check_not_being_replaced(name));
   struct statx info{};
   if (statx(AT_FDCWD, store.data_path(name).c_str(), 0, STATX_BTIME, &info) != 0)
     return os::os_error("cannot find " + store.data_path(name));
@@ -72,7 +73,7 @@ Status hand_over(const volumes::VolumeStore& store, const std::string& name, Vol
 Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
                     const ports::MirrorChange& change) {
   ES_CHECK(check_volume_name(change.name));
-  if (change.kind == Kind::kReplace) return store.replace(change.name, change.replacement);
+  if (change.kind == Kind::kReplace) return store.replace(change.replacements);
   if (change.kind == Kind::kDiscard) {
     ES_CHECK(store.remove(change.name));
     return {};

@@ -331,7 +331,7 @@ Status VolumeStore::move_in(const std::string& directory, const Volume& volume) 
     return conflict("this node already has a volume " + volume.name);
   ES_CHECK(check_can_add(volume));
   ES_CHECK(os::remove_file(directory + kHandedOverFile));
-
+  ES_CHECK(os::remove_file(directory + kRestoredFile));
   ES_CHECK(save_volume(directory, volume));
   return os::rename_durably(directory, directory_of(volume.name));
 }
@@ -351,19 +351,44 @@ bool VolumeStore::is_restored(const std::string& name) const {
       .starts_with(inode_text(data_path(name)));
 }
 
-// The record comes first, so that a second attempt can tell whether the exchange has happened.
-Status VolumeStore::replace(const std::string& name, const std::string& replacement) const {
-  ES_CHECK(check_volume_name(replacement));
+bool VolumeStore::has_data_of(const std::string& name, const std::string& replacement) const {
+  return os::read_small_file(directory_of(name) + kRestoredFile).value_or("") ==
+         inode_text(data_path(name)) + replacement;
+}
+
+// All records come before the first exchange. After a power cut, they keep tasks and passes away
+// from a group that is half restored, and tell the next attempt which exchanges have happened.
+Status VolumeStore::replace(const Labels& replacements) const {
+  Labels due = replacements;
+  std::erase_if(due, [&](const auto& one) { return !find(one.second).value_or({}).set_aside; });
+  for (const auto& [name, replacement] : due) {
+    ES_CHECK(check_volume_name(name));
+    if (has_data_of(name, replacement)) continue;
+    ES_CHECK(os::write_file_atomically(directory_of(name) + kRestoredFile,
+                                       inode_text(data_path(replacement)) + replacement, 0600));
+  }
+  for (const auto& [name, replacement] : due) ES_CHECK(exchange_data(name, replacement));
+  for (const auto& [name, replacement] : due)
+    ES_CHECK(set_aside(replacement, replaced_volume_name(name, replacement),
+                       {SetAsideReason::kReplaced, name}));
+  return {};
+}
+
+Status VolumeStore::check_not_being_replaced(const std::string& name) const {
+  const std::string record = os::read_small_file(directory_of(name) + kRestoredFile).value_or("");
+  const std::string replacement(cut_at(record, ' ').second);
   if (!find(replacement).value_or({}).set_aside) return {};
-  const std::string record = directory_of(name) + kRestoredFile;
-  if (os::read_small_file(record).value_or("") != inode_text(data_path(name)) + replacement) {
+  return unavailable("its restore from volume " + replacement +
+                     " was interrupted, and goes on when this node reaches a leader");
+}
+
+Status VolumeStore::exchange_data(const std::string& name, const std::string& replacement) const {
+  if (!has_data_of(name, replacement)) {
     ES_TRY(const VolumeMerge files, VolumeMerge::open(directory_of(name)));
     if (files.highest_serial() > 0)
       ES_CHECK(os::write_file_atomically(directory_of(name) + kSerialFile,
                                          std::to_string(files.highest_serial()), 0600));
     ES_CHECK(os::remove_file(directory_of(name) + kMergeRecordFile));
-    ES_CHECK(
-        os::write_file_atomically(record, inode_text(data_path(replacement)) + replacement, 0600));
     if (renameat2(AT_FDCWD, data_path(name).c_str(), AT_FDCWD, data_path(replacement).c_str(),
                   RENAME_EXCHANGE) != 0)
       return os::os_error("cannot replace " + data_path(name));
@@ -372,8 +397,7 @@ Status VolumeStore::replace(const std::string& name, const std::string& replacem
   if (syncfs(data.get()) != 0) return os::os_error("cannot sync " + data_path(name));
   if (const std::string base = directory_of(replacement) + kMergeRecordFile; os::exists(base))
     ES_CHECK(os::rename_durably(base, directory_of(name) + kMergeRecordFile));
-  return set_aside(replacement, replaced_volume_name(name, replacement),
-                   {SetAsideReason::kReplaced, name});
+  return {};
 }
 
 // A damaged file still means that the volume was given up.
@@ -419,6 +443,7 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   volume.set_aside = why;
   ES_CHECK(save_volume(directory_of(name), volume));
   ES_CHECK(set_handed_over(name, {}));
+  ES_CHECK(os::remove_file(directory_of(name) + kRestoredFile));
   return os::rename_durably(directory_of(name), directory_of(new_name));
 }
 
@@ -462,6 +487,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   ES_TRY(const VolumeMoveId move, handed_over(volume.name));
   if (!move.empty())
     return conflict("this node has handed it over to another; see `edgeswarm volume ls`");
+  ES_CHECK(check_not_being_replaced(volume.name));
   ES_CHECK(apply_definition(directory_of(volume.name), mount.volume, volume));
   // An anonymous volume that is mounted by its name must outlive its first task.
   if (!mount.volume.labels.contains(kAnonymousLabel) && volume.labels.erase(kAnonymousLabel) > 0)

@@ -77,9 +77,11 @@ class VolumeStore {
   Status move_in(const std::string& directory, const Volume& volume) const;
   // Renames the directory of the volume to `directory`, which must not exist.
   Status move_out(const std::string& name, const std::string& directory) const;
-  // Exchanges the data of the two volumes in one step, and sets the second aside. If it fails or is
-  // interrupted, call it again. Pre: no container has either open.
-  Status replace(const std::string& name, const std::string& replacement) const;
+  // Exchanges the data of each volume with that of its replacement, and sets that aside. If it fails
+  // or is interrupted, call it again. Pre: no container has any of them open.
+  Status replace(const Labels& replacements) const;
+  // Errors: kUnavailable if replace() was interrupted before it was done with this volume.
+  Status check_not_being_replaced(const std::string& name) const;
   // Returns true if replace() has brought the volume's present directory.
   bool is_restored(const std::string& name) const;
   // See VolumeSummary::handed_over.
@@ -95,6 +97,8 @@ class VolumeStore {
   Result<std::vector<std::string>> names() const;
   Result<Volume> read_record(const std::string& name) const;
   Result<std::vector<VolumeSummary>> summarize_present() const;
+  bool has_data_of(const std::string& name, const std::string& replacement) const;
+  Status exchange_data(const std::string& name, const std::string& replacement) const;
   Status check_can_add(const Volume& volume) const;
   Status check_device_not_abandoned(const Volume& volume) const;
   Result<std::string> empty_scratch() const;

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "core/base/printable.h"
+#include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
+#include "services/client/backup/summary.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/progress/wait.h"
@@ -39,10 +41,23 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
     return one.state == CopyState::kAbandoned || (is_bound && one.state != CopyState::kBound);
   });
   if (copies.empty()) return std::optional<schema::VolumeOverview>();
-  if (copies.size() > 1)
+  std::vector<std::string> hostnames;
+  for (const schema::VolumeOverview& copy : copies) hostnames.push_back(copy.node);
+  const std::string where = joined_with(hostnames, ", ");
+  if (!node.empty()) {
     std::erase_if(copies, [&](const auto& one) { return !is_on_node(one, node); });
-  if (copies.size() != 1)
-    return invalid("several nodes have volume " + name + "; choose one with --node");
+    if (copies.empty())
+      return not_found("volume " + name + " is not on " + node + ", but on " + where);
+  }
+  if (copies.size() > 1)
+    return invalid("volume " + name + " is on " + where + "; choose one with --node");
+  // Any worker can report a volume of this name, and would then get the data.
+  if (!is_bound && node.empty()) {
+    ES_TRY(const Json info, EngineClient(endpoint).get("/info"));
+    if (copies[0].node_id.to_string() != text_at(info, "/Swarm/NodeID"))
+      return precondition("volume " + name + " is bound to no node, but " + where +
+                          " has one of this name; to restore it there, add --node " + where);
+  }
   if (copies[0].is_absent || copies[0].moving_to || copies[0].is_being_restored)
     return precondition("volume " + name +
                         " is lost, or is being moved or restored; see `edgeswarm status`");
@@ -55,20 +70,87 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
   return std::optional(copies[0]);
 }
 
-// Waits until the cluster knows the volume `awaited`, and `name` is not being restored.
-Status await_volume(const std::string& endpoint, const std::string& name,
-                    const std::string& awaited) {
+// Waits until the cluster knows the volume, and that is not being restored.
+Status await_volume(const std::string& endpoint, const std::string& name) {
   for (Polling poll(kReplaceTimeout); poll.next();) {
-    const auto copies =
-        read_as<VolumeOverviews>(EngineClient(endpoint).get(volume_path(name) + "/copies?prefix=1"))
+    auto copies =
+        read_as<VolumeOverviews>(EngineClient(endpoint).get(volume_path(name) + "/copies"))
             .value_or({});
-    if (std::ranges::count(copies, awaited, &schema::VolumeOverview::name) > 0 &&
-        std::ranges::none_of(
-            copies, [&](const auto& one) { return one.name == name && one.is_being_restored; }))
+    std::erase_if(copies, [](const auto& one) { return one.state == CopyState::kAbandoned; });
+    if (!copies.empty() && std::ranges::none_of(copies, &schema::VolumeOverview::is_being_restored))
       return {};
   }
-  return Error{Errc::kTimeout, "its node has not reported volume " + awaited +
+  return Error{Errc::kTimeout, "its node has not reported volume " + name +
                                    "; the restore may still go on; see `edgeswarm status`"};
+}
+
+// Where the archive of one source goes.
+struct RestoreImport {
+  const RestoreSource* source;
+  std::string name;  // that of the source if the volume is created
+  std::string node;  // empty: the node that is asked
+
+  bool creates() const { return name == source->name; }
+};
+
+// The volumes that exist come first, because their imports can be taken back.
+Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
+                                                const std::vector<RestoreSource>& sources,
+                                                const std::string& node) {
+  crypto::OsRandom random;
+  std::vector<RestoreImport> imports;
+  std::vector<const RestoreSource*> missing;
+  for (const RestoreSource& source : sources) {
+    if (std::ranges::count(sources, source.name, &RestoreSource::name) > 1)
+      return invalid("volume " + source.name + " is named twice; name it once");
+    ES_TRY(const auto copy, copy_to_replace(endpoint, source.name, node));
+    const std::string id = VolumeCopyId::draw(random).to_string();
+    if (copy)
+      imports.push_back(
+          {&source, set_aside_name(source.name, ".restored-", id), copy->node_id.to_string()});
+    else
+      missing.push_back(&source);
+  }
+  for (const RestoreSource* source : missing) imports.push_back({source, source->name, node});
+  return imports;
+}
+
+Status run_import(const std::string& endpoint, const RestoreImport& planned) {
+  const RestoreSource& source = *planned.source;
+  ES_TRY(const std::unique_ptr<layers::ByteSource> archive, source.open_archive());
+  const bool has_labels = planned.creates() && !source.labels.empty();
+  http::ClientRequest request;
+  request.method = "PUT";
+  request.target = volume_path(planned.name) + "/import" +
+                   query({{"node", planned.node},
+                          {"copy-of", planned.creates() ? "" : source.name},
+                          {"labels", has_labels ? json::print(json::write(source.labels)) : ""}});
+  request.upload = [&] { return archive->next(); };
+  ES_CHECK(EngineClient(endpoint).request(std::move(request)));
+  return await_volume(endpoint, planned.name);
+}
+
+Status exchange_volumes(const Console& console, const std::string& endpoint,
+                        const Labels& replacements) {
+  std::vector<std::string> imported;
+  for (const auto& [name, replacement] : replacements) imported.push_back(replacement);
+  const auto begun = EngineClient(endpoint).post(
+      volume_path(replacements.begin()->first) + "/replace", json::write(replacements));
+  if (!begun.ok())
+    return prefixed("the data is in volume " + joined_with(imported, ", ") + ", but: ",
+                    begun.error());
+  for (const Json& warning : value_at(*begun, "/Warnings"))
+    console.err(paragraph(console, "WARNING: " + text_of(warning) + "."));
+  console.err("Stopping its tasks. The restore goes on after Ctrl-C.\n");
+  std::string kept;
+  for (const auto& [name, replacement] : replacements) {
+    const std::string earlier = replaced_volume_name(name, replacement);
+    ES_CHECK(await_volume(endpoint, earlier));
+    ES_CHECK(await_volume(endpoint, name));
+    kept += one_line("The earlier data is kept as volume " + earlier) + "\n";
+  }
+  console.err("Its tasks start again.\n" + kept);
+  return {};
 }
 
 }  // namespace
@@ -80,36 +162,26 @@ Status check_volume_on_node(const std::string& endpoint, const std::string& name
   return not_found("volume " + name + " is not on " + node + "; see `edgeswarm volume ls`");
 }
 
-Status restore_volume(const Console& console, const std::string& endpoint, const std::string& name,
-                      const std::string& node, const Labels& labels, layers::ByteSource& archive) {
-  ES_TRY(const auto copy, copy_to_replace(endpoint, name, node));
-  crypto::OsRandom random;
-  const std::string imported =
-      copy ? set_aside_name(name, ".restored-", VolumeCopyId::draw(random).to_string()) : name;
-  http::ClientRequest request;
-  request.method = "PUT";
-  request.target =
-      volume_path(imported) + "/import" +
-      query({{"node", copy ? copy->node_id.to_string() : ""},
-             {"copy-of", copy ? name : ""},
-             {"labels", copy || labels.empty() ? "" : json::print(json::write(labels))}});
-  request.upload = [&] { return archive.next(); };
-  ES_CHECK(EngineClient(endpoint).request(std::move(request)));
-  ES_CHECK(await_volume(endpoint, name, imported));
-  if (!copy) {
-    console.err("No node had this volume, so it was created on the node that was asked.\n");
-    return {};
+Status restore_volumes(const Console& console, const std::string& endpoint,
+                       const std::vector<RestoreSource>& sources, const std::string& node) {
+  ES_TRY(const std::vector<RestoreImport> imports, plan_imports(endpoint, sources, node));
+  Labels replacements;
+  for (const RestoreImport& planned : imports) {
+    if (Status imported = run_import(endpoint, planned); !imported.ok()) {
+      // They would take the room of the next attempt. If one stays, `status` names it.
+      for (const auto& [name, replacement] : replacements)
+        static_cast<void>(
+            EngineClient(endpoint).remove("/volumes/" + path_escape(replacement)).ok());
+      return imported;
+    }
+    if (planned.creates())
+      console.err(one_line("No node had volume " + planned.name + ", so it was created on " +
+                           (node.empty() ? "the node that was asked" : node)) +
+                  ".\n");
+    else
+      replacements[planned.source->name] = planned.name;
   }
-  EngineClient engine(endpoint);
-  const auto begun = engine.post(volume_path(name) + "/update" + query({{"replacement", imported}}),
-                                 Json::object());
-  if (!begun.ok()) return prefixed("the data is in volume " + imported + ", but: ", begun.error());
-  console.err("Stopping its tasks. The restore goes on after Ctrl-C.\n");
-  ES_CHECK(await_volume(endpoint, name, replaced_volume_name(name, imported)));
-  console.err(one_line("Its tasks start again. The earlier data is kept as volume " +
-                       replaced_volume_name(name, imported)) +
-              "\n");
-  return {};
+  return replacements.empty() ? Status() : exchange_volumes(console, endpoint, replacements);
 }
 
 }  // namespace es::client::backup

@@ -1,7 +1,10 @@
 #pragma once
-// Gives one volume of a running cluster the data of an archive (docs/decisions/0077).
+// Gives volumes of a running cluster the data of archives (docs/decisions/0082).
 
+#include <functional>
+#include <memory>
 #include <string>
+#include <vector>
 
 #include "core/model/meta.h"
 #include "platform/linux/layers/byte_source.h"
@@ -10,15 +13,23 @@
 
 namespace es::client::backup {
 
-// Errors: kNotFound unless the copy that restore_volume() would replace is on `node`, a host name or
+// Errors: kNotFound unless the copy that restore_volumes() would replace is on `node`, a host name or
 // an ID; those of the API.
 Status check_volume_on_node(const std::string& endpoint, const std::string& name,
                             const std::string& node);
 
-// Imports the archive beside the volume, and has the cluster exchange the two while their tasks are
-// stopped. A volume that no node has is created, with `labels`. `node` chooses among several copies.
-// Errors: those of `archive` and of the API; the volume then has its old data, or gets the new.
-Status restore_volume(const Console& console, const std::string& endpoint, const std::string& name,
-                      const std::string& node, const Labels& labels, layers::ByteSource& archive);
+struct RestoreSource {
+  std::string name;  // of the volume that gets the data
+  Labels labels;     // for a volume that must be created
+  // Returns a tar archive. It is called at most once, after the previous archive was destroyed.
+  std::function<Result<std::unique_ptr<layers::ByteSource>>()> open_archive;
+};
+
+// Imports each archive beside its volume, and then has the cluster exchange all of them during one
+// stop of their tasks. A volume that no node has is created. The data goes only to `node`; if that is
+// empty, to the node to which the volume is bound, or else to the node that is asked.
+// Errors: those of the archives and of the API; all volumes then keep their data, or all get the new.
+Status restore_volumes(const Console& console, const std::string& endpoint,
+                       const std::vector<RestoreSource>& sources, const std::string& node);
 
 }  // namespace es::client::backup

@@ -58,52 +58,96 @@ os::FileHandle from_start(const os::FileHandle& file) {
   return os::FileHandle(dup(file.get()));
 }
 
-// Verifies the backup words[0], and calls `use` with a reader at the start of its volume words[1].
-Status with_volume_of_backup(const Call& call, const std::vector<std::string>& words,
-                             const std::string& key_file, const std::string& node,
-                             const std::function<Status(backup::BackupReader&)>& use) {
-  ES_TRY(os::FileHandle given, open_backup(words[0], key_file));
-  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+struct VerifiedBackup {
+  os::FileHandle file;
+  crypto::Secret passphrase;
+  backup::Contents contents;
+};
+
+Result<VerifiedBackup> open_verified(const Call& call, const std::string& path,
+                                     const std::string& key_file) {
+  ES_TRY(os::FileHandle given, open_backup(path, key_file));
+  ES_TRY(crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(os::FileHandle file, make_seekable(std::move(given)));
   ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
-  std::vector<backup::ListedPart>& copies = contents.parts;
+  return VerifiedBackup{std::move(file), std::move(passphrase), std::move(contents)};
+}
+
+Result<backup::Part> volume_part(const backup::Contents& contents, const std::string& name,
+                                 const std::string& node) {
+  std::vector<backup::ListedPart> copies = contents.parts;
   std::erase_if(copies, [&](const backup::ListedPart& one) {
-    return one.part.kind != backup::PartKind::kVolume || one.part.name != words[1] ||
+    return one.part.kind != backup::PartKind::kVolume || one.part.name != name ||
            !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
   });
   if (copies.empty())
     return not_found("the backup has no such volume" + (node.empty() ? "" : " from " + node) +
-                     "; see `edgeswarm backup inspect`");
+                     ": " + name + "; see `edgeswarm backup inspect`");
   if (copies.size() > 1)
     return invalid("the backup has several copies of it; choose one with --node");
   if (!copies[0].error.empty()) return unavailable(backup::incomplete_text(copies[0]));
+  return copies[0].part;
+}
 
-  layers::FilePart source(from_start(file));
-  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
-  backup::BackupReader reader(std::move(records));
+Result<std::unique_ptr<layers::ByteSource>> open_part(const VerifiedBackup& verified,
+                                                      const backup::Part& part) {
+  struct PartReader final : layers::ByteSource {
+    explicit PartReader(os::FileHandle handle) : file(std::move(handle)) {}
+    Result<std::string_view> next() override { return reader->next(); }
+
+    layers::FilePart file;
+    std::optional<backup::BackupReader> reader;
+  };
+  auto source = std::make_unique<PartReader>(from_start(verified.file));
+  ES_TRY(auto records, backup::SealedReader::open(source->file, verified.passphrase.view()));
+  backup::BackupReader& reader = source->reader.emplace(std::move(records));
   do {
     ES_TRY(const bool has_part, reader.next_part());
     if (!has_part) return corrupt("the backup has changed while it was read");
-  } while (reader.parts().back().part != copies[0].part);
-  return use(reader);
+  } while (reader.parts().back().part != part);
+  return std::unique_ptr<layers::ByteSource>(std::move(source));
+}
+
+// `words`: the backup, and the volumes.
+Status restore_from_backup(const Call& call, const std::vector<std::string>& words,
+                           const std::string& key_file, const std::string& node) {
+  ES_TRY(const VerifiedBackup verified, open_verified(call, words[0], key_file));
+  std::vector<backup::RestoreSource> sources;
+  for (size_t i = 1; i < words.size(); ++i) {
+    ES_TRY(const backup::Part part, volume_part(verified.contents, words[i], node));
+    sources.push_back(
+        {part.name, part.labels, [&verified, part] { return open_part(verified, part); }});
+  }
+  return backup::restore_volumes(call.console, call.endpoint, sources, node);
 }
 
 // The archive is complete before anything is imported.
-Status restore_from_volume(const Call& call, const std::vector<std::string>& words,
-                           const std::string& node) {
-  if (!node.empty()) ES_CHECK(backup::check_volume_on_node(call.endpoint, words[1], node));
+Result<std::unique_ptr<layers::ByteSource>> export_to_temporary_file(const Call& call,
+                                                                     const std::string& volume) {
   ES_TRY(const os::FileHandle file, open_temporary_file());
   bool is_written = true;
   http::ClientRequest request;
-  request.target = "/edgeswarm/v1/volumes/" + path_escape(words[0]) + "/export";
+  request.target = "/edgeswarm/v1/volumes/" + path_escape(volume) + "/export";
   request.on_body = [&](std::string_view chunk) {
     return is_written = os::write_all(file.get(), chunk);
   };
   const auto response = EngineClient(call.endpoint).request(std::move(request));
   if (!is_written) return Error{Errc::kIo, "cannot write a temporary file (see TMPDIR)"};
   ES_CHECK(response);
-  layers::FilePart archive(from_start(file));
-  return backup::restore_volume(call.console, call.endpoint, words[1], node, {}, archive);
+  return std::unique_ptr<layers::ByteSource>(std::make_unique<layers::FilePart>(from_start(file)));
+}
+
+// `words`: pairs of a source and the volume that gets its data.
+Status restore_from_volumes(const Call& call, const std::vector<std::string>& words,
+                            const std::string& node) {
+  std::vector<backup::RestoreSource> sources;
+  for (size_t i = 0; i < words.size(); i += 2) {
+    if (!node.empty()) ES_CHECK(backup::check_volume_on_node(call.endpoint, words[i + 1], node));
+    sources.push_back({words[i + 1], {}, [&call, source = words[i]] {
+                         return export_to_temporary_file(call, source);
+                       }});
+  }
+  return backup::restore_volumes(call.console, call.endpoint, sources, node);
 }
 
 }  // namespace
@@ -196,17 +240,17 @@ Result<int> backup_extract(Call& call) {
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
-  const auto extract = [&](backup::BackupReader& reader) {
-    const auto write = [&](int output) -> Status {
-      for (;;) {
-        ES_TRY(const std::string_view chunk, reader.next());
-        if (chunk.empty()) return {};
-        if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
-      }
-    };
-    return is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write);
+  ES_TRY(const VerifiedBackup verified, open_verified(call, words[0], key_file));
+  ES_TRY(const backup::Part part, volume_part(verified.contents, words[1], node));
+  ES_TRY(const auto archive, open_part(verified, part));
+  const auto write = [&](int output) -> Status {
+    for (;;) {
+      ES_TRY(const std::string_view chunk, archive->next());
+      if (chunk.empty()) return {};
+      if (!os::write_all(output, chunk)) return os::os_error("cannot write the archive");
+    }
   };
-  ES_CHECK(with_volume_of_backup(call, words, key_file, node, extract));
+  ES_CHECK(is_standard_output ? write(STDOUT_FILENO) : write_output_file(words[2], write));
   return kExitSuccess;
 }
 
@@ -214,22 +258,21 @@ Result<int> volume_restore(Call& call) {
   std::string key_file;
   std::string node;
   bool is_from_volume = false;
-  Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db",
+  Syntax syntax(call, {"volume restore /media/usb/site.backup shop_db shop_wal",
                        "volume restore --from-volume shop_db.mirror-4fjq8c1x shop_db"});
   declare_key_file(syntax, key_file);
   syntax.text(node, "node", "NODE", "The node whose copy to restore, if there are several");
-  syntax.flag(is_from_volume, "from-volume", "BACKUP is a volume, such as one that was set aside");
-  auto& words = syntax.arguments(2, 2);
+  syntax.flag(is_from_volume, "from-volume", "Read volumes, not a backup: SOURCE VOLUME for each");
+  auto& words = syntax.arguments(2, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
   if (is_from_volume && !key_file.empty())
     return syntax.usage_error("--from-volume reads no backup; leave out --key-file");
-  const auto restore = [&](backup::BackupReader& reader) {
-    return backup::restore_volume(call.console, call.endpoint, words[1], node,
-                                  reader.parts().back().part.labels, reader);
-  };
-  ES_CHECK(is_from_volume ? restore_from_volume(call, words, node)
-                          : with_volume_of_backup(call, words, key_file, node, restore));
-  call.console.out(words[1] + "\n");
+  if (is_from_volume && words.size() % 2 != 0)
+    return syntax.usage_error("--from-volume takes pairs; name a source before each volume");
+  ES_CHECK(is_from_volume ? restore_from_volumes(call, words, node)
+                          : restore_from_backup(call, words, key_file, node));
+  for (size_t i = 1; i < words.size(); i += is_from_volume ? 2 : 1)
+    call.console.out(words[i] + "\n");
   return kExitSuccess;
 }
 

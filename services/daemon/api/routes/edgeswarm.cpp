@@ -74,8 +74,17 @@ void promote_volume(const CallPtr& call) {
 void update_volume(const CallPtr& call) {
   orchestrator::UpdateVolume command{call->argument(0), {}};
   command.accepts_loss = call->flag("accept-data-loss");
-  command.replacement = call->query("replacement");
   ES_REPLY_TRY(command.labels, call, call->body_as<Labels>());
+  submit_for_warnings(call, std::move(command));
+}
+
+// The body is an object with UpdateVolume::replacements.
+void replace_volumes(const CallPtr& call) {
+  orchestrator::UpdateVolume command{call->argument(0), {}};
+  ES_REPLY_TRY(command.replacements, call, call->body_as<Labels>());
+  if (!command.replacements.contains(command.name))
+    return call->fail(
+        invalid("the body names no replacement for volume " + shortened(command.name)));
   submit_for_warnings(call, std::move(command));
 }
 
@@ -169,6 +178,7 @@ constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/volumes/{}/move", Access::kManager, move_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/promote", Access::kManager, promote_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/update", Access::kManager, update_volume},
+    Route{"POST", "/edgeswarm/v1/volumes/{}/replace", Access::kManager, replace_volumes},
     Route{"POST", "/edgeswarm/v1/volumes/{}/verify", Access::kManager, verify_volume},
     Route{"DELETE", "/edgeswarm/v1/volumes/{}/lease", Access::kAnyNode, waive_lease},
     Route{"GET", "/edgeswarm/v1/volumes/{}/copies", Access::kLinearizable, list_volume_copies},
