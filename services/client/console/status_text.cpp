@@ -83,7 +83,9 @@ std::string problem_lines(const Problem& problem, std::vector<std::string> names
   const size_t width = columns - kProblemIndent;
   std::vector<std::string> lines =
       wrap(one_line((problem.name.empty() ? "" : subject + ": ") + problem.cause), width);
-  if (is_brief && lines.size() > kMaxCauseLines) {
+  // A command that is cut off would do something else, or nothing.
+  const bool has_command = problem.cause.find("`edgeswarm ") != std::string::npos;
+  if (is_brief && !has_command && lines.size() > kMaxCauseLines) {
     lines.resize(kMaxCauseLines);
     lines.back() += " …";
   }

@@ -68,6 +68,10 @@ struct VolumeOverview {
   // Of the copy in use: its own data is damaged. This ends when the volume is restored, or when the
   // mirror that was kept for the damage is removed.
   std::optional<std::string> present_damage;
+  // Of a mirror that was kept for a damage which its volume still has: for each volume of the group,
+  // the old copy that brings it back.
+  Labels sound_copies;
+  std::optional<std::string> damaged_node;  // with that, if several nodes have the volume
   bool is_being_restored = false;
 
   static constexpr auto kFields = field_list(
@@ -94,7 +98,9 @@ struct VolumeOverview {
       field(26, "Restoring", &VolumeOverview::is_being_restored),
       field(40, "SetAside", &VolumeOverview::set_aside),
       field(41, "OriginalName", &VolumeOverview::original_name),
-      field(42, "PresentDamage", &VolumeOverview::present_damage));
+      field(42, "PresentDamage", &VolumeOverview::present_damage),
+      field(43, "SoundCopies", &VolumeOverview::sound_copies),
+      field(44, "DamagedNode", &VolumeOverview::damaged_node));
 };
 
 }  // namespace es::schema

@@ -42,6 +42,22 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
                "when " + *volume.failed_over_from + " returns, it sets its copy aside");
 }
 
+// All copies of the group get the same text, so `status` shows it once.
+void report_damaged_group(const VolumeOverview& kept, const Findings& found) {
+  std::string restore = "edgeswarm volume restore --from-volume";
+  std::string remove = "edgeswarm volume rm";
+  if (kept.damaged_node) restore += " --node " + *kept.damaged_node;
+  for (const auto& [volume, copy] : kept.sound_copies) {
+    restore += " " + copy + " " + volume;
+    remove += " " + copy;
+  }
+  found.error("volume-damaged",
+              kept.damage.value_or("") + ", so " + kept.node +
+                  " has kept the mirror. To go on with the damaged data, run `" + remove +
+                  "`. Otherwise, go back to the mirror, which lacks all later writes",
+              restore);
+}
+
 void check_mirror(const VolumeOverview& volume, const Findings& found) {
   std::string cause = with_colon(volume.mirror_error.value_or(""));
   std::string command = "on " + volume.node + ": journalctl -u edgeswarm";
@@ -73,24 +89,17 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   found.warn("move-failed", volume.move_error.value_or(""),
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
   const bool is_former_mirror = volume.set_aside == SetAsideReason::kFormerMirror;
-  if (is_former_mirror && volume.damage)
-    return found.error("volume-damaged",
-                       *volume.damage + ", so " + volume.node +
-                           " has kept this copy of the mirror; to go on with the present data, "
-                           "remove it with `edgeswarm volume rm " +
-                           volume.name + "`",
-                       "to go back to it: edgeswarm volume restore --from-volume {} " +
-                           volume.original_name.value_or(""));
+  if (!volume.sound_copies.empty()) return report_damaged_group(volume, found);
   if (volume.is_absent && volume.fault)
     return found.error("volume-damaged",
                        "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
-                           ", so its tasks wait" +
+                           ", so its tasks wait until you promote its mirror" +
                            (volume.fault == DiskFault::kLostWrites
                                 ? "; to go on with the older data there, run `edgeswarm volume "
                                   "update --accept-data-loss " +
                                       volume.name + "`"
                                 : ""),
-                       "to go on with its mirror: edgeswarm volume promote {}");
+                       "edgeswarm volume promote {}");
   if (volume.is_absent) {
     const std::string cause =
         "it is missing on " + volume.node + ", so its tasks wait; connect its disk";

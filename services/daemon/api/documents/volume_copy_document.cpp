@@ -1,6 +1,7 @@
 #include "services/daemon/api/documents/volume_copy_document.h"
 
 #include "core/orchestrator/old_copies.h"
+#include "core/orchestrator/volume_moves.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::daemon::api {
@@ -43,6 +44,22 @@ std::vector<std::string> copies_in_the_way(const state::Draft& draft, const Volu
   return names;
 }
 
+// A mirror that was made after a damage has that, too. So the advice is always the oldest one.
+void add_sound_copies(const state::Draft& draft, const VolumeCopy& kept,
+                      schema::VolumeOverview& out) {
+  auto copies = draft.copies_named(kept.set_aside->original_name);
+  std::erase_if(copies, [](const auto& copy) { return copy->state == CopyState::kAbandoned; });
+  for (const auto& damaged : copies) {
+    if (std::ranges::count(damaged->sound_copies, kept.id) == 0) continue;
+    if (copies.size() > 1 || damaged->state != CopyState::kBound)
+      out.damaged_node = state::hostname_of(draft, *damaged);
+    for (const auto& member : orchestrator::mounted_together(draft, damaged)) {
+      if (const auto sound = state::sound_copy_of(draft, *member))
+        out.sound_copies[member->name] = sound->name;
+    }
+  }
+}
+
 }  // namespace
 
 schema::VolumeOverview volume_overview(const state::Tables& tables, const VolumeCopy& copy) {
@@ -57,6 +74,7 @@ schema::VolumeOverview volume_overview(const state::Tables& tables, const Volume
   if (copy.fault != DiskFault::kNone) out.fault = copy.fault;
   if (copy.is_old_copy()) {
     out.set_aside = copy.set_aside->reason;
+    add_sound_copies(draft, copy, out);
     out.original_name = copy.set_aside->original_name;
     if (copy.set_aside->damage) out.damage = state::damage_text(draft, *copy.set_aside->damage);
   }
