@@ -227,9 +227,13 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Volumes/0": {"Name": "db", "Absent": true}})", "!volume-missing",
        "last resort, `edgeswarm volume abandon db` starts empty, and loses all its data", "lsblk"},
       {R"({"/Volumes/0": {"Absent": true, "Fault": "hung"}})", "!volume-damaged"},
-      {R"({"/Volumes/0": {"Name": "db.abandoned-4fjq8c1x", "SetAside": "abandoned"}})",
+      {R"({"/Volumes/0": {"Name": "old", "OriginalName": "db", "SetAside": "abandoned"}})",
        "copy-set-aside", "copy of volume db,"},
       {R"({"/Volumes/0/Mirrors/0/Difference": "a file differs"})", "mirror-differed"},
+      {R"({"/Volumes/0/SoundCopies": {"db": "a", "wal": "b"}})", "!volume-damaged",
+       "`edgeswarm volume rm a b`", "edgeswarm volume restore --from-volume a db b wal"},
+      {R"({"/Volumes/0": {"MaxAgeSeconds": 10, "Mirrors": [{"CopiesInTheWay": ["a", "b"]}]}})",
+       "mirror-missing", "has no room", "edgeswarm volume rm a b"},
       {R"({"/Volumes/0/FailoverArmed": false})", "failover-not-armed"},
       {R"({"/Volumes/0/FailedOverFrom": "pi-2"})", "failed-over"},
       {R"({"/FaultTolerance": "one manager", "/Services/0/Running": 0, "/Nodes/0/State": "down"})",
@@ -275,6 +279,12 @@ TEST_CASE("status shows problems first, and no control characters") {
         "\n"
         "SERVICE   RUNNING   IMAGE\n"
         "web       3/3       web:2\n");
+}
+
+TEST_CASE("status does not cut a message off that has a command") {
+  Json overview = changed_overview(R"({"/Volumes/0/SoundCopies": {"db": "kept"}})");
+  overview["Volumes"][0]["Damage"] = joined_with(std::vector<std::string>(50, "file"), " ");
+  CHECK(status_text(judged(overview), 80, 23).find("kept`") != std::string::npos);
 }
 
 TEST_CASE("status fits one screen with 100 nodes and 100 services") {

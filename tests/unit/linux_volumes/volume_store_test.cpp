@@ -163,6 +163,34 @@ TEST_CASE("after a power cut between the record and the new name, no task gets t
   CHECK(disk.attach().ok());
 }
 
+TEST_CASE("no task gets a group whose restore was interrupted, and the next attempt completes it") {
+  const Disk disk;
+  const Labels replacements{{"db", "new-db"}, {"wal", "new-wal"}};
+  for (const auto& [name, replacement] : replacements) {
+    REQUIRE(disk.store.create({name, {}, {}}).ok());
+    REQUIRE(disk.store.create({replacement, {}, {}, {}, SetAside{SetAsideReason::kRestored, name}})
+                .ok());
+    std::ofstream(disk.store.data_path(name) + "/row") << "old";
+    std::ofstream(disk.store.data_path(replacement) + "/row") << "new";
+  }
+  const std::string wal = disk.store.data_path("wal");
+  REQUIRE(rename(wal.c_str(), (wal + ".away").c_str()) == 0);
+  REQUIRE(!disk.store.replace(replacements).ok());
+  REQUIRE(rename((wal + ".away").c_str(), wal.c_str()) == 0);
+  CHECK(read_file(disk.data + "/row") == "new");
+  CHECK(!disk.attach().ok());
+  CHECK(!disk.store.check_not_being_replaced("wal").ok());
+
+  REQUIRE(disk.store.replace(replacements).ok());
+  REQUIRE(disk.store.replace(replacements).ok());  // a repeated request
+  for (const auto& [name, replacement] : replacements) {
+    CHECK(read_file(disk.store.data_path(name) + "/row") == "new");
+    CHECK(read_file(disk.store.data_path(replaced_volume_name(name, replacement)) + "/row") ==
+          "old");
+  }
+  CHECK(disk.attach().ok());
+}
+
 TEST_CASE("the directory of an abandoned volume with o=bind is not reused") {
   const Disk disk;
   const auto at = [](const char* device) {
