@@ -137,7 +137,7 @@ Result<Node> Node::open(const layers::RootedDir& root, const std::string& path) 
 
 // Without O_NONBLOCK, a lease of a frozen task would block the call.
 Result<os::FileHandle> Node::reopen(int flags) const {
-  if (type() != S_IFREG) return invalid("it is not a regular file");
+  if (type() != S_IFREG && (flags & O_DIRECTORY) == 0) return invalid("it is not a regular file");
   os::FileHandle file = open_quietly(AT_FDCWD, handle.proc_path().c_str(), flags | O_NONBLOCK);
   if (!file) return os::os_error("cannot open it");
   return file;

@@ -32,7 +32,7 @@ struct Node {
   static Result<Node> open(const layers::RootedDir& root, const std::string& path);
 
   uint32_t type() const { return info.st_mode & S_IFMT; }
-  // Errors: kInvalid unless it is a regular file, kIo.
+  // Errors: kInvalid unless it is a regular file or `flags` has O_DIRECTORY; kIo.
   Result<os::FileHandle> reopen(int flags) const;
   // Errors: kIo, kLimit.
   Result<Attributes> attributes() const;

@@ -1,32 +1,33 @@
 #pragma once
-// A volume as a tar archive, with owners, modes, times of modification, hard links, extended
-// attributes and holes, as GNU tar has them with --format=posix --xattrs --sparse. All of it blocks.
+// Turns the directory of a volume into a tar archive (file_archive.h), and back. All of it blocks.
 
-#include "platform/linux/layers/tar_writer.h"
+#include "platform/linux/mirrors/file_archive.h"
 #include "platform/linux/mirrors/rounds.h"
 
 namespace es::mirrors {
 
-// The last member of the archive of a project's directory is its volumes::kMergeRecordFile.
-constexpr const char* kMergeRecordMember = "./.edgeswarm-merged";
+// Returns the volumes::kMergeRecordFile that lies beside this "_data"; empty: there is none.
+std::string merge_record_beside(const std::string& data_path);
 
-// Leaves out sockets, for which tar has no type.
-class VolumeArchive final : public layers::TarWriter {
+// The archive lists a directory only when it gets there, so a volume can have any number of files.
+class VolumeArchive final : public FileArchive {
  public:
-  // `root` outlives this object, and `entries` are from scan_tree(). `at_end` is called before the
-  // archive is completed, and fails if the tree may have changed.
-  // `data_path`: that of the volume, beside which its merge record is; empty: it has none.
-  VolumeArchive(const layers::RootedDir& root, Entries entries, std::function<Status()> at_end,
+  // `root` outlives this object. `at_end` is called before the archive is completed, and fails if the
+  // tree may have changed. `data_path` is for merge_record_beside().
+  VolumeArchive(const layers::RootedDir& root, std::function<Status()> at_end,
                 const std::string& data_path = {});
 
  private:
-  Result<std::optional<Member>> next_member() override;
-  Result<Member> describe(const std::string& path, const Entry& entry) const;
+  Result<std::optional<ArchivedFile>> next_file() override;
+  Result<ArchivedFile> describe(const std::string& path);
+  Status list_directory(const Node& node, const std::string& path);
+  Status reserve_path(const std::string& path);
 
   const layers::RootedDir& root_;
-  Entries entries_;  // that remain
   const std::function<Status()> at_end_;
-  std::string merge_record_;  // empty: there is none, or it was written
+  std::set<std::string> pending_{""};         // paths that were listed, and not yet archived
+  std::map<Inode, std::string> first_names_;  // of the files that have several
+  size_t path_bytes_ = 0;                     // of the paths in both
 };
 
 // Unpacks an archive, which may be compressed, into the empty directory `root`, and syncs it. Reads

@@ -143,7 +143,7 @@ Status DirectoryCopy::copy_volume(const Volume& volume, const std::string& path)
   const auto entries = mirrors::scan_tree(*root, {}, never);
   if (!entries.ok()) return out_.add_failed_part(part, entries.error().message);
   mirrors::VolumeArchive archive(
-      *root, *entries,
+      *root,
       [&]() -> Status {
         ES_TRY(const mirrors::Entries later, mirrors::scan_tree(*root, {}, never));
         const auto is_same = [](const auto& a, const auto& b) {

@@ -203,8 +203,7 @@ class Adoption {
 
   Status copy(const std::string& name, const std::string& source) const {
     ES_TRY(const layers::RootedDir root, layers::RootedDir::open(source));
-    ES_TRY(mirrors::Entries entries, mirrors::scan_tree(root, {}, never_));
-    mirrors::VolumeArchive archive(root, std::move(entries), [] { return Status(); });
+    mirrors::VolumeArchive archive(root, [] { return Status(); });
     http::ClientRequest request;
     request.method = "PUT";
     request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +

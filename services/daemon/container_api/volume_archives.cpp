@@ -124,8 +124,7 @@ Result<Volume> find_volume(const loop::Job& job, const CallPtr& call) {
 
 Status send_tree(const loop::Job& job, const api::Call& call, const layers::RootedDir& root,
                  const std::string& data_path, std::function<Status()> at_end) {
-  ES_TRY(mirrors::Entries entries, mirrors::scan_tree(root, {}, job.cancellation()));
-  mirrors::VolumeArchive archive(root, std::move(entries), std::move(at_end), data_path);
+  mirrors::VolumeArchive archive(root, std::move(at_end), data_path);
   return send_archive(job, call, {}, archive);
 }
 
