@@ -74,6 +74,11 @@ struct Record {
         19,  // like kCommit, but it takes effect when mirror `path` commits the transaction `data`
     kOwnerIndex = 20,   // the sender's index follows, for an export
     kMergeRecord = 21,  // `data` is the next part of the volume's volumes::kMergeRecordFile
+    // Only in a snapshot (docs/formats/backup.md).
+    kSnapshotVolume = 30,  // the next records are about the volume `path`
+    kArchive = 31,         // that volume follows as a tar archive, and not as changes
+    kArchiveData = 32,     // `data` is the next part of the archive; an empty one is the last
+    kSnapshotIndex = 33,   // the index of the volume `path` follows; `data` is its key
   };
 
   uint32_t kind = 0;

@@ -46,8 +46,9 @@ Context::Context(loop::Loop& on, loop::Post to_loop, const layers::LayerStore& l
       runtime(std::move(containers)),
       post(std::move(to_loop)),
       jobs(post, kMaxJobs) {
-  for (const auto part : {exec_routes(), copy_routes(), process_routes(), stats_routes(),
-                          disk_routes(), layer_routes(), volume_archive_routes()})
+  for (const auto part :
+       {exec_routes(), copy_routes(), process_routes(), stats_routes(), disk_routes(),
+        layer_routes(), volume_archive_routes(), volume_snapshot_routes()})
     routes.insert(routes.end(), part.begin(), part.end());
 }
 
@@ -68,22 +69,27 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive) {
   headers.push_back({"Content-Type", "application/x-tar"});
-  const http::Responder& client = call.responder;
   for (;;) {
     ES_TRY(const std::string_view chunk, archive.next());
     if (chunk.empty()) return {};
-    ES_CHECK(job.call<void>([&](const Done<void>& done) {
-      if (!client.started()) client.start(200, headers);
-      client.write(chunk);
-      if (client.gone()) return done(unavailable("the client is gone"));
-      if (client.queued_bytes() < http::kQueueHighWaterBytes) return done({});
-      const auto resume = [waiting = std::make_shared<Done<void>>(done)] {
-        if (*waiting) std::exchange(*waiting, nullptr)({});
-      };
-      client.on_drained(resume);
-      client.on_gone(resume);
-    }));
+    ES_CHECK(send_chunk(job, call, headers, chunk));
   }
+}
+
+Status send_chunk(const loop::Job& job, const api::Call& call, const http::Headers& headers,
+                  std::string_view chunk) {
+  const http::Responder& client = call.responder;
+  return job.call<void>([&](const Done<void>& done) {
+    if (!client.started()) client.start(200, headers);
+    client.write(chunk);
+    if (client.gone()) return done(unavailable("the client is gone"));
+    if (client.queued_bytes() < http::kQueueHighWaterBytes) return done({});
+    const auto resume = [waiting = std::make_shared<Done<void>>(done)] {
+      if (*waiting) std::exchange(*waiting, nullptr)({});
+    };
+    client.on_drained(resume);
+    client.on_gone(resume);
+  });
 }
 
 void finish_archive(const api::Call& call, const Status& sent) {

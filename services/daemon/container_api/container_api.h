@@ -55,6 +55,9 @@ void reply_later(const CallPtr& call, std::function<Result<Json>(const loop::Job
 // that has ended.
 Status send_archive(const loop::Job& job, const api::Call& call, http::Headers headers,
                     layers::ByteSource& archive);
+// Sends the next part of any such response. `headers` are used for the first.
+Status send_chunk(const loop::Job& job, const api::Call& call, const http::Headers& headers,
+                  std::string_view chunk);
 void finish_archive(const api::Call& call, const Status& sent);
 // Passes the body of the request to `work`, which runs as a job.
 using ReadArchive = std::function<Status(const loop::Job&, layers::ByteSource&)>;
@@ -74,5 +77,6 @@ std::span<const api::Route> stats_routes();
 std::span<const api::Route> disk_routes();
 std::span<const api::Route> layer_routes();
 std::span<const api::Route> volume_archive_routes();
+std::span<const api::Route> volume_snapshot_routes();
 
 }  // namespace es::daemon::container_api

@@ -3,10 +3,7 @@
 #include <algorithm>
 
 #include <sys/stat.h>
-#include "core/base/amount.h"
-#include "core/base/utf8.h"
 #include "core/model/label_registry.h"
-#include "platform/linux/mirrors/comparison.h"
 #include "platform/linux/mirrors/frozen_tasks.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "platform/linux/os/atomic_file.h"
@@ -18,6 +15,7 @@
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/container_api/container_api.h"
 #include "services/daemon/container_api/forwarded_request.h"
+#include "services/daemon/container_api/volume_sources.h"
 #include "services/shared/json/read.h"
 #include "services/shared/json/write.h"
 #include "services/shared/schema/stack.h"
@@ -56,10 +54,6 @@ struct ScratchDirectory {
     return layers::RootedDir::open(path + "/_data");
   }
 };
-
-Error no_runtime() {
-  return unavailable("this node has no volumes, because it cannot run containers");
-}
 
 // The copies with the data: those that are bound, or else any that are not abandoned.
 std::vector<state::Ref<VolumeCopy>> current_copies(const api::Call& call, bool only_bound) {
@@ -113,15 +107,6 @@ Result<Transfer> plan_transfer(const CallPtr& call, bool is_import) {
   return transfer;
 }
 
-// The runtime may be replaced while a job runs, so it is looked up for each use.
-Result<Volume> find_volume(const loop::Job& job, const CallPtr& call) {
-  return job.call<Volume>([&call](Done<Volume> done) {
-    ports::Volumes* const volumes = call->storage.volumes();
-    if (volumes == nullptr) return done(no_runtime());
-    volumes->find(call->argument(0), std::move(done));
-  });
-}
-
 Status send_tree(const loop::Job& job, const api::Call& call, const layers::RootedDir& root,
                  const std::string& data_path, std::function<Status()> at_end) {
   mirrors::VolumeArchive archive(root, std::move(at_end), data_path);
@@ -131,24 +116,15 @@ Status send_tree(const loop::Job& job, const api::Call& call, const layers::Root
 // Tasks cannot stay frozen until a client has read everything, so their volume is copied first.
 Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     std::optional<Duration> freeze_timeout) {
-  ES_TRY(const Volume volume, find_volume(job, call));
-  if (!volume.options.empty() && !volume.is_bind())
-    return unsupported(
-        "it has driver options, and only plain directories and those with o=bind are exported");
-  const auto check_same_volume = [&]() -> Status {
-    ES_TRY(const Volume now, find_volume(job, call));
-    if (now.created_at == volume.created_at) return {};
-    return conflict("it was replaced meanwhile");
-  };
-  ES_TRY(const layers::RootedDir root,
-         layers::RootedDir::open(volume.is_bind() ? volume.option("device") + "/."
-                                                  : transfer.data_path));
+  ES_TRY(const Volume volume, find_volume(job, call, transfer.volume));
+  ES_TRY(const std::string directory, directory_to_read(volume, transfer.data_path));
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(directory));
   const loop::Post& post = context_of(call).post;
   if (mirrors::FrozenTasks none(job, post, transfer.freezer, {volume.name}, {});
       none.pause().ok()) {
     return send_tree(job, *call, root, transfer.data_path, [&] {
       const Status unused = none.resume();
-      return unused.ok() ? check_same_volume() : unused;
+      return unused.ok() ? check_same_volume(job, call, volume) : unused;
     });
   }
   const ScratchDirectory scratch{transfer.directory};
@@ -157,14 +133,13 @@ Status export_local(const loop::Job& job, const CallPtr& call, const Transfer& t
   mirrors::FrozenTasks tasks(job, post, transfer.freezer, {volume.name},
                              freeze_timeout.value_or(settings.freeze_timeout));
   ES_CHECK(mirrors::copy_volume(root, copy, tasks, job.cancellation()));
-  ES_CHECK(check_same_volume());
+  ES_CHECK(check_same_volume(job, call, volume));
   return send_tree(job, *call, copy, transfer.data_path, [] { return Status(); });
 }
 
 // `volume update` changes the setting in the cluster, not the labels on the node.
 std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transfer& transfer) {
-  if (const auto ms = parse_count(call.query("freeze-ms")); ms && *ms > 0)
-    return milliseconds(static_cast<int64_t>(std::min<uint64_t>(*ms, hours(1).ms())));
+  if (const auto requested = requested_freeze_timeout(call)) return requested;
   const NodeId node = transfer.node.empty() ? call.membership.status().node : transfer.node;
   for (const auto& copy : current_copies(call, false)) {
     if (copy->node_id == node && copy->mirror) return copy->mirror->freeze_timeout;
@@ -175,45 +150,20 @@ std::optional<Duration> known_freeze_timeout(const api::Call& call, const Transf
 // `since`: the mirror must have the data of this time, so a pass is due. Not set: it is taken as it is.
 Status export_local_mirror(const loop::Job& job, const CallPtr& call, VolumeMirrorId mirror,
                            std::optional<Instant> since) {
-  constexpr Duration kPassTimeout = minutes(2);
-  using Hold = std::shared_ptr<mirrors::LocalMirrors::Hold>;
-  for (const Instant end = os::steady_now() + kPassTimeout; os::steady_now() < end;) {
-    ES_TRY(const Hold hold, job.call<Hold>([&](const Done<Hold>& done) {
-      mirrors::LocalMirrors* const local = context_of(call).mirrors();
-      done(local != nullptr ? local->hold(mirror, call->argument(0), since) : Hold());
-    }));
-    if (!hold) {
-      ES_CHECK(job.cancellation().sleep(milliseconds(100)));
-      continue;
-    }
-    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(hold->data_path));
-    const auto check = [&]() -> Status {
-      ES_TRY(const std::string path,
-             since ? mirrors::first_difference(root, *hold->owner_index, job.cancellation())
-                   : std::string());
-      if (hold->is_broken) return conflict("its mirror was promoted or removed meanwhile");
-      return path.empty() ? Status()
-                          : corrupt("its mirror differs from the volume in " + shortened(path));
-    };
-    // Before the first byte, the owner can still stand in. The card may also fail while it is read.
-    ES_CHECK(check());
-    return send_tree(job, *call, root, hold->data_path, check);
-  }
-  return Error{Errc::kTimeout, "no pass has reached its mirror"};
+  ES_TRY(const MirrorHolds holds, hold_mirrors(job, call, {{call->argument(0), mirror}}, since));
+  const std::string& data_path = holds.begin()->second->data_path;
+  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(data_path));
+  const auto check = [&] { return check_mirrors(job, holds, since.has_value()); };
+  // Before the first byte, the owner can still stand in. The card may also fail while it is read.
+  ES_CHECK(check());
+  return send_tree(job, *call, root, data_path, check);
 }
 
 // Returns the mirror that can stand in for the copy on the node of the transfer.
 std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transfer& transfer) {
   const NodeId owner = transfer.node.empty() ? call.membership.status().node : transfer.node;
   for (const auto& copy : current_copies(call, false)) {
-    if (copy->node_id != owner || !copy->is_mirrored() || copy->move || copy->is_absent() ||
-        call.cluster.liveness(owner) != NodeState::kReady)
-      continue;
-    for (const VolumeMirror& one : copy->mirrors) {
-      if (one.is_complete && !one.is_discarded && !one.is_failing && !one.has_disk_fault &&
-          call.cluster.liveness(one.node_id) == NodeState::kReady)
-        return one;
-    }
+    if (copy->node_id == owner) return usable_mirror(call, *copy);
   }
   return std::nullopt;
 }
@@ -222,9 +172,7 @@ std::optional<VolumeMirror> mirror_to_export(const api::Call& call, const Transf
 Status export_mirror(const loop::Job& job, const CallPtr& call, const VolumeMirror& mirror,
                      NodeId self) {
   const Instant since = os::steady_now();
-  ES_CHECK(job.call<orchestrator::CommandResult>([&](Done<orchestrator::CommandResult> done) {
-    call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, true}, std::move(done));
-  }));
+  ES_CHECK(request_pass(job, *call, call->argument(0)));
   if (mirror.node_id == self) return export_local_mirror(job, call, mirror.id, since);
   ForwardedRequest request(job, "on the node of its mirror: ");
   ES_CHECK((Transfer{call->argument(0), mirror.node_id}.forward(
@@ -239,29 +187,19 @@ void export_volume(const CallPtr& call) {
   ES_REPLY_TRY(const Transfer transfer, call, plan_transfer(call, false));
   const NodeId owner = transfer.node.empty() ? call->membership.status().node : transfer.node;
   for (const auto& copy : current_copies(*call, true)) {
-    if (copy->node_id == owner && copy->fault > DiskFault::kReadOnly &&
-        call->query("mirror").empty())
-      return call->fail(
-          unavailable("the disk of " + copy->hostname + " " + disk_fault_text(copy->fault) +
-                      "; use `edgeswarm volume export --mirror` on the node of its mirror"));
+    if (copy->node_id != owner || !call->query("mirror").empty()) continue;
+    ES_REPLY_CHECK(call, check_readable(*copy));
   }
   const auto work = [call, transfer, timeout = known_freeze_timeout(*call, transfer),
                      mirror = mirror_to_export(*call, transfer),
                      self = call->membership.status().node](const loop::Job& job) -> Status {
-    if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty()) {
-      const uint64_t age_ms =
-          std::min<uint64_t>(parse_count(call->query("age-ms")).value_or(0), 60'000);
-      if (call->query("age-ms").empty()) return export_local_mirror(job, call, *id, std::nullopt);
-      return export_local_mirror(job, call, *id,
-                                 os::steady_now() - milliseconds(static_cast<int64_t>(age_ms)));
-    }
+    if (const auto id = VolumeMirrorId::parse(call->query("mirror")); id && !id->empty())
+      return export_local_mirror(job, call, *id, requested_pass_time(*call));
     if (mirror) {
       const Status sent = export_mirror(job, call, *mirror, self);
       if (sent.ok()) return sent;
       ES_TRY(const bool has_begun, job.call<bool>([&](const Done<bool>& done) {
-        // A comparison repairs the mirror, and `status` then names its card.
-        call->cluster.submit(orchestrator::UpdateVolume{call->argument(0), {}, false, true},
-                             [](const auto&) {});
+        request_comparison(*call, call->argument(0));
         done(call->responder.started());
       }));
       if (has_begun) return sent;
@@ -288,7 +226,7 @@ void export_volume(const CallPtr& call) {
 
 Status import_local(const loop::Job& job, const CallPtr& call, const Transfer& transfer,
                     Volume volume, layers::ByteSource& archive) {
-  const Result<Volume> existing = find_volume(job, call);
+  const Result<Volume> existing = find_volume(job, call, transfer.volume);
   if (existing.ok())
     return conflict("volume " + transfer.volume +
                     " already exists; choose another name, or remove it first");

@@ -1,0 +1,17 @@
+#pragma once
+// Which volumes a backup must have as of one instant (docs/decisions/0083).
+
+#include <vector>
+
+#include "core/model/volume_copy.h"
+#include "core/state/tables.h"
+
+namespace es::state {
+
+// Partitions the copies. Those of one node are in one group if a service mounts them together, or did
+// before it was removed. Unlike the group of a mirror, this includes the volumes of global services.
+// The groups are in the order of their first copies.
+std::vector<std::vector<Ref<VolumeCopy>>> backup_groups(const Tables& tables,
+                                                        const std::vector<Ref<VolumeCopy>>& copies);
+
+}  // namespace es::state

@@ -1,0 +1,72 @@
+#pragma once
+// SnapshotSender: writes a group of volumes as of one instant into a stream, for a backup
+// (docs/formats/backup.md). The stream has the rounds of a pass, so no copy is made. All of it blocks.
+
+#include <deque>
+
+#include "platform/linux/layers/byte_source.h"
+#include "platform/linux/mirrors/rounds.h"
+#include "platform/linux/mirrors/spool.h"
+
+namespace es::mirrors {
+
+// By the name of the volume: what the base of a differential backup has.
+using BaseIndexes = std::map<std::string, TreeIndex>;
+
+// Reads the body of a request for a snapshot of these volumes to its end. Errors: kInvalid; kCorrupt;
+// kLimit; those of `request`.
+Result<BaseIndexes> read_base_indexes(layers::ByteSource& request,
+                                      const std::vector<std::string>& volumes);
+
+// Errors of all functions: kIo; kLimit; kPrecondition if cancelled; those of the sink.
+class SnapshotSender {
+ public:
+  // `cancellation` outlives this object.
+  SnapshotSender(ByteSink sink, BaseIndexes bases, const os::Cancellation& cancellation)
+      : sink_(std::move(sink)), bases_(std::move(bases)), cancellation_(cancellation) {}
+
+  // Call this first, for each volume. `directory` has its files.
+  Status add_volume(const std::string& name, const std::string& directory);
+
+  // Reads each volume once, whatever its size. The caller must prove that nothing has written
+  // meanwhile. Returns false if a file has vanished or shrunk, so that something has.
+  Result<bool> send_unused();
+  // Sends rounds until the stream is crash-consistent; it may follow send_unused(). The last rounds wait
+  // in a Spool at `spool_path`, so the sink never blocks while the writers are paused. Errors: also
+  // those of run_rounds().
+  Status send_in_use(Writers& writers, const std::string& spool_path);
+
+  // Call this last, with the outcome so far. A failure becomes the end of the stream, or is returned if
+  // the sink has had no byte yet.
+  Status finish(const Status& outcome);
+
+ private:
+  struct Source {
+    std::string name;
+    std::string directory;
+    layers::RootedDir root;
+    TreeIndex index = {};
+    bool has_base = false;
+    uint64_t index_bytes = 0;  // an estimate
+    bool is_archived = false;
+    std::optional<TreeDiffer> differ = {};
+  };
+
+  Status send(const Record& record);
+  Status send_about(const Source& source, Record record);
+  Status flush();
+  Result<bool> send_round();
+  Status send_as_archive(Source& source);
+  Status send_index(const Source& source);
+
+  const ByteSink sink_;
+  BaseIndexes bases_;
+  const os::Cancellation& cancellation_;
+  std::deque<Source> sources_;
+  const Source* selected_ = nullptr;  // by the last Record::kSnapshotVolume
+  std::optional<Spool> spool_;        // while it takes the place of the sink
+  std::string output_;                // whole records that the sink has not had yet
+  uint64_t sent_bytes_ = 0;           // to the sink
+};
+
+}  // namespace es::mirrors
