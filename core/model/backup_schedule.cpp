@@ -10,7 +10,7 @@ namespace es {
 namespace {
 
 // The first covers boards that are still booting after a power cut. There are only three, because a
-// run that fails late has read every volume, and has written a copy of those in use to their cards.
+// run that fails late has read every volume.
 constexpr std::array kBackupRetryBackoff{minutes(1), minutes(15), hours(2)};
 // Beyond twice the time of the last backup. Must exceed what a first backup usually takes.
 constexpr Duration kBackupGracePeriod = hours(1);

@@ -1,0 +1,41 @@
+#pragma once
+// The files of scheduled backups: their names, which one is the base of the next, and which ones stay
+// (docs/formats/backup.md). The names say all this, because neither the board with the disk nor a rule
+// off the site can read a file.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace es {
+
+// A full file serves for this many runs, with its own.
+constexpr uint32_t kRunsPerBase = 30;
+
+struct BackupFile {
+  uint32_t number = 0;    // from 1; it orders the files, because a clock may be wrong
+  std::string time = {};  // such as 20270131T030000Z
+  uint32_t base = 0;      // the number of its base; 0: it is a full file
+  bool is_complete = true;
+  uint64_t size_bytes = 0;
+
+  // Returns what follows "edgeswarm-CLUSTER-" in its name.
+  std::string name() const;
+  // Returns nothing for any other text, such as a name that a user has changed to keep the file.
+  static std::optional<BackupFile> parse(std::string_view name);
+};
+
+// For both functions, `files` are in the order of their numbers.
+
+// Returns the base for the next run; nothing if a full file is due.
+std::optional<BackupFile> next_base(const std::vector<BackupFile>& files);
+
+// A complete file expires when `keep` newer ones are complete, and an incomplete one when there are
+// `keep_incomplete` newer ones of any kind. A base lasts as long as a file needs it. The result has the
+// newest first, so that an interrupted removal leaves no file without its base.
+std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint32_t keep,
+                                      uint32_t keep_incomplete);
+
+}  // namespace es
