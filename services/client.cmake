@@ -23,7 +23,8 @@ client_library(platform platform/linux
   crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
-  layers/tar_segmenter layers/tar_writer layers/tree_extractor mirrors/archive_changes mirrors/record
+  layers/tar_segmenter layers/tar_writer layers/tree_extractor layers/checksum
+  mirrors/archive_changes mirrors/file_archive mirrors/record mirrors/record_reader
   os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/open_inside os/wall_clock os/write_pacer)
 client_library(shared services/shared
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "core/model/backup_schedule.h"
 
@@ -19,9 +20,51 @@ struct BackupDestination {
                                              field(3, "StartedAt", &BackupDestination::started_at));
 };
 
-// The manager's last message on that stream. Only the first lets the node remove old backups.
-constexpr std::string_view kBackupVerified = "verified";
-constexpr std::string_view kBackupIncomplete = "incomplete";
+// A backup ends with the layers::Checksum of all earlier bytes, big-endian, so that a node can check it
+// without the passphrase.
+constexpr size_t kBackupChecksumBytes = 8;
+
+// The node's first messages on that stream.
+struct BackupOffer {
+  bool is_checking = false;  // the node still reads the base, and another offer follows
+  std::string base = {};  // the name of the full file on which the new one can build; empty: none
+  uint64_t base_bytes = 0;
+  std::string warning = {};  // about a base that is missing or damaged
+
+  static constexpr auto kFields = field_list(
+      field(1, "Checking", &BackupOffer::is_checking), field(2, "Base", &BackupOffer::base),
+      field(3, "BaseSize", &BackupOffer::base_bytes), field(4, "Warning", &BackupOffer::warning));
+};
+
+// Adds bytes to the new file. It has no response.
+struct BackupAppend {
+  std::string bytes = {};
+
+  static constexpr auto kFields = field_list(field(1, "Bytes", &BackupAppend::bytes));
+};
+
+// The node responds with these bytes from its disk, as far as the file has them, and an empty message.
+struct BackupRead {
+  bool is_of_base = false;  // otherwise, it is of the new file
+  uint64_t offset = 0;
+  uint64_t size_bytes = 0;
+
+  static constexpr auto kFields = field_list(field(1, "OfBase", &BackupRead::is_of_base),
+                                             field(2, "Offset", &BackupRead::offset),
+                                             field(3, "Size", &BackupRead::size_bytes));
+};
+
+// The last request, after the new file was verified. The node responds with its name.
+struct BackupKeep {
+  bool is_complete = false;
+  bool is_differential = false;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Complete", &BackupKeep::is_complete),
+                 field(2, "Differential", &BackupKeep::is_differential));
+};
+
+using BackupRequest = std::variant<BackupAppend, BackupRead, BackupKeep>;
 
 // With this as its only argument, the program makes one backup for the daemon that has started it.
 // It reads a BackupOrder from the socket kBackupOrderFd, and answers with a BackupRun.

@@ -65,8 +65,9 @@ es_fuzz(settings
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/shared/bundle/manifest.cpp LIBS es_json es_linux_layers)
-es_fuzz(backup SOURCES services/client/backup/backup_file.cpp services/client/backup/sealed_stream.cpp
-        LIBS es_wire es_linux_mirrors)
+set(backup_sources backup_reader backup_writer image_writer saved_tree saved_volumes sealed_stream snapshot_replay snapshot_writer)
+list(TRANSFORM backup_sources REPLACE ".+" "services/client/backup/\\0.cpp")
+es_fuzz(backup SOURCES ${backup_sources} LIBS es_wire es_linux_mirrors)
 es_fuzz(ssh_url SOURCES services/client/engine/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)

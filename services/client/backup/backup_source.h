@@ -4,7 +4,8 @@
 
 #include <string>
 
-#include "services/client/backup/backup_file.h"
+#include "services/client/backup/backup_reader.h"
+#include "services/client/backup/backup_writer.h"
 #include "services/client/console/console.h"
 
 namespace es::client::backup {
@@ -15,9 +16,9 @@ struct Selection {
   bool has_bind_volumes = false;  // also the directories of volumes with o=bind
 };
 
-// Errors: those of `out`, and of the request for the state.
+// `base` is that of `out`; null for a full file. Errors: those of `out`, and of the request for the state.
 Status copy_cluster(const Console& console, const std::string& endpoint, Selection selection,
-                    BackupWriter& out);
+                    BackupReader* base, BackupWriter& out);
 
 // Writes nothing to `directory`, and asks for the unlock key if it needs one. Errors: those of
 // `out`; kConflict if a daemon uses it; kPrecondition if it is not a manager's; kCorrupt or kIo if

@@ -7,14 +7,12 @@
 #include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/state/image_catalog.h"
-#include "core/state/volume_bindings.h"
 #include "services/client/backup/backup_source.h"
+#include "services/client/backup/cluster_volumes.h"
 #include "services/client/backup/image_check.h"
-#include "services/client/backup/summary.h"
+#include "services/client/backup/image_writer.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/engine_client.h"
-#include "services/client/engine/upgrade.h"
-#include "services/client/progress/wait.h"
 #include "services/shared/version/version.h"
 
 namespace es::client::backup {
@@ -24,43 +22,35 @@ namespace {
 // Below the limits for the head of a request, and for the images of one archive: a node reports an
 // index once for each of its platforms.
 constexpr size_t kMaxReferencesPerArchive = 32;
-// A manager waits only 2 s for another node, which suits a person at a terminal. A backup runs
-// unattended, and must outlast a busy card or a hiccup of the link.
-constexpr int kMaxBackupAttempts = 10;
-constexpr Duration kBackupRetryInterval = seconds(1);
-
 using ImageFilter = std::function<bool(const StoredImage&)>;
 
-class ClusterCopy {
+class ClusterImages {
  public:
-  ClusterCopy(const Console& console, const std::string& endpoint, BackupWriter& out)
-      : console_(console), endpoint_(endpoint), out_(out) {}
+  ClusterImages(const Console& console, ClusterNodes& nodes, const state::Tables& tables,
+                const BackupReader* base, BackupWriter& out)
+      : console_(console),
+        nodes_(nodes),
+        tables_(tables),
+        base_parts_(base != nullptr ? base->parts() : std::vector<ListedPart>()),
+        out_(out) {}
 
-  Status copy_state();
   Status copy_images();
-  Status copy_volumes(bool with_binds);
 
  private:
-  // Writes the body of the response as `part`. Returns the error of the request; empty: none.
-  // Unless `is_required`, a request that fails before its first byte leaves no part.
-  Result<std::string> copy_response(EngineClient engine, const std::string& target, Part part,
-                                    bool is_required, ImageCheck* check = nullptr);
-  Status copy_volume(const VolumeCopy& copy, bool with_binds);
-  // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
-  // is down gets none.
-  bool should_retry(const Part& part, const Error& error);
-  // For another node, it allows only the requests of wire::BackupAccess.
-  EngineClient engine_of(NodeId node) const;
+  // Writes the archive that `source` sends for `target` as `part`. Returns the error of the request;
+  // empty: none. A request that fails before its first byte leaves no part.
+  Result<std::string> copy_archive(NodeId source, const std::string& target, const Part& part,
+                                   std::vector<std::string> digests);
   // Copies images that `node` has reported, and asks `source` for them.
   Status copy_images_of(const Node& node, NodeId source, const state::ImageCatalog& catalog,
                         const ImageFilter& is_wanted);
 
   const Console& console_;
-  const std::string& endpoint_;
+  ClusterNodes& nodes_;
+  const NodeId self_ = nodes_.self();
+  const state::Tables& tables_;
+  const std::vector<ListedPart> base_parts_;
   BackupWriter& out_;
-  NodeId self_;
-  state::Tables tables_;
-  std::map<NodeId, int> failed_attempts_;
   std::set<std::string> copied_images_;  // names, and digests with their platforms
 };
 
@@ -77,73 +67,44 @@ bool owns_name(const state::ImageCatalog& catalog, const StoredImage& image) {
   });
 }
 
-Status ClusterCopy::copy_state() {
-  std::string snapshot;
-  http::ClientRequest request;
-  request.method = "POST";
-  request.target = "/edgeswarm/v1/backup";
-  request.on_body = [&snapshot](std::string_view chunk) {
-    snapshot += chunk;
-    return snapshot.size() <= kMaxStatePartBytes;
-  };
-  EngineClient engine(endpoint_);
-  ES_CHECK(engine.request(std::move(request)));
-  ES_CHECK(tables_.restore(snapshot));
-  const bool is_stale = engine.stale_age_s().has_value();
-  ES_TRY(const Json info, engine.get("/info"));
-  self_ = NodeId::parse(text_at(info, "/Swarm/NodeID")).value_or(NodeId());
-  ES_CHECK(out_.begin_part({PartKind::kState, std::string(version::kVersion), self_,
-                            text_at(info, "/Name"), console_.now()}));
-  ES_CHECK(out_.write(snapshot));
-  return out_.end_part(is_stale ? "the manager had no leader, so recent changes may be missing"
-                                : "");
-}
-
-bool ClusterCopy::should_retry(const Part& part, const Error& error) {
-  if (error.reason != Reason::kNodeTimeout || ++failed_attempts_[part.node] >= kMaxBackupAttempts)
-    return false;
-  console_.err(one_line(part.hostname) + " does not answer; trying again\n");
-  sleep_for(kBackupRetryInterval);
-  return true;
-}
-
-Result<std::string> ClusterCopy::copy_response(EngineClient engine, const std::string& target,
-                                               Part part, bool is_required, ImageCheck* check) {
-  part.read_at = console_.now();
+Result<std::string> ClusterImages::copy_archive(NodeId source, const std::string& target,
+                                                const Part& part,
+                                                std::vector<std::string> digests) {
+  for (uint32_t number = 0; number < base_parts_.size(); ++number) {
+    const ListedPart& same = base_parts_[number];
+    if (same.part.fingerprint != part.fingerprint || !same.end.error.empty()) continue;
+    ES_CHECK(out_.begin_part(part));
+    ES_CHECK(out_.write_reference({number, {0, same.end.size_bytes}}));
+    ES_CHECK(out_.end_part());
+    return std::string();
+  }
+  ES_TRY(os::SocketPair pipe, os::socket_pair(os::Blocking::kYes));
+  ImageCheck check(std::move(digests), std::move(pipe));
+  ImageWriter archive(out_, base_parts_);
   bool has_begun = false;
   Status written;
   http::ClientRequest request;
   request.target = target;
   request.on_body = [&](std::string_view chunk) {
     if (!std::exchange(has_begun, true)) written = out_.begin_part(part);
-    if (written.ok()) written = out_.write(chunk);
-    if (check != nullptr) check->add(chunk);
+    if (written.ok()) written = archive.write(chunk);
+    check.add(chunk);
     return written.ok();
   };
-  auto response = engine.request(request);
-  while (!response.ok() && !has_begun && should_retry(part, response.error()))
-    response = engine.request(request);
+  auto response = nodes_.engine_of(source).request(request);
+  while (!response.ok() && !has_begun && nodes_.should_retry(part, response.error()))
+    response = nodes_.engine_of(source).request(request);
   ES_CHECK(written);
-  if (!has_begun && is_required) ES_CHECK(out_.begin_part(part));
-  const Status received = !response.ok()     ? response.error()
-                          : check != nullptr ? check->finish()
-                                             : Status();
-  const std::string error = received.ok() ? "" : received.error().message;
-  if (has_begun || is_required) ES_CHECK(out_.end_part(error));
-  return error;
+  const Status received = response.ok() ? check.finish() : response.error();
+  const Result<Ranges> blobs = received.ok() ? archive.finish() : received.error();
+  const PartEnd end = blobs.ok() ? PartEnd{.ranges = *blobs} : PartEnd{blobs.error().message};
+  if (has_begun) ES_CHECK(out_.end_part(end));
+  return end.error;
 }
 
-EngineClient ClusterCopy::engine_of(NodeId node) const {
-  if (node == self_) return EngineClient(endpoint_);
-  return EngineClient(http::Client::Connect([this, node] {
-    return upgrade(EngineClient(endpoint_),
-                   "/edgeswarm/v1/nodes/" + node.to_string() + "/backup-stream", "");
-  }));
-}
-
-Status ClusterCopy::copy_images_of(const Node& node, NodeId source,
-                                   const state::ImageCatalog& catalog,
-                                   const ImageFilter& is_wanted) {
+Status ClusterImages::copy_images_of(const Node& node, NodeId source,
+                                     const state::ImageCatalog& catalog,
+                                     const ImageFilter& is_wanted) {
   for (auto image = node.images.begin(); image != node.images.end();) {
     std::vector<std::pair<std::string, std::string>> parameters{{"digests", "1"}};
     std::vector<std::string> keys;
@@ -160,13 +121,11 @@ Status ClusterCopy::copy_images_of(const Node& node, NodeId source,
       if (has_name) names.push_back(image->name);
     }
     if (keys.empty()) break;
-    const Part part{PartKind::kImages, names.empty() ? "<none>" : joined_with(names, ", "), node.id,
-                    node.description.hostname};
-    ES_TRY(os::SocketPair pipe, os::socket_pair(os::Blocking::kYes));
-    ImageCheck check(std::move(digests), std::move(pipe));
-    ES_TRY(
-        const std::string error,
-        copy_response(engine_of(source), "/images/get" + query(parameters), part, false, &check));
+    const std::string target = "/images/get" + query(parameters);
+    Part part{PartKind::kImages, names.empty() ? "<none>" : joined_with(names, ", "), node.id,
+              node.description.hostname, console_.now()};
+    part.fingerprint = layers::digest_of(source.to_string() + target + joined_with(keys, ","));
+    ES_TRY(const std::string error, copy_archive(source, target, part, std::move(digests)));
     if (!error.empty()) {
       if (source == node.id)
         console_.err("Cannot read the images of " + one_line(part.hostname) + ": " +
@@ -180,7 +139,7 @@ Status ClusterCopy::copy_images_of(const Node& node, NodeId source,
 }
 
 // Each image comes from the first node that can send it, beginning with this one.
-Status ClusterCopy::copy_images() {
+Status ClusterImages::copy_images() {
   const state::ImageCatalog catalog(tables_);
   const ImageRetention needs = state::image_needs(tables_);
   const auto is_in = [](const std::vector<uint64_t>& keys, const StoredImage& image) {
@@ -220,63 +179,41 @@ Status ClusterCopy::copy_images() {
   return {};
 }
 
-Status ClusterCopy::copy_volume(const VolumeCopy& copy, bool with_binds) {
-  const auto node = tables_.node(copy.node_id);
-  Part part{PartKind::kVolume, copy.name, copy.node_id,
-            node ? node->description.hostname : copy.hostname, console_.now()};
-  const auto fail = [&](std::string cause) {
-    const VolumeMirror* const mirror = state::newest_mirror(copy);
-    if (const auto holder = mirror != nullptr ? tables_.node(mirror->node_id) : nullptr)
-      cause += "; to save its mirror, run `edgeswarm volume export --mirror " + copy.name +
-               " FILE` on " + holder->description.hostname;
-    return out_.add_failed_part(part, cause);
+Result<state::Tables> copy_cluster_state(const Console& console, const std::string& endpoint,
+                                         BackupWriter& out) {
+  std::string snapshot;
+  http::ClientRequest request;
+  request.method = "POST";
+  request.target = "/edgeswarm/v1/backup";
+  request.on_body = [&snapshot](std::string_view chunk) {
+    snapshot += chunk;
+    return snapshot.size() <= kMaxStatePartBytes;
   };
-  if (copy.is_absent() && copy.fault != DiskFault::kReadOnly)
-    return fail(copy.fault == DiskFault::kNone ? "it is missing on its node"
-                                               : "its disk has failed");
-  if (copy.is_host_path() || (copy.has_options && !with_binds)) {
-    console_.err(skipped_volume_text(console_, part));
-    return {};
-  }
-  const std::string path = "/volumes/" + path_escape(copy.name);
-  auto volume = engine_of(copy.node_id).get(path);
-  while (!volume.ok() && should_retry(part, volume.error()))
-    volume = engine_of(copy.node_id).get(path);
-  if (!volume.ok()) return fail(volume.error().message);
-  for (const auto& [key, value] : value_at(*volume, "/Labels").items())
-    part.labels[key] = text_of(value);
-  part.is_bind = copy.has_options;
-  if (part.is_bind && !Volume{{}, {}, {{"o", text_at(*volume, "/Options/o")}}}.is_bind()) {
-    console_.err(skipped_volume_text(console_, part));
-    return {};
-  }
-  ES_CHECK(copy_response(EngineClient(endpoint_),
-                         "/edgeswarm/v1" + path + "/export?node=" + copy.node_id.to_string(), part,
-                         true));
-  return {};
-}
-
-// Bound copies come first, so that a restore gives them the first choice of a node.
-Status ClusterCopy::copy_volumes(bool with_binds) {
-  for (const CopyState state : {CopyState::kBound, CopyState::kUnbound}) {
-    for (const auto& [id, copy] : tables_.rows<VolumeCopy>()) {
-      const bool has_had_data =
-          copy->exists() || copy->is_missing() || !copy->promoted_from.empty();
-      if (copy->state == state && has_had_data && !copy->is_old_copy())
-        ES_CHECK(copy_volume(*copy, with_binds));
-    }
-  }
-  return {};
+  EngineClient engine(endpoint);
+  ES_CHECK(engine.request(std::move(request)));
+  state::Tables tables;
+  ES_CHECK(tables.restore(snapshot));
+  const bool is_stale = engine.stale_age_s().has_value();
+  ES_TRY(const Json info, engine.get("/info"));
+  const NodeId self = NodeId::parse(text_at(info, "/Swarm/NodeID")).value_or(NodeId());
+  ES_CHECK(out.begin_part({PartKind::kState, std::string(version::kVersion), self,
+                           text_at(info, "/Name"), console.now()}));
+  ES_CHECK(out.write(snapshot));
+  ES_CHECK(out.end_part(
+      {is_stale ? "the manager had no leader, so recent changes may be missing" : ""}));
+  return tables;
 }
 
 }  // namespace
 
 Status copy_cluster(const Console& console, const std::string& endpoint, Selection selection,
-                    BackupWriter& out) {
-  ClusterCopy copy(console, endpoint, out);
-  ES_CHECK(copy.copy_state());
-  if (selection.has_images) ES_CHECK(copy.copy_images());
-  return selection.has_volumes ? copy.copy_volumes(selection.has_bind_volumes) : Status();
+                    BackupReader* base, BackupWriter& out) {
+  ES_TRY(const state::Tables tables, copy_cluster_state(console, endpoint, out));
+  ClusterNodes nodes(console, endpoint, out.parts().front().part.node);
+  if (selection.has_images)
+    ES_CHECK(ClusterImages(console, nodes, tables, base, out).copy_images());
+  if (!selection.has_volumes) return {};
+  return ClusterVolumes(console, nodes, tables, base, out).copy_all(selection.has_bind_volumes);
 }
 
 }  // namespace es::client::backup

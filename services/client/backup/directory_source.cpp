@@ -8,14 +8,16 @@
 #include "core/base/text.h"
 #include "core/model/unlock_key.h"
 #include "core/node/manager/replica.h"
+#include "core/state/backup_groups.h"
 #include "core/state/image_catalog.h"
 #include "platform/linux/crypto/vault.h"
-#include "platform/linux/mirrors/volume_archive.h"
+#include "platform/linux/mirrors/snapshot_sender.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/store/directory_disk.h"
 #include "platform/linux/store/edge_db.h"
 #include "platform/linux/volumes/volume_store.h"
 #include "services/client/backup/backup_source.h"
+#include "services/client/backup/snapshot_writer.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/terminal.h"
 #include "services/shared/config/settings.h"
@@ -42,7 +44,8 @@ class DirectoryCopy {
   Result<ports::Loaded> read_store();
   Part part_of(PartKind kind, std::string name) const;
   Status copy_source(const Part& part, layers::ByteSource& source);
-  Status copy_volume(const Volume& volume, const std::string& path);
+  state::Ref<VolumeCopy> row_of(const Volume& volume) const;
+  Status copy_group(const volumes::VolumeStore& store, const Part& part);
 
   const Console& console_;
   BackupWriter& out_;
@@ -83,9 +86,9 @@ Status DirectoryCopy::copy_state() {
   ES_CHECK(out_.begin_part(part_of(PartKind::kState, std::string(version::kVersion))));
   ES_CHECK(out_.write(tables_.snapshot()));
   if (!loaded->lost) return out_.end_part();
-  return out_.end_part("the log is damaged, so the changes from index " +
-                       std::to_string(tables_.index() + 1) + " to " +
-                       std::to_string(loaded->lost->index) + " are missing");
+  return out_.end_part({"the log is damaged, so the changes from index " +
+                        std::to_string(tables_.index() + 1) + " to " +
+                        std::to_string(loaded->lost->index) + " are missing"});
 }
 
 Status DirectoryCopy::copy_source(const Part& part, layers::ByteSource& source) {
@@ -93,7 +96,7 @@ Status DirectoryCopy::copy_source(const Part& part, layers::ByteSource& source) 
   for (;;) {
     const auto chunk = source.next();
     if (!chunk.ok() || chunk->empty())
-      return out_.end_part(chunk.ok() ? "" : chunk.error().message);
+      return out_.end_part({chunk.ok() ? "" : chunk.error().message});
     ES_CHECK(out_.write(*chunk));
   }
 }
@@ -123,49 +126,71 @@ Status DirectoryCopy::copy_images() {
   return {};
 }
 
-// Tasks outlive their daemon, and nothing can freeze them now. So a volume that changes meanwhile
+// Returns a digest of the names and ctimes of all files in the volumes.
+Result<std::string> change_times_of(const volumes::VolumeStore& store, const Part& part) {
+  crypto::Sha256 hash;
+  for (const SavedVolume& volume : part.volumes) {
+    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(store.data_path(volume.name)));
+    ES_TRY(const mirrors::Entries entries, mirrors::scan_tree(root, {}, os::Cancellation()));
+    for (const auto& [path, entry] : entries)
+      hash.add(path + '\0' + std::to_string(entry.changed_at.ns) + '\0');
+  }
+  return crypto::to_hex(hash.finish());
+}
+
+// Tasks outlive their daemon, and nothing can freeze them now. So a group that changes meanwhile
 // counts as unreadable.
-Status DirectoryCopy::copy_volume(const Volume& volume, const std::string& path) {
-  Part part = part_of(PartKind::kVolume, volume.name);
-  part.labels = volume.labels;
-  for (const auto& copy : tables_.copies_named(volume.name)) {
-    if (!self_.empty() || copy->created_at != volume.created_at) continue;
-    part.node = copy->node_id;
-    part.hostname = copy->hostname;
-  }
-  if (!volume.options.empty()) {
-    console_.err(skipped_volume_text(console_, part));
-    return {};
-  }
-  const auto root = layers::RootedDir::open(path);
-  if (!root.ok()) return out_.add_failed_part(part, root.error().message);
+Status DirectoryCopy::copy_group(const volumes::VolumeStore& store, const Part& part) {
+  SnapshotWriter snapshot(out_, part);
+  const auto sink = [&](std::string_view bytes) {
+    return snapshot.write(bytes) ? Status() : unavailable("cannot write the backup");
+  };
   const os::Cancellation never;
-  const auto entries = mirrors::scan_tree(*root, {}, never);
-  if (!entries.ok()) return out_.add_failed_part(part, entries.error().message);
-  mirrors::VolumeArchive archive(
-      *root,
-      [&]() -> Status {
-        ES_TRY(const mirrors::Entries later, mirrors::scan_tree(*root, {}, never));
-        const auto is_same = [](const auto& a, const auto& b) {
-          return a.first == b.first && a.second.changed_at == b.second.changed_at;
-        };
-        if (std::ranges::equal(later, *entries, is_same)) return {};
-        return conflict("it has changed meanwhile; stop the task that uses it");
-      },
-      path);
-  return copy_source(part, archive);
+  mirrors::SnapshotSender sender(sink, {}, never);
+  const auto send = [&]() -> Status {
+    ES_TRY(const std::string before, change_times_of(store, part));
+    for (const SavedVolume& volume : part.volumes)
+      ES_CHECK(sender.add_volume(volume.name, store.data_path(volume.name)));
+    ES_TRY(const bool is_whole, sender.send_unused());
+    ES_TRY(const std::string after, change_times_of(store, part));
+    if (is_whole && before == after) return {};
+    return conflict("it has changed meanwhile; stop the task that uses it");
+  };
+  return snapshot.finish(sender.finish(send()), {});
+}
+
+// Makes up a row for a volume that the tables lack.
+state::Ref<VolumeCopy> DirectoryCopy::row_of(const Volume& volume) const {
+  for (const auto& copy : tables_.copies_named(volume.name)) {
+    if (self_.empty() ? copy->created_at == volume.created_at : copy->node_id == self_) return copy;
+  }
+  VolumeCopy copy;
+  copy.name = volume.name;
+  copy.node_id = self_;
+  copy.hostname = part_of(PartKind::kVolumes, {}).hostname;
+  return std::make_shared<const VolumeCopy>(std::move(copy));
 }
 
 Status DirectoryCopy::copy_volumes() {
   const volumes::VolumeStore store(settings_.data_dir + "/volumes");
   const auto all = store.list();
-  if (!all.ok()) return out_.add_failed_part(part_of(PartKind::kVolume, "*"), all.error().message);
+  if (!all.ok()) return out_.add_failed_part(part_of(PartKind::kVolumes, "*"), all.error().message);
+  std::vector<state::Ref<VolumeCopy>> copies;
   for (const Volume& volume : *all) {
-    if (is_bindable(volume) && !volume.labels.contains(kAnonymousLabel) &&
-        (!volume.set_aside ||
-         std::ranges::any_of(tables_.copies_named(volume.name),
-                             [](const auto& copy) { return copy->state == CopyState::kBound; })))
-      ES_CHECK(copy_volume(volume, store.data_path(volume.name)));
+    if (!is_bindable(volume) || volume.labels.contains(kAnonymousLabel)) continue;
+    const state::Ref<VolumeCopy> copy = row_of(volume);
+    if (volume.set_aside && copy->state != CopyState::kBound) continue;
+    if (volume.options.empty())
+      copies.push_back(copy);
+    else
+      console_.err(skipped_volume_text(console_, part_of(PartKind::kVolumes, volume.name)));
+  }
+  for (const auto& group : state::backup_groups(tables_, copies)) {
+    Part part{PartKind::kVolumes, "", group.front()->node_id, group.front()->hostname,
+              console_.now()};
+    for (const state::Ref<VolumeCopy>& copy : group)
+      part.add_volume({copy->name, std::ranges::find(*all, copy->name, &Volume::name)->labels});
+    ES_CHECK(copy_group(store, part));
   }
   return {};
 }

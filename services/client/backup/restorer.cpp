@@ -11,6 +11,7 @@
 #include "core/state/volume_bindings.h"
 #include "core/wire/codec.h"
 #include "platform/linux/layers/layer_store.h"
+#include "services/client/backup/saved_volumes.h"
 #include "services/client/backup/summary.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archives.h"
@@ -34,15 +35,15 @@ Error board_is_member() {
 }
 
 // Two backups of an idle cluster have the same state, but not the same time.
-std::string identity_of(const Contents& contents) {
-  return layers::digest_of(wire::encode(contents.parts.front().part) + contents.state);
+std::string identity_of(const BackupReader& file) {
+  return layers::digest_of(wire::encode(file.parts().front().part) + file.state());
 }
 
-Result<std::string> state_with_identity(state::Tables tables, const Contents& contents) {
+Result<std::string> state_with_identity(state::Tables tables, const BackupReader& file) {
   state::Draft draft(tables);
   Cluster cluster = *tables.cluster();
   cluster.feature_level = kFeatureLevel;  // as the restore does; a lower one lacks the field
-  cluster.restored_from = identity_of(contents);
+  cluster.restored_from = identity_of(file);
   draft.put(std::move(cluster));
   const state::Change change{{}, tables.cluster()->time_floor, draft.take_actions()};
   if (const auto refused = tables.apply(tables.index() + 1, change).refused) return *refused;
@@ -63,20 +64,30 @@ Result<bool> is_locked(EngineClient engine) {
   return text_at(info, "/Swarm/LocalNodeState") == "locked";
 }
 
+// One volume of a group in the backup.
+struct ListedVolume {
+  const ListedPart& listed;
+  const SavedVolume& saved;
+
+  std::string title() const { return "volume " + saved.name + " of " + listed.part.hostname; }
+  // Returns a name for a second volume with this data.
+  std::string other_name(const char* mark) const {
+    return saved.name.substr(0, 200) + mark + short_id(listed.part.node.to_string());
+  }
+};
+
 class Restorer {
  public:
   Restorer(const Console& console, const std::string& endpoint, const RestoreOptions& options,
-           const Contents& contents, const state::Tables& tables, BackupReader& reader)
+           const state::Tables& tables, BackupReader& file)
       : console_(console),
         endpoint_(endpoint),
         options_(options),
-        contents_(contents),
         tables_(tables),
         catalog_(tables),
-        reader_(reader) {}
+        file_(file) {}
 
   Status send_state(const std::string& state) const;
-  // Restores the reader's current part. `listed`: the same part, as it was verified.
   Status restore_part(const ListedPart& listed);
   Status finish(const Cluster& cluster);
 
@@ -87,22 +98,26 @@ class Restorer {
   void warn(const std::string& text) const {
     console_.err(paragraph(console_, "WARNING: " + text));
   }
-  Result<http::Response> upload(http::ClientRequest request);
+  Result<http::Response> upload(http::ClientRequest request, layers::ByteSource& body);
   Status await_survivors();
-  Status import_volume(const Part& part, const std::string& name, const std::string& node);
+  // With `original_name`, the new volume is set aside as a copy of that one.
+  Status import_volume(const ListedVolume& volume, const std::string& name, const std::string& node,
+                       const std::string& original_name = {});
   Status restore_images(const ListedPart& listed);
-  Status restore_volume(const ListedPart& listed);
-  Status import_beside(const ListedPart& listed, const std::string& reason);
+  Status restore_volume(const ListedVolume& volume);
+  Status import_beside(const ListedVolume& volume, const std::string& reason);
+  // Returns the failure to restore `title`, unless the restore keeps going.
+  Status check_restored(const std::string& title, const Status& restored) const;
 
   const Console& console_;
   const std::string& endpoint_;
   const RestoreOptions& options_;
-  const Contents& contents_;
   const state::Tables& tables_;        // of the backup
   const state::ImageCatalog catalog_;  // likewise
-  BackupReader& reader_;
+  BackupReader& file_;
   Status read_;  // of the file
   bool has_waited_ = false;
+  std::vector<std::string> survivors_;  // the volumes of the current group that a board still has
 };
 
 Status Restorer::send_state(const std::string& state) const {
@@ -119,9 +134,9 @@ Status Restorer::send_state(const std::string& state) const {
   return {};
 }
 
-Result<http::Response> Restorer::upload(http::ClientRequest request) {
-  request.upload = [this] {
-    auto chunk = reader_.next();
+Result<http::Response> Restorer::upload(http::ClientRequest request, layers::ByteSource& body) {
+  request.upload = [&] {
+    auto chunk = body.next();
     if (!chunk.ok()) read_ = chunk.error();
     return chunk;
   };
@@ -145,77 +160,80 @@ Status Restorer::await_survivors() {
   return Error{Errc::kTimeout, "this node does not report its volumes; see its log"};
 }
 
-Status Restorer::import_volume(const Part& part, const std::string& name, const std::string& node) {
+Status Restorer::import_volume(const ListedVolume& volume, const std::string& name,
+                               const std::string& node, const std::string& original_name) {
   Json labels;
-  for (const auto& [key, value] : part.labels) labels[key] = value;
-  const bool has_labels = name == part.name && !part.labels.empty();
+  for (const auto& [key, value] : volume.saved.labels) labels[key] = value;
+  const bool has_labels = name == volume.saved.name && !volume.saved.labels.empty();
   http::ClientRequest request;
   request.method = "PUT";
   request.target = "/edgeswarm/v1/volumes/" + path_escape(name) + "/import" +
                    query({{"node", node},
-                          {"copy-of", name == part.name ? "" : part.name},
+                          {"copy-of", original_name},
                           {"labels", has_labels ? json::print(labels) : ""}});
-  ES_CHECK(upload(std::move(request)));
+  ES_TRY(const auto archive, open_volume(file_, volume.listed, volume.saved));
+  ES_CHECK(upload(std::move(request), *archive));
   return {};
 }
 
 // The cluster works without this copy, so a card without room for it does not stop the restore.
-Status Restorer::import_beside(const ListedPart& listed, const std::string& reason) {
-  const Part& part = listed.part;
-  const std::string name =
-      part.name.substr(0, 200) + ".restored-" + short_id(part.node.to_string());
-  const Status imported = import_volume(part, name, "");
+Status Restorer::import_beside(const ListedVolume& volume, const std::string& reason) {
+  const std::string name = volume.other_name(".restored-");
+  const Status imported = import_volume(volume, name, "", volume.saved.name);
   if (imported.ok() || imported.error().code == Errc::kConflict)
-    say("The backup's copy of " + listed.title() + " is on this node as volume " + name + ": " +
+    say("The backup's copy of " + volume.title() + " is on this node as volume " + name + ": " +
         reason + ".");
   else
-    warn("cannot import " + listed.title() + " (" + imported.error().message +
+    warn("cannot import " + volume.title() + " (" + imported.error().message +
          "), and it is not needed: " + reason + "; `edgeswarm backup extract` gets it");
   return {};
 }
 
-Status Restorer::restore_volume(const ListedPart& listed) {
-  const Part& part = listed.part;
-  if (part.is_bind) return import_beside(listed, "copy it to its directory yourself");
-  const auto copy = state::copy_on(state::Draft(tables_), part.name, part.node);
-  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(part.name)) +
+Status Restorer::restore_volume(const ListedVolume& volume) {
+  const Part& part = volume.listed.part;
+  if (volume.saved.is_bind) return import_beside(volume, "copy it to its directory yourself");
+  const auto copy = state::copy_on(state::Draft(tables_), volume.saved.name, part.node);
+  const std::string target = kRestoreTarget + ("/volumes/" + path_escape(volume.saved.name)) +
                              query({{"from", part.node.to_string()},
                                     {"created", copy ? std::to_string(copy->created_at.ns) : ""}});
   const auto plan = read_as<schema::RestorePlan>(engine().get(target));
   if (!plan.ok() && plan.error().code != Errc::kConflict) return plan.error();
-  if (!plan.ok()) return import_beside(listed, plan.error().message);
+  if (!plan.ok()) {
+    survivors_.push_back(volume.saved.name);
+    return import_beside(volume, plan.error().message);
+  }
   if (plan->is_done) {
-    say("Restored " + listed.title() + " before.");
+    say("Restored " + volume.title() + " before.");
     return {};
   }
   const std::string& node = plan->node;
   // An import that was never bound does not say from which replica it is.
   const bool is_ambiguous =
-      plan->is_imported && std::ranges::any_of(contents_.parts, [&](const ListedPart& other) {
-        return other.part.kind == part.kind && other.part.name == part.name &&
+      plan->is_imported && std::ranges::any_of(file_.parts(), [&](const ListedPart& other) {
+        return std::ranges::count(other.part.volumes, volume.saved.name, &SavedVolume::name) > 0 &&
                other.part.node != part.node;
       });
   if (node.empty() || is_ambiguous) {
-    const std::string name = part.name.substr(0, 200) + ".from-" + short_id(part.node.to_string());
-    const Status imported = import_volume(part, name, "");
+    const std::string name = volume.other_name(".from-");
+    const Status imported = import_volume(volume, name, "");
     if (!imported.ok() && imported.error().code != Errc::kConflict) return imported;
-    warn("no node can take " + listed.title() + ", because a node has only one volume of a name; " +
+    warn("no node can take " + volume.title() + ", because a node has only one volume of a name; " +
          "its data is on this node as volume " + name);
     return {};
   }
-  if (!plan->is_imported) ES_CHECK(import_volume(part, part.name, node));
+  if (!plan->is_imported) ES_CHECK(import_volume(volume, volume.saved.name, node));
   for (Polling poll; poll.next();) {
     const auto bound = engine().post(target + "&to=" + node);
     if (bound.ok()) break;
     if (bound.error().code == Errc::kConflict) {
-      say("The restored copy of " + listed.title() + " is not used: " + bound.error().message +
+      say("The restored copy of " + volume.title() + " is not used: " + bound.error().message +
           ".");
       return {};
     }
     if (bound.error().code != Errc::kNotFound || poll.elapsed() > kReportTimeout)
       return bound.error();
   }
-  say("Restored " + listed.title() + " to " + plan->hostname + ".");
+  say("Restored " + volume.title() + " to " + plan->hostname + ".");
   return {};
 }
 
@@ -235,9 +253,9 @@ Status Restorer::restore_images(const ListedPart& listed) {
   }
   http::ClientRequest request = load_request(true);
   request.target = "/images/load" + query({{"quiet", "1"}, {"names", joined_with(allowed, ",")}});
-  ES_TRY(const http::Response response, upload(std::move(request)));
+  ES_TRY(const http::Response response, upload(std::move(request), *file_.open(listed)));
   ES_CHECK(print_load_response(console_, response.body, true));
-  say("Restored " + listed.title() + "." +
+  say("Restored " + listed.part.title() + "." +
       (dropped.empty()
            ? ""
            : " Names that no manager had loaded are left out; if you trust the board, run " +
@@ -246,18 +264,34 @@ Status Restorer::restore_images(const ListedPart& listed) {
 }
 
 Status Restorer::restore_part(const ListedPart& listed) {
-  if (!listed.error.empty()) warn(incomplete_text(listed));
-  if (!listed.error.empty() || listed.part.kind == PartKind::kState) return {};
-  Status restored;
-  if (listed.part.kind == PartKind::kImages) {
-    restored = restore_images(listed);
-  } else {
-    ES_CHECK(await_survivors());
-    restored = restore_volume(listed);
+  if (!listed.end.is_sound()) {
+    warn(
+        incomplete_text(listed) +
+        (listed.end.error.empty()
+             ? "; it is left out; `edgeswarm volume restore` gets it from this or an earlier backup"
+             : ""));
+    return {};
   }
+  if (listed.part.kind == PartKind::kImages)
+    return check_restored(listed.part.title(), restore_images(listed));
+  survivors_.clear();
+  for (const SavedVolume& saved : listed.part.volumes) {
+    ES_CHECK(await_survivors());
+    const ListedVolume volume{listed, saved};
+    ES_CHECK(check_restored(volume.title(), restore_volume(volume)));
+  }
+  if (!survivors_.empty() && std::ssize(survivors_) < std::ranges::count(listed.part.volumes, false,
+                                                                         &SavedVolume::is_bind))
+    warn(listed.part.title() +
+         " are now of different times; for those of the backup, run "
+         "`edgeswarm volume restore` with this file and all of them");
+  return {};
+}
+
+Status Restorer::check_restored(const std::string& title, const Status& restored) const {
   ES_CHECK(read_);
   if (restored.ok()) return {};
-  const std::string failure = "cannot restore " + listed.title() + ": " + restored.error().message;
+  const std::string failure = "cannot restore " + title + ": " + restored.error().message;
   if (!options_.keeps_going) {
     return Error{restored.error().code,
                  failure + "; no task starts until you run this command again (see --keep-going)"};
@@ -290,9 +324,8 @@ Status check_board(const std::string& endpoint) {
 }
 
 Status restore_cluster(const Console& console, const std::string& endpoint,
-                       const RestoreOptions& options, const Contents& contents,
-                       BackupReader& reader) {
-  ES_TRY(const state::Tables tables, tables_of(contents));
+                       const RestoreOptions& options, BackupReader& file) {
+  ES_TRY(const state::Tables tables, tables_of(file));
   // An interrupted restore has locked the board with the key of the backup.
   ES_TRY(const bool is_board_locked, is_locked(EngineClient(endpoint)));
   if (is_board_locked) {
@@ -302,23 +335,18 @@ Status restore_cluster(const Console& console, const std::string& endpoint,
       return board_is_member();
   }
   ES_TRY(const auto unfinished, unfinished_restore(EngineClient(endpoint)));
-  Restorer restorer(console, endpoint, options, contents, tables, reader);
+  Restorer restorer(console, endpoint, options, tables, file);
   if (!unfinished) {
-    ES_TRY(const std::string state, state_with_identity(tables, contents));
+    ES_TRY(const std::string state, state_with_identity(tables, file));
     ES_CHECK(restorer.send_state(state));
-  } else if (unfinished->backup == identity_of(contents)) {
+  } else if (unfinished->backup == identity_of(file)) {
     console.out("Continuing the restore that has not finished.\n");
   } else {
     return precondition(
         "this board has begun to restore another backup; run the command with that file, "
         "or begin again after `edgeswarm leave --force`");
   }
-  for (const ListedPart& listed : contents.parts) {
-    ES_TRY(const bool has_part, reader.next_part());
-    if (!has_part || reader.parts().back().part != listed.part)
-      return corrupt("the backup has changed while it was read; run this command again");
-    ES_CHECK(restorer.restore_part(listed));
-  }
+  for (const ListedPart& listed : file.parts()) ES_CHECK(restorer.restore_part(listed));
   return restorer.finish(*tables.cluster());
 }
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "services/client/backup/backup_file.h"
+#include "services/client/backup/backup_reader.h"
 #include "services/client/console/console.h"
 
 namespace es::client::backup {
@@ -23,10 +23,9 @@ struct RestoreOptions {
 // finished; those of a request.
 Status check_board(const std::string& endpoint);
 
-// `contents` is verified, and `reader` is at the start of the same file. After an error, the same
-// call continues the restore. Errors: those of check_board(), `reader` and the requests.
+// `file` is verified. After an error, the same call continues the restore. Errors: those of
+// check_board(), `file` and the requests.
 Status restore_cluster(const Console& console, const std::string& endpoint,
-                       const RestoreOptions& options, const Contents& contents,
-                       BackupReader& reader);
+                       const RestoreOptions& options, BackupReader& file);
 
 }  // namespace es::client::backup

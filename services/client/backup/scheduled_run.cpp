@@ -2,6 +2,7 @@
 
 #include <csignal>
 
+#include "core/base/printable.h"
 #include "core/base/utf8.h"
 #include "core/wire/backup_stream.h"
 #include "core/wire/codec.h"
@@ -20,70 +21,141 @@ constexpr Duration kDestinationTimeout = minutes(10);
 // For the error, and for the warnings. They are stored with the schedule, on the cards of all managers.
 constexpr size_t kMaxRunTextBytes = 1'000;
 
-// The file as the node reads it from its disk.
-class ReturnedFile final : public layers::ByteSource {
- public:
-  explicit ReturnedFile(const os::MessageSocket& node) : node_(node) {}
+// The new file is read in its order, so few requests suffice. Of the base, only small parts are read.
+constexpr size_t kNewFileReadAheadBytes = 4 << 20;
+constexpr size_t kBaseReadAheadBytes = 4 << 10;
 
-  Result<std::string_view> next() override {
-    if (has_ended_) return std::string_view();
-    ES_TRY(chunk_, node_.receive());
-    has_ended_ = chunk_.empty();
-    return std::string_view(chunk_);
+// A file as the node reads it from its disk; a ReadAt.
+class StoredFileReader {
+ public:
+  StoredFileReader(const os::MessageSocket& node, bool is_base) : node_(node), is_base_(is_base) {}
+
+  Result<std::string> operator()(uint64_t offset, size_t size_bytes) {
+    if (offset < offset_ || offset - offset_ > bytes_.size()) {
+      bytes_.clear();
+      offset_ = offset;
+    }
+    if (offset + size_bytes > offset_ + bytes_.size()) {
+      bytes_.erase(0, static_cast<size_t>(offset - std::exchange(offset_, offset)));
+      ES_CHECK(fill(size_bytes + (is_base_ ? kBaseReadAheadBytes : kNewFileReadAheadBytes)));
+    }
+    return bytes_.substr(static_cast<size_t>(offset - offset_), size_bytes);
   }
 
  private:
+  Status fill(size_t size_bytes) {
+    ES_CHECK(node_.send(wire::encode<wire::BackupRequest>(
+        wire::BackupRead{is_base_, offset_ + bytes_.size(), size_bytes - bytes_.size()})));
+    for (;;) {
+      ES_TRY(const std::string chunk, node_.receive());
+      if (chunk.empty()) return {};
+      if ((bytes_ += chunk).size() > size_bytes) return corrupt("the node has sent too much");
+    }
+  }
+
   const os::MessageSocket& node_;
-  std::string chunk_;
-  bool has_ended_ = false;
+  const bool is_base_;
+  uint64_t offset_ = 0;  // of `bytes_`
+  std::string bytes_;
 };
 
-// Returns the parts that it has written.
-Result<std::vector<ListedPart>> send_backup(const Console& console, const wire::BackupOrder& order,
-                                            const os::MessageSocket& node, uint64_t& size_bytes) {
-  const auto sink = [&](std::string_view bytes) {
-    size_bytes += bytes.size();
-    return bytes.empty() ? Status() : node.send(bytes);
-  };
-  ES_TRY(auto records, SealedWriter::open(sink, order.passphrase));
-  BackupWriter out(std::move(records));
-  const BackupSpec& spec = order.spec;
-  ES_CHECK(copy_cluster(console, order.api_socket,
-                        {spec.has_images, spec.has_volumes, spec.has_bind_volumes}, out));
-  ES_CHECK(out.finish());
-  ES_CHECK(node.send({}));
-  return out.parts();
-}
+class ScheduledRun {
+ public:
+  ScheduledRun(const Console& console, const wire::BackupOrder& order, int socket)
+      : console_(console), order_(order), node_({socket, kDestinationTimeout, nullptr}) {}
 
-// Does what `backup inspect` does, and returns the parts.
-Result<std::vector<ListedPart>> verify_returned(const wire::BackupOrder& order,
-                                                const os::MessageSocket& node,
-                                                const ListedPart& written_state) {
-  ReturnedFile file(node);
+  Status make(BackupRun& run) {
+    ES_CHECK(receive_base());  // no volume is read unless the disk is there
+    ES_TRY(const std::string header, send_backup(run.size_bytes));
+    const auto parts = verify_stored(header);
+    if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
+    std::string gaps;
+    for (const ListedPart& listed : *parts) {
+      if (!listed.end.is_sound()) gaps += "; " + incomplete_text(listed);
+    }
+    ES_CHECK(send(wire::BackupKeep{gaps.empty(), base_ != nullptr}));
+    ES_TRY(run.file, node_.receive());
+    return gaps.empty() ? Status() : unavailable("wrote " + run.file + gaps);
+  }
+
+ private:
+  Status send(const wire::BackupRequest& request) const {
+    return node_.send(wire::encode(request));
+  }
+
   // The node must not choose the cost, which would be memory of a manager.
-  ES_TRY(auto records, SealedReader::open(file, order.passphrase, kKeyCost));
-  ES_TRY(const Contents contents, verify(BackupReader(std::move(records))));
-  // The earlier backups have the same passphrase, but other times.
-  if (contents.parts.front() != written_state) return corrupt("it is another backup");
-  ES_CHECK(tables_of(contents));
-  return contents.parts;
-}
+  Result<std::shared_ptr<BackupReader>> open_stored(bool is_base) const {
+    ES_TRY(auto records,
+           SealedReader::open(StoredFileReader(node_, is_base), order_.passphrase, kKeyCost));
+    return std::make_shared<BackupReader>(std::move(records));
+  }
+
+  void warn_of_base(const std::string& fault) const {
+    console_.err("WARNING: " + one_line(fault) + "; this backup is a full one\n");
+  }
+
+  Status receive_base() {
+    wire::BackupOffer offer{.is_checking = true};
+    while (offer.is_checking) {
+      ES_TRY(const std::string message, node_.receive());
+      ES_TRY(offer, wire::decode<wire::BackupOffer>(message));
+    }
+    if (!offer.warning.empty()) warn_of_base(offer.warning);
+    if (offer.base.empty()) return {};
+    const auto base = open_stored(true);
+    if (const Status listed = base.ok() ? (*base)->list(offer.base_bytes) : base.error();
+        !listed.ok()) {
+      const bool has_other_passphrase = listed.error().code == Errc::kUnauthorized;
+      if (!has_other_passphrase)
+        warn_of_base("the base " + offer.base + ": " + listed.error().message);
+      return {};
+    }
+    // A base without layers and volumes would save nothing, and be one more file to lose.
+    const auto is_useful = [](const ListedPart& listed) { return !listed.end.ranges.empty(); };
+    if (std::ranges::none_of((*base)->parts(), is_useful)) return {};
+    base_ = *base;
+    base_name_ = {offer.base, base_->header()};
+    return {};
+  }
+
+  // Returns the header of the file.
+  Result<std::string> send_backup(uint64_t& size_bytes) const {
+    const auto sink = [&](std::string_view bytes) {
+      size_bytes += bytes.size();
+      return send(wire::BackupAppend{std::string(bytes)});
+    };
+    ES_TRY(auto records, SealedWriter::open(sink, order_.passphrase));
+    std::string header = records.header();
+    BackupWriter out(std::move(records), base_name_);
+    const BackupSpec& spec = order_.spec;
+    ES_CHECK(copy_cluster(console_, order_.api_socket,
+                          {spec.has_images, spec.has_volumes, spec.has_bind_volumes}, base_.get(),
+                          out));
+    ES_CHECK(out.finish());
+    return header;
+  }
+
+  // Does what `backup inspect` does, but takes the node's word for the data of the base.
+  Result<std::vector<ListedPart>> verify_stored(const std::string& header) const {
+    ES_TRY(const auto file, open_stored(false));
+    // The earlier backups have the same passphrase.
+    if (file->header() != header) return corrupt("it is another backup");
+    ES_CHECK(file->verify([this](const BaseName&) { return base_; }));
+    ES_CHECK(tables_of(*file));
+    return file->parts();
+  }
+
+  const Console& console_;
+  const wire::BackupOrder& order_;
+  const os::MessageSocket node_;
+  std::shared_ptr<BackupReader> base_;  // both are set for a differential file
+  std::optional<BaseName> base_name_;
+};
 
 Status make_backup(const Console& console, const wire::BackupOrder& order, BackupRun& run) {
   ES_TRY(const os::FileHandle socket,
          upgrade(EngineClient(order.api_socket), "/edgeswarm/v1/backup/schedule/stream", ""));
-  const os::MessageSocket node({socket.get(), kDestinationTimeout, nullptr});
-  ES_CHECK(node.receive());  // no volume is read unless the disk is there
-  ES_TRY(const auto written, send_backup(console, order, node, run.size_bytes));
-  const auto parts = verify_returned(order, node, written.front());
-  if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
-  std::string gaps;
-  for (const ListedPart& listed : *parts) {
-    if (!listed.error.empty()) gaps += "; " + incomplete_text(listed);
-  }
-  ES_CHECK(node.send(gaps.empty() ? wire::kBackupVerified : wire::kBackupIncomplete));
-  ES_TRY(run.file, node.receive());
-  return gaps.empty() ? Status() : unavailable("wrote " + run.file + gaps);
+  return ScheduledRun(console, order, socket.get()).make(run);
 }
 
 }  // namespace
@@ -103,7 +175,7 @@ int run_scheduled_backup() {
   if (const Status made = make_backup(console, *order, run); !made.ok())
     run.error = made.error().message;
   run.error = shortened(run.error, kMaxRunTextBytes);
-  run.file = shortened(run.file);
+  run.file = shortened(run.file, 255);
   return parent.send(wire::encode(run)).ok() ? kExitSuccess : kExitFailure;
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/base/assert.h"
+#include "core/base/big_endian.h"
+#include "core/wire/backup_stream.h"
 #include "platform/linux/crypto/random.h"
 
 namespace es::client::backup {
@@ -10,11 +12,12 @@ namespace es::client::backup {
 namespace {
 
 constexpr std::string_view kBackupMagic = "edgeswarm backup ";
-constexpr std::string_view kBackupVersion = "1\n";
+constexpr std::string_view kBackupVersion = "2\n";
 constexpr size_t kCostOffset = kBackupMagic.size() + kBackupVersion.size();
 constexpr size_t kSaltOffset = kCostOffset + 2;
 constexpr size_t kBackupSaltBytes = 32;
-constexpr size_t kRecordLengthBytes = 4;
+constexpr size_t kTrailerOffsetBytes = 8;
+constexpr size_t kTrailerBytes = kTrailerOffsetBytes + wire::kBackupChecksumBytes;
 
 std::string big_endian_bytes(uint64_t value, size_t size_bytes) {
   std::string bytes(size_bytes, '\0');
@@ -30,6 +33,16 @@ crypto::Aead derive_key(std::string_view passphrase, std::string_view header,
   return crypto::Aead::make(kCipher, key.view()).value();
 }
 
+Error truncated_after(uint64_t size_bytes) {
+  return corrupt("the backup is truncated after " + std::to_string(size_bytes) +
+                 " bytes; copy it again, or use another one");
+}
+
+Error damaged_after(uint64_t offset) {
+  return corrupt("the backup is damaged after byte " + std::to_string(offset) +
+                 "; use another copy");
+}
+
 }  // namespace
 
 Result<SealedWriter> SealedWriter::open(Sink sink, std::string_view passphrase,
@@ -37,52 +50,50 @@ Result<SealedWriter> SealedWriter::open(Sink sink, std::string_view passphrase,
   std::string header = std::string(kBackupMagic) + std::string(kBackupVersion);
   header += {static_cast<char>(cost.log2_n), static_cast<char>(cost.passes)};
   header += crypto::random_bytes(kBackupSaltBytes);
-  ES_CHECK(sink(header));
-  return SealedWriter(std::move(sink), derive_key(passphrase, header, cost), header);
+  SealedWriter writer(std::move(sink), derive_key(passphrase, header, cost), header);
+  ES_CHECK(writer.put(header));
+  return writer;
 }
 
 Status SealedWriter::write(std::string_view record) {
   ES_ASSERT(!record.empty() && record.size() <= kMaxRecordBytes);
+  last_record_offset_ = offset_;
   return seal(record);
 }
 
-// The salt is random, so no other file has this key, and a counter is a safe nonce.
+Status SealedWriter::finish() {
+  ES_CHECK(seal({}));
+  ES_CHECK(put(big_endian_bytes(last_record_offset_, kTrailerOffsetBytes)));
+  return put(big_endian_bytes(checksum_.value(), wire::kBackupChecksumBytes));
+}
+
+// The salt is random, so no other file has this key, and the offset is a safe nonce.
 Status SealedWriter::seal(std::string_view record) {
   crypto::Nonce nonce;
-  std::ranges::copy(big_endian_bytes(record_count_++, nonce.size()), nonce.begin());
+  std::ranges::copy(big_endian_bytes(offset_, nonce.size()), nonce.begin());
   std::string sealed = key_.seal_with(nonce, record, header_);
   sealed.replace(0, nonce.size(), big_endian_bytes(record.size(), kRecordLengthBytes));
-  return sink_(sealed);
+  return put(sealed);
 }
 
-Result<std::string> SealedReader::take(size_t size_bytes) {
-  std::string bytes;
-  while (bytes.size() < size_bytes) {
-    if (unread_.empty()) {
-      ES_TRY(unread_, source_->next());
-      if (unread_.empty()) break;
-    }
-    const std::string_view part = unread_.substr(0, size_bytes - bytes.size());
-    bytes += part;
-    unread_.remove_prefix(part.size());
-    offset_ += part.size();
-  }
-  return bytes;
+Status SealedWriter::put(std::string_view bytes) {
+  checksum_.add(bytes);
+  offset_ += bytes.size();
+  return sink_(bytes);
 }
 
-Error SealedReader::truncated() const {
-  return corrupt("the backup is truncated after " + std::to_string(offset_) +
-                 " bytes; copy it again, or use another one");
-}
-
-Result<SealedReader> SealedReader::open(layers::ByteSource& source, std::string_view passphrase,
+Result<SealedReader> SealedReader::open(ReadAt file, std::string_view passphrase,
                                         crypto::ScryptCost max_cost) {
-  SealedReader reader(source);
-  ES_TRY(reader.header_, reader.take(kSaltOffset + kBackupSaltBytes));
+  SealedReader reader(std::move(file));
+  ES_TRY(reader.header_, reader.file_(0, kSaltOffset + kBackupSaltBytes));
   const std::string_view header = reader.header_;
   if (!header.starts_with(kBackupMagic)) return invalid("this is not a backup of edgeswarm");
-  if (header.size() < kSaltOffset + kBackupSaltBytes) return reader.truncated();
-  if (!header.substr(kBackupMagic.size()).starts_with(kBackupVersion))
+  if (header.size() < kSaltOffset + kBackupSaltBytes) return truncated_after(header.size());
+  const std::string_view version = header.substr(kBackupMagic.size(), kBackupVersion.size());
+  if (version == "1\n")
+    return unsupported(
+        "the backup is from before the first release; use the edgeswarm that made it");
+  if (version != kBackupVersion)
     return unsupported("the backup has a newer format; use a newer edgeswarm");
   const crypto::ScryptCost cost{static_cast<uint8_t>(header[kCostOffset]),
                                 static_cast<uint8_t>(header[kCostOffset + 1])};
@@ -90,34 +101,53 @@ Result<SealedReader> SealedReader::open(layers::ByteSource& source, std::string_
       cost.passes > max_cost.passes)
     return corrupt("the header of the backup is damaged; use another copy");
   reader.key_ = derive_key(passphrase, header, cost);
+  reader.checksum_.add(header);
+  reader.checked_bytes_ = header.size();
   return reader;
 }
 
-Result<std::string_view> SealedReader::read() {
-  const auto damaged = [start = offset_] {
-    return corrupt("the backup is damaged after byte " + std::to_string(start) +
-                   "; use another copy");
-  };
-  ES_TRY(const std::string length, take(kRecordLengthBytes));
-  if (length.size() < kRecordLengthBytes) return truncated();
-  size_t size_bytes = 0;
-  for (const char byte : length) size_bytes = size_bytes << 8 | static_cast<uint8_t>(byte);
-  if (size_bytes > kMaxRecordBytes) return damaged();
-  ES_TRY(const std::string sealed, take(size_bytes + crypto::kTagSize));
-  if (sealed.size() < size_bytes + crypto::kTagSize) return truncated();
+Result<std::string> SealedReader::take(uint64_t offset, size_t size_bytes) {
+  ES_TRY(std::string bytes, file_(offset, size_bytes));
+  if (bytes.size() < size_bytes) return truncated_after(offset + bytes.size());
+  if (offset == checked_bytes_) {
+    checksum_.add(bytes);
+    checked_bytes_ += bytes.size();
+  }
+  return bytes;
+}
 
-  auto opened = key_->open(big_endian_bytes(record_count_, crypto::kNonceSize) + sealed, header_);
-  if (!opened.ok() && record_count_ == 0) {
+Result<std::string> SealedReader::read(uint64_t& offset) {
+  ES_TRY(const std::string length, take(offset, kRecordLengthBytes));
+  const auto size_bytes = static_cast<size_t>(read_big_endian(length));
+  if (size_bytes > kMaxRecordBytes) return damaged_after(offset);
+  ES_TRY(const std::string sealed,
+         take(offset + kRecordLengthBytes, size_bytes + crypto::kTagSize));
+  auto opened = key_->open(big_endian_bytes(offset, crypto::kNonceSize) + sealed, header_);
+  if (!opened.ok() && offset == header_.size()) {
     return Error{Errc::kUnauthorized,
                  "wrong passphrase or key file, or the start of the backup is damaged"};
   }
-  if (!opened.ok()) return damaged();
-  ++record_count_;
-  record_ = std::move(opened).value();
-  if (!record_.empty()) return std::string_view(record_);
-  ES_TRY(const std::string rest, take(1));
-  if (!rest.empty()) return corrupt("the backup has data after its end; use another copy");
-  return std::string_view();
+  if (!opened.ok()) return damaged_after(offset);
+  offset += size_bytes + kRecordOverheadBytes;
+  return opened;
+}
+
+Status SealedReader::check_trailer(uint64_t last_record_offset) {
+  const uint64_t begin = checked_bytes_;
+  ES_TRY(const std::string offset, take(begin, kTrailerOffsetBytes));
+  const uint64_t expected = checksum_.value();
+  ES_TRY(const std::string checksum, take(checked_bytes_, wire::kBackupChecksumBytes));
+  if (read_big_endian(offset) != last_record_offset || read_big_endian(checksum) != expected)
+    return damaged_after(begin);
+  ES_TRY(const std::string rest, file_(checked_bytes_, 1));
+  return rest.empty() ? Status() : corrupt("the backup has data after its end; use another copy");
+}
+
+Result<uint64_t> SealedReader::find_last_record(uint64_t file_bytes) {
+  if (file_bytes < header_.size() + kTrailerBytes) return truncated_after(file_bytes);
+  ES_TRY(const std::string offset, take(file_bytes - kTrailerBytes, kTrailerOffsetBytes));
+  if (read_big_endian(offset) >= file_bytes) return damaged_after(file_bytes - kTrailerBytes);
+  return read_big_endian(offset);
 }
 
 }  // namespace es::client::backup

@@ -11,7 +11,7 @@
 
 #include "platform/linux/crypto/aead.h"
 #include "platform/linux/crypto/scrypt.h"
-#include "platform/linux/layers/byte_source.h"
+#include "platform/linux/layers/checksum.h"
 
 namespace es::client::backup {
 
@@ -20,9 +20,14 @@ constexpr crypto::ScryptCost kKeyCost{15, 4};
 // Bounds the memory and the time that a damaged or hostile header can demand.
 constexpr crypto::ScryptCost kMaxKeyCost{18, 16};
 constexpr size_t kMaxRecordBytes = 128 << 10;
+constexpr size_t kRecordLengthBytes = 4;
+// A record takes this much more in the file.
+constexpr size_t kRecordOverheadBytes = kRecordLengthBytes + crypto::kTagSize;
 
 // Writes all the bytes. Errors: kIo.
 using Sink = std::function<Status(std::string_view)>;
+// Returns the bytes of a file at an offset; fewer only at its end.
+using ReadAt = std::function<Result<std::string>(uint64_t offset, size_t size_bytes)>;
 
 class SealedWriter {
  public:
@@ -33,44 +38,53 @@ class SealedWriter {
   // Pre: 1 to kMaxRecordBytes bytes.
   Status write(std::string_view record);
   // Call it once, last.
-  Status finish() { return seal({}); }
+  Status finish();
+  // Returns the offset of the next record.
+  uint64_t offset() const { return offset_; }
+  const std::string& header() const { return header_; }
 
  private:
   SealedWriter(Sink sink, crypto::Aead key, std::string header)
       : sink_(std::move(sink)), key_(std::move(key)), header_(std::move(header)) {}
   Status seal(std::string_view record);
+  Status put(std::string_view bytes);
 
   Sink sink_;
   crypto::Aead key_;
   std::string header_;
-  uint64_t record_count_ = 0;
+  uint64_t offset_ = 0;
+  uint64_t last_record_offset_ = 0;
+  layers::Checksum checksum_;
 };
 
+// A caller that reads the records in their order causes no seek, so the file can be a pipe. Errors of
+// all functions: kCorrupt; those of the file.
 class SealedReader {
  public:
-  // `source` outlives the reader. Errors: kInvalid if it is not a backup; kUnsupported for a newer
-  // format; kCorrupt; those of `source`.
-  static Result<SealedReader> open(layers::ByteSource& source, std::string_view passphrase,
+  // Errors: also kInvalid if it is not a backup; kUnsupported for another version of the format.
+  static Result<SealedReader> open(ReadAt file, std::string_view passphrase,
                                    crypto::ScryptCost max_cost = kMaxKeyCost);
 
-  // Returns the next record, valid until the next call; an empty one at the proper end, after which
-  // it must not be called. Errors: kUnauthorized if the first record does not open; kCorrupt; those
-  // of the source.
-  Result<std::string_view> read();
+  // The header has a random salt, so it identifies the file. The first record follows it.
+  const std::string& header() const { return header_; }
+
+  // Returns the record at `offset`, and advances that to the next one. An empty record is the proper
+  // end. Errors: also kUnauthorized if the first record does not open.
+  Result<std::string> read(uint64_t& offset);
+  // Checks the rest of the file. Pre: all records were read in their order.
+  Status check_trailer(uint64_t last_record_offset);
+  // Returns the offset of the last record that is not empty, as the trailer has it.
+  Result<uint64_t> find_last_record(uint64_t file_bytes);
 
  private:
-  explicit SealedReader(layers::ByteSource& source) : source_(&source) {}
-  // Returns fewer bytes only at the end of the source.
-  Result<std::string> take(size_t size_bytes);
-  Error truncated() const;
+  explicit SealedReader(ReadAt file) : file_(std::move(file)) {}
+  Result<std::string> take(uint64_t offset, size_t size_bytes);
 
-  layers::ByteSource* source_;
-  std::string_view unread_;  // of the source's last chunk
-  uint64_t offset_ = 0;      // of `unread_`
+  ReadAt file_;
   std::optional<crypto::Aead> key_;
   std::string header_;
-  uint64_t record_count_ = 0;
-  std::string record_;
+  layers::Checksum checksum_;  // of the first `checked_bytes_`
+  uint64_t checked_bytes_ = 0;
 };
 
 }  // namespace es::client::backup

@@ -24,44 +24,54 @@ std::string name_lines(const std::string& title, std::vector<std::string> names)
 
 }  // namespace
 
-Result<state::Tables> tables_of(const Contents& contents) {
+Result<state::Tables> tables_of(const BackupReader& file) {
   state::Tables tables;
-  const Status restored = tables.restore(contents.state);
+  const Status restored = tables.restore(file.state());
   if (!restored.ok() && restored.error().code == Errc::kUnsupported)
-    return unsupported("the backup was made by edgeswarm " + contents.parts.front().part.name +
+    return unsupported("the backup was made by edgeswarm " + file.parts().front().part.name +
                        "; use that version, or a later one");
   if (!restored.ok() || !tables.cluster()) return corrupt("the state in the backup is malformed");
   return tables;
 }
 
-std::string summary_text(const Console& console, const Contents& contents,
+std::string summary_text(const Console& console, const BackupReader& file,
                          const state::Tables& tables) {
   std::vector<std::string> nodes, services, secrets, configs;
   for (const auto& [id, node] : tables.rows<Node>())
     nodes.push_back(node->description.hostname + (node->manager ? " (manager)" : ""));
   for (const auto& [id, service] : tables.rows<Service>()) services.push_back(service->spec.name);
-  for (const auto& [id, file] : tables.rows<StoredFile>())
-    (file->spec.kind == FileKind::kSecret ? secrets : configs).push_back(file->spec.name);
+  for (const auto& [id, stored] : tables.rows<StoredFile>())
+    (stored->spec.kind == FileKind::kSecret ? secrets : configs).push_back(stored->spec.name);
   Table table{{{"PART"}, {"NAME", 20}, {"NODE", 8}, {"SIZE"}}, {}, {}};
-  for (const auto& [part, size_bytes, error] : contents.parts) {
-    table.rows.push_back({std::string(to_string(part.kind)),
-                          part.kind == PartKind::kState ? "" : part.name, part.hostname,
-                          error.empty() ? human_size(size_bytes) : "incomplete"});
+  for (const auto& [part, end, offset] : file.parts()) {
+    std::string size = human_size(end.size_bytes);
+    if (!end.is_sound()) size = end.error.empty() ? "damaged" : "incomplete";
+    const std::string kind(to_string(part.kind));
+    if (part.volumes.empty())
+      table.rows.push_back(
+          {kind, part.kind == PartKind::kState ? "" : part.name, part.hostname, size});
+    for (const SavedVolume& volume : part.volumes) {
+      table.rows.push_back({kind, volume.name, part.hostname, size});
+      if (end.is_sound()) size = "(same group)";
+    }
   }
-  const Part& first = contents.parts.front().part;
+  const Part& first = file.parts().front().part;
   return name_lines("Cluster", {tables.cluster()->id.to_string()}) +
          name_lines("Created", {json::rfc3339(first.read_at) + " (" +
                                 human_age(first.read_at, console.now()) + ")"}) +
-         name_lines("Version", {first.name}) + name_lines("Nodes", nodes) +
+         name_lines("Version", {first.name}) +
+         (first.base ? name_lines("Base", {first.base->file}) : "") + name_lines("Nodes", nodes) +
          name_lines("Services", services) + name_lines("Secrets", secrets) +
          name_lines("Configs", configs) + "\n" +
          table.render(console.is_terminal ? static_cast<size_t>(console.columns) : 0);
 }
 
 std::string incomplete_text(const ListedPart& listed) {
+  if (listed.end.error.empty())
+    return "the backup has only damaged data of " + listed.part.title() + ": " + listed.end.damage;
   return "the backup " +
          std::string(listed.part.kind == PartKind::kState ? "has only part of " : "lacks ") +
-         listed.title() + ": " + listed.error;
+         listed.part.title() + ": " + listed.end.error;
 }
 
 std::string skipped_volume_text(const Console& console, const Part& part) {
@@ -70,7 +80,7 @@ std::string skipped_volume_text(const Console& console, const Part& part) {
                                   " is not in the backup; back it up yourself");
   return paragraph(
       console,
-      "WARNING: " + ListedPart{part}.title() +
+      "WARNING: " + part.title() +
           " has driver options; back up its device yourself, or for o=bind, add --bind-volumes");
 }
 

@@ -4,19 +4,19 @@
 #include <string>
 
 #include "core/state/tables.h"
-#include "services/client/backup/backup_file.h"
+#include "services/client/backup/backup_reader.h"
 #include "services/client/console/console.h"
 
 namespace es::client::backup {
 
 // The result has a cluster. Errors: kCorrupt; kUnsupported for the state of a newer version.
-Result<state::Tables> tables_of(const Contents& contents);
+Result<state::Tables> tables_of(const BackupReader& file);
 
 // The output of `backup inspect`. It contains no secret.
-std::string summary_text(const Console& console, const Contents& contents,
+std::string summary_text(const Console& console, const BackupReader& file,
                          const state::Tables& tables);
 
-// One sentence about a part with an error.
+// One sentence about a part that is not sound.
 std::string incomplete_text(const ListedPart& listed);
 
 // The warning about a volume that has driver options.

@@ -12,10 +12,13 @@
 #include <utility>
 #include <vector>
 
-#include "core/base/text.h"
+#include "core/base/big_endian.h"
+#include "platform/linux/layers/byte_source.h"
+#include "platform/linux/layers/checksum.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/shared/json/time_text.h"
 
@@ -24,9 +27,7 @@ namespace es::daemon {
 namespace {
 
 constexpr size_t kClusterDigits = 12;  // of its ID, as in short IDs
-constexpr size_t kNumberDigits = 6;    // so that names sort by age
-constexpr std::string_view kBackupSuffix = ".backup";
-constexpr const char* kIncompleteName = "incomplete";
+constexpr uint64_t kProgressBytes = 32 << 20;
 
 // "20270131T030000Z". FAT allows no colon.
 std::string compact_time(WallTime at) {
@@ -36,10 +37,32 @@ std::string compact_time(WallTime at) {
   return text;
 }
 
+// A file that cannot be read has no valid checksum either.
+Result<bool> has_valid_checksum(int file, uint64_t size_bytes,
+                                const std::function<Status()>& on_progress) {
+  if (size_bytes <= wire::kBackupChecksumBytes) return false;
+  posix_fadvise(file, 0, 0, POSIX_FADV_DONTNEED);
+  layers::Checksum checksum;
+  layers::FilePart content(os::FileHandle(fcntl(file, F_DUPFD_CLOEXEC, 0)),
+                           size_bytes - wire::kBackupChecksumBytes);
+  for (uint64_t unreported_bytes = 0;;) {
+    const Result<std::string_view> chunk = content.next();
+    if (!chunk.ok()) return false;
+    if (chunk->empty()) break;
+    checksum.add(*chunk);
+    if ((unreported_bytes += chunk->size()) < kProgressBytes) continue;
+    unreported_bytes = 0;
+    ES_CHECK(on_progress());
+  }
+  const Result<std::string> stored = os::read_rest(file, "the base", wire::kBackupChecksumBytes);
+  return stored.ok() && read_big_endian(*stored) == checksum.value();
+}
+
 }  // namespace
 
-BackupDirectory::BackupDirectory(wire::BackupDestination destination)
+BackupDirectory::BackupDirectory(wire::BackupDestination destination, OnRemoved on_removed)
     : destination_(std::move(destination)),
+      on_removed_(std::move(on_removed)),
       prefix_("edgeswarm-" + destination_.cluster.to_string().substr(0, kClusterDigits) + "-"),
       partial_name_(prefix_ + "partial") {}
 
@@ -79,37 +102,69 @@ Status BackupDirectory::create(const std::string& data_dir) {
   return file_ ? Status() : os::os_error("cannot create a file in " + path);
 }
 
+Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status()>& on_progress) {
+  ES_TRY(const std::vector<BackupFile> files, list());
+  const std::optional<BackupFile> base = next_base(files);
+  const uint32_t last_base = files.empty() ? 0 : files.back().base;
+  if (last_base != 0 && std::ranges::count(files, last_base, &BackupFile::number) == 0)
+    return wire::BackupOffer{.warning =
+                                 "the base of " + prefix_ + files.back().name() + " is missing"};
+  if (!base) return wire::BackupOffer();
+  const std::string name = prefix_ + base->name();
+  os::FileHandle file(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  ES_TRY(const bool is_sound, has_valid_checksum(file.get(), base->size_bytes, on_progress));
+  if (!is_sound)
+    return wire::BackupOffer{.warning =
+                                 "the base " + name +
+                                 " is damaged, and the files that need it cannot be restored"};
+  base_ = std::move(file);
+  base_number_ = base->number;
+  return wire::BackupOffer{.base = name, .base_bytes = base->size_bytes};
+}
+
 Status BackupDirectory::append(std::string_view bytes) {
+  is_synced_ = false;
   // Volumes or the system may be on this disk, too, so a backup never makes it low.
-  if (const Status room = os::check_room(os::disk_space(file_.get()), bytes.size(), 0, Room::kLow);
-      !room.ok())
-    return over_limit(room.error().message + ", and lower --keep");
+  const auto check_room = [&] {
+    return os::check_room(os::disk_space(file_.get()), bytes.size(), 0, Room::kLow);
+  };
+  if (!check_room().ok()) {
+    // Otherwise, the files of failed runs could take the room of the next complete one for ever.
+    ES_CHECK(remove_expired(UINT32_MAX, 1));
+    if (const Status room = check_room(); !room.ok())
+      return over_limit(room.error().message + ", and lower --keep");
+  }
   return pacer_.write(file_.get(), bytes);
 }
 
-Result<os::FileHandle> BackupDirectory::reopen() {
-  if (fsync(file_.get()) != 0) return os::os_error("cannot write the file");
-  posix_fadvise(file_.get(), 0, 0, POSIX_FADV_DONTNEED);
-  os::FileHandle copy(fcntl(file_.get(), F_DUPFD_CLOEXEC, 0));
-  if (!copy || lseek(copy.get(), 0, SEEK_SET) != 0) return os::os_error("cannot read the file");
+Result<os::FileHandle> BackupDirectory::open_at(const wire::BackupRead& request) {
+  if (request.is_of_base && !base_) return invalid("there is no base");
+  if (!request.is_of_base && !std::exchange(is_synced_, true)) {
+    if (fsync(file_.get()) != 0) return os::os_error("cannot write the file");
+    posix_fadvise(file_.get(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+  os::FileHandle copy(fcntl((request.is_of_base ? base_ : file_).get(), F_DUPFD_CLOEXEC, 0));
+  if (!copy || lseek(copy.get(), static_cast<off_t>(request.offset), SEEK_SET) < 0)
+    return os::os_error("cannot read the file");
   return copy;
 }
 
-Result<std::multimap<uint64_t, std::string>> BackupDirectory::list() const {
+Result<std::vector<BackupFile>> BackupDirectory::list() const {
   os::DirectoryReader reader(
       os::FileHandle(openat(directory_.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)));
-  std::multimap<uint64_t, std::string> all;
+  std::vector<BackupFile> files;
   while (const dirent* entry = reader ? reader.next() : nullptr) {
     const std::string_view name = entry->d_name;
-    if (!name.starts_with(prefix_) || !name.ends_with(kBackupSuffix)) continue;
-    const auto [digits, rest] = cut_at(name.substr(prefix_.size()), '-');
-    const auto number = whole_number<uint32_t>(digits);
-    // A user may have renamed a backup in order to keep it.
-    if (!number || rest.size() != compact_time({}).size() + kBackupSuffix.size()) continue;
-    all.emplace(*number, name);
+    if (!name.starts_with(prefix_)) continue;
+    std::optional<BackupFile> file = BackupFile::parse(name.substr(prefix_.size()));
+    if (!file) continue;
+    if (struct stat info{}; fstatat(directory_.get(), entry->d_name, &info, 0) == 0)
+      file->size_bytes = static_cast<uint64_t>(info.st_size);
+    files.push_back(*std::move(file));
   }
   if (errno != 0) return os::os_error("cannot list " + destination_.spec.directory);
-  return all;
+  std::ranges::sort(files, {}, &BackupFile::number);
+  return files;
 }
 
 Status BackupDirectory::sync() const {
@@ -129,24 +184,28 @@ Status BackupDirectory::remove(const std::string& name) const {
   return os::os_error("cannot remove " + name);
 }
 
-// The number orders the backups, because their times may be those of a wrong clock.
-Result<std::string> BackupDirectory::keep_verified() {
-  ES_TRY(auto old, list());
-  std::string number = std::to_string(old.empty() ? 1 : old.rbegin()->first + 1);
-  if (number.size() < kNumberDigits) number.insert(0, kNumberDigits - number.size(), '0');
-  std::string name =
-      prefix_ + number + "-" + compact_time(destination_.started_at) + std::string(kBackupSuffix);
-  ES_CHECK(rename_to(name));
-  while (!old.empty() && old.size() >= destination_.spec.keep)
-    ES_CHECK(remove(old.extract(old.begin()).mapped()));
-  ES_CHECK(remove(prefix_ + kIncompleteName));
-  ES_CHECK(sync());
-  return name;
+Status BackupDirectory::remove_expired(uint32_t keep, uint32_t keep_incomplete) const {
+  ES_TRY(const std::vector<BackupFile> files, list());
+  for (const BackupFile& file : expired_files(files, keep, keep_incomplete)) {
+    ES_CHECK(remove(prefix_ + file.name()));
+    ES_CHECK(sync());
+    on_removed_(prefix_ + file.name());
+  }
+  return {};
 }
 
-Result<std::string> BackupDirectory::keep_incomplete() {
-  ES_CHECK(rename_to(prefix_ + kIncompleteName));
-  return prefix_ + kIncompleteName;
+Result<std::string> BackupDirectory::keep(const wire::BackupKeep& request) {
+  ES_TRY(const std::vector<BackupFile> files, list());
+  if (request.is_differential && std::ranges::count(files, base_number_, &BackupFile::number) == 0)
+    return invalid("the base was removed meanwhile");
+  base_ = {};  // a file system in user space would only hide a file that is still open
+  const BackupFile file{files.empty() ? 1 : files.back().number + 1,
+                        compact_time(destination_.started_at),
+                        request.is_differential ? base_number_ : 0, request.is_complete};
+  ES_CHECK(rename_to(prefix_ + file.name()));
+  const uint32_t count = destination_.spec.keep;
+  ES_CHECK(remove_expired(request.is_complete ? count : UINT32_MAX, count));
+  return prefix_ + file.name();
 }
 
 }  // namespace es::daemon

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "core/wire/codec.h"
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/message_socket.h"
 #include "platform/linux/os/socket_pair.h"
@@ -15,26 +16,37 @@ namespace {
 
 static_assert(layers::kMaxChunkBytes <= os::kMaxSocketMessageBytes);
 
+Status send_stored(const os::MessageSocket& manager, BackupDirectory& directory,
+                   const wire::BackupRead& request) {
+  ES_TRY(os::FileHandle file, directory.open_at(request));
+  for (layers::FilePart stored(std::move(file), request.size_bytes);;) {
+    ES_TRY(const std::string_view chunk, stored.next());
+    ES_CHECK(manager.send(chunk));
+    if (chunk.empty()) return {};
+  }
+}
+
 // Returns the name of the file.
 Result<std::string> receive_backup(const os::MessageSocket& manager,
                                    const wire::BackupDestination& destination,
-                                   const std::string& data_dir) {
-  BackupDirectory directory(destination);
+                                   const std::string& data_dir,
+                                   BackupDirectory::OnRemoved on_removed) {
+  BackupDirectory directory(destination, std::move(on_removed));
   ES_CHECK(directory.create(data_dir));
-  ES_CHECK(manager.send({}));
+  const auto report_progress = [&] {
+    return manager.send(wire::encode(wire::BackupOffer{.is_checking = true}));
+  };
+  ES_TRY(const wire::BackupOffer offer, directory.check_base(report_progress));
+  ES_CHECK(manager.send(wire::encode(offer)));
   for (;;) {
-    ES_TRY(const std::string chunk, manager.receive());
-    if (chunk.empty()) break;
-    ES_CHECK(directory.append(chunk));
+    ES_TRY(const std::string message, manager.receive());
+    ES_TRY(const auto request, wire::decode<wire::BackupRequest>(message));
+    if (const auto* keep = std::get_if<wire::BackupKeep>(&request)) return directory.keep(*keep);
+    if (const auto* read = std::get_if<wire::BackupRead>(&request))
+      ES_CHECK(send_stored(manager, directory, *read));
+    else
+      ES_CHECK(directory.append(std::get<wire::BackupAppend>(request).bytes));
   }
-  ES_TRY(os::FileHandle file, directory.reopen());
-  for (layers::FilePart stored(std::move(file));;) {
-    ES_TRY(const std::string_view chunk, stored.next());
-    ES_CHECK(manager.send(chunk));
-    if (chunk.empty()) break;
-  }
-  ES_TRY(const std::string verdict, manager.receive());
-  return verdict == wire::kBackupVerified ? directory.keep_verified() : directory.keep_incomplete();
 }
 
 }  // namespace
@@ -44,12 +56,19 @@ Result<os::FileHandle> BackupReceiver::accept(const wire::BackupDestination& des
   ES_TRY(os::SocketPair pair, os::socket_pair());
   jobs_.cancel(transfer_);
   transfer_ = jobs_.start(
-      [destination, data_dir = node_.settings.data_dir,
+      [this, destination, data_dir = node_.settings.data_dir,
        shared = std::make_shared<os::FileHandle>(std::move(pair.near))](const loop::Job& job) {
         const os::FileHandle socket = std::move(*shared);
         // A manager may be silent while it waits for a volume. The stream ends if it is gone.
         const os::MessageSocket manager({socket.get(), std::nullopt, &job.cancellation()});
-        const Result<std::string> name = receive_backup(manager, destination, data_dir);
+        const auto log_removal = [&](const std::string& file) {
+          job.post([this, file] {
+            node_.log.with_component("backup").info(
+                "backup deleted", {{"file", file}, {"reason", "newer backups replace it"}});
+          });
+        };
+        const Result<std::string> name =
+            receive_backup(manager, destination, data_dir, log_removal);
         if (name.ok()) return manager.send(*name);
         manager.send_error(name.error());
         return Status(name.error());

@@ -6,8 +6,10 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/client/backup/backup_path.h"
 #include "services/client/backup/backup_source.h"
 #include "services/client/backup/restorer.h"
+#include "services/client/backup/saved_volumes.h"
 #include "services/client/backup/summary.h"
 #include "services/client/backup/volume_restore.h"
 #include "services/client/cli/args/common_flags.h"
@@ -26,7 +28,7 @@ size_t warn_of_incomplete_parts(const Console& console,
                                 const std::vector<backup::ListedPart>& parts) {
   size_t count = 0;
   for (const backup::ListedPart& listed : parts) {
-    if (listed.error.empty()) continue;
+    if (listed.end.is_sound()) continue;
     console.err(backup::paragraph(console, "WARNING: " + backup::incomplete_text(listed)));
     ++count;
   }
@@ -47,76 +49,51 @@ Result<os::FileHandle> make_seekable(os::FileHandle file) {
   return copy_to_temporary_file(pipe);
 }
 
-Result<backup::Contents> verify_backup(os::FileHandle file, const crypto::Secret& passphrase) {
-  layers::FilePart source(std::move(file));
-  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
-  return backup::verify(backup::BackupReader(std::move(records)));
-}
-
 os::FileHandle from_start(const os::FileHandle& file) {
   lseek(file.get(), 0, SEEK_SET);
   return os::FileHandle(dup(file.get()));
 }
 
-struct VerifiedBackup {
-  os::FileHandle file;
-  crypto::Secret passphrase;
-  backup::Contents contents;
-};
-
-Result<VerifiedBackup> open_verified(const Call& call, const std::string& path,
-                                     const std::string& key_file) {
+Result<std::shared_ptr<backup::BackupReader>> open_verified(const Call& call,
+                                                            const std::string& path,
+                                                            const std::string& key_file) {
   ES_TRY(os::FileHandle given, open_backup(path, key_file));
-  ES_TRY(crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  ES_TRY(os::FileHandle file, make_seekable(std::move(given)));
-  ES_TRY(backup::Contents contents, verify_backup(from_start(file), passphrase));
-  return VerifiedBackup{std::move(file), std::move(passphrase), std::move(contents)};
+  ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
+  ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
+  return backup::verify_with_base(from_start(file), path, passphrase.view());
 }
 
-Result<backup::Part> volume_part(const backup::Contents& contents, const std::string& name,
-                                 const std::string& node) {
-  std::vector<backup::ListedPart> copies = contents.parts;
-  std::erase_if(copies, [&](const backup::ListedPart& one) {
-    return one.part.kind != backup::PartKind::kVolume || one.part.name != name ||
-           !(node.empty() || node == one.part.hostname || node == one.part.node.to_string());
-  });
+// The result must not outlive `file`. Damaged data is only a warning here, because the user has named it.
+Result<backup::RestoreSource> find_saved_volume(const Console& console, backup::BackupReader& file,
+                                                const std::string& name, const std::string& node) {
+  std::vector<const backup::ListedPart*> copies;
+  for (const backup::ListedPart& listed : file.parts()) {
+    const backup::Part& part = listed.part;
+    const bool is_meant = node.empty() || node == part.hostname || node == part.node.to_string();
+    if (is_meant && std::ranges::count(part.volumes, name, &backup::SavedVolume::name) > 0)
+      copies.push_back(&listed);
+  }
   if (copies.empty())
     return not_found("the backup has no such volume" + (node.empty() ? "" : " from " + node) +
                      ": " + name + "; see `edgeswarm backup inspect`");
   if (copies.size() > 1)
     return invalid("the backup has several copies of it; choose one with --node");
-  if (!copies[0].error.empty()) return unavailable(backup::incomplete_text(copies[0]));
-  return copies[0].part;
-}
-
-Result<std::unique_ptr<layers::ByteSource>> open_part(const VerifiedBackup& verified,
-                                                      const backup::Part& part) {
-  struct PartReader final : layers::ByteSource {
-    explicit PartReader(os::FileHandle handle) : file(std::move(handle)) {}
-    Result<std::string_view> next() override { return reader->next(); }
-
-    layers::FilePart file;
-    std::optional<backup::BackupReader> reader;
-  };
-  auto source = std::make_unique<PartReader>(from_start(verified.file));
-  ES_TRY(auto records, backup::SealedReader::open(source->file, verified.passphrase.view()));
-  backup::BackupReader& reader = source->reader.emplace(std::move(records));
-  do {
-    ES_TRY(const bool has_part, reader.next_part());
-    if (!has_part) return corrupt("the backup has changed while it was read");
-  } while (reader.parts().back().part != part);
-  return std::unique_ptr<layers::ByteSource>(std::move(source));
+  const backup::ListedPart& listed = *copies.front();
+  if (!listed.end.error.empty()) return unavailable(backup::incomplete_text(listed));
+  warn_of_incomplete_parts(console, {listed});
+  const auto volume = std::ranges::find(listed.part.volumes, name, &backup::SavedVolume::name);
+  return backup::RestoreSource{name, volume->labels, [&file, &listed, volume] {
+                                 return backup::open_volume(file, listed, *volume);
+                               }};
 }
 
 // `words`: the backup, and the volumes.
 Status restore_from_backup(const Call& call, const std::vector<std::string>& words,
                            const std::string& key_file, const std::string& node) {
-  ES_TRY(const VerifiedBackup verified, open_verified(call, words[0], key_file));
+  ES_TRY(const auto file, open_verified(call, words[0], key_file));
   std::vector<backup::RestoreSource> sources;
   for (size_t i = 1; i < words.size(); ++i) {
-    ES_TRY(const backup::Part part, volume_part(verified.contents, words[i], node));
-    sources.push_back(
-        {part.name, part.labels, [&verified, part] { return open_part(verified, part); }});
+    ES_TRY(sources.emplace_back(), find_saved_volume(call.console, *file, words[i], node));
   }
   return backup::restore_volumes(call.console, call.endpoint, sources, node);
 }
@@ -188,7 +165,7 @@ Result<int> backup_create(Call& call) {
     };
     ES_TRY(auto records, backup::SealedWriter::open(sink, passphrase.view()));
     backup::BackupWriter out(std::move(records));
-    ES_CHECK(directory.empty() ? copy_cluster(call.console, call.endpoint, selection, out)
+    ES_CHECK(directory.empty() ? copy_cluster(call.console, call.endpoint, selection, nullptr, out)
                                : copy_data_directory(call.console, directory, selection, out));
     parts = out.parts();
     return out.finish();
@@ -220,10 +197,11 @@ Result<int> backup_inspect(Call& call) {
 
   ES_TRY(os::FileHandle file, open_backup(paths[0], key_file));
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
-  ES_TRY(const backup::Contents contents, verify_backup(std::move(file), passphrase));
-  ES_TRY(const state::Tables tables, backup::tables_of(contents));
-  call.console.out(backup::summary_text(call.console, contents, tables));
-  if (warn_of_incomplete_parts(call.console, contents.parts) == 0) return kExitSuccess;
+  ES_TRY(const auto verified,
+         backup::verify_with_base(std::move(file), paths[0], passphrase.view()));
+  ES_TRY(const state::Tables tables, backup::tables_of(*verified));
+  call.console.out(backup::summary_text(call.console, *verified, tables));
+  if (warn_of_incomplete_parts(call.console, verified->parts()) == 0) return kExitSuccess;
   return unavailable("the backup is intact and can be restored, but is incomplete");
 }
 
@@ -240,9 +218,9 @@ Result<int> backup_extract(Call& call) {
   if (is_standard_output && call.console.is_terminal)
     return syntax.usage_error("standard output is a terminal; name a file, or redirect it");
 
-  ES_TRY(const VerifiedBackup verified, open_verified(call, words[0], key_file));
-  ES_TRY(const backup::Part part, volume_part(verified.contents, words[1], node));
-  ES_TRY(const auto archive, open_part(verified, part));
+  ES_TRY(const auto file, open_verified(call, words[0], key_file));
+  ES_TRY(const auto volume, find_saved_volume(call.console, *file, words[1], node));
+  ES_TRY(const auto archive, volume.open_archive());
   const auto write = [&](int output) -> Status {
     for (;;) {
       ES_TRY(const std::string_view chunk, archive->next());
@@ -301,11 +279,9 @@ Result<int> backup_restore(Call& call) {
   ES_CHECK(backup::check_board(call.endpoint));  // before the time that a large file takes
   ES_TRY(const crypto::Secret passphrase, read_passphrase(call.console, key_file, false));
   ES_TRY(const os::FileHandle file, make_seekable(std::move(given)));
-  ES_TRY(const backup::Contents contents, verify_backup(from_start(file), passphrase));
-  layers::FilePart source(from_start(file));
-  ES_TRY(auto records, backup::SealedReader::open(source, passphrase.view()));
-  backup::BackupReader reader(std::move(records));
-  ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, contents, reader));
+  ES_TRY(const auto verified,
+         backup::verify_with_base(from_start(file), paths[0], passphrase.view()));
+  ES_CHECK(backup::restore_cluster(call.console, call.endpoint, options, *verified));
   return kExitSuccess;
 }
 

@@ -1,0 +1,50 @@
+#include "services/client/backup/backup_path.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "core/base/printable.h"
+#include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
+
+namespace es::client::backup {
+
+namespace {
+
+Result<std::shared_ptr<BackupReader>> verify_file(os::FileHandle handle,
+                                                  std::string_view passphrase,
+                                                  const BackupReader::OpenBase& open_base) {
+  const auto read = [file = std::make_shared<os::FileHandle>(std::move(handle)),
+                     position = uint64_t{0}](uint64_t offset,
+                                             size_t size_bytes) mutable -> Result<std::string> {
+    if (std::exchange(position, UINT64_MAX) != offset &&
+        lseek(file->get(), static_cast<off_t>(offset), SEEK_SET) < 0)
+      return os::os_error("cannot read the backup");
+    ES_TRY(std::string bytes, os::read_rest(file->get(), "the backup", size_bytes));
+    position = offset + bytes.size();
+    return bytes;
+  };
+  ES_TRY(SealedReader records, SealedReader::open(read, passphrase));
+  auto reader = std::make_shared<BackupReader>(std::move(records));
+  ES_CHECK(reader->verify(open_base));
+  return reader;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<BackupReader>> verify_with_base(os::FileHandle file, const std::string& path,
+                                                       std::string_view passphrase) {
+  const auto open_base = [&](const BaseName& name) -> Result<std::shared_ptr<BackupReader>> {
+    const std::string subject = "this backup needs its base " + one_line(name.file);
+    auto handle = os::open_file(path.substr(0, path.rfind('/') + 1) + name.file, O_RDONLY);
+    if (!handle.ok() && handle.error().code == Errc::kNotFound)
+      return not_found(subject + ", which is missing; put it " +
+                       (path == "-" ? "into the working directory" : "into the same directory"));
+    auto base = handle.ok() ? verify_file(std::move(*handle), passphrase, nullptr) : handle.error();
+    if (!base.ok()) return prefixed(subject + ", which cannot be read: ", base.error());
+    return base;
+  };
+  return verify_file(std::move(file), passphrase, open_base);
+}
+
+}  // namespace es::client::backup

@@ -1,0 +1,15 @@
+#pragma once
+// Opens the backup that a user has named, and its base.
+
+#include "platform/linux/os/file_handle.h"
+#include "services/client/backup/backup_reader.h"
+
+namespace es::client::backup {
+
+// Verifies `file`, whose name is `path`, and the base that lies beside it. For "-", the base is in the
+// working directory. The data of the parts can be read afterwards only if the file is not a pipe.
+// Errors: those of BackupReader; kNotFound or kIo, with the name of the base if it is at fault.
+Result<std::shared_ptr<BackupReader>> verify_with_base(os::FileHandle file, const std::string& path,
+                                                       std::string_view passphrase);
+
+}  // namespace es::client::backup

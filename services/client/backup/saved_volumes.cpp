@@ -1,0 +1,139 @@
+#include "services/client/backup/saved_volumes.h"
+
+#include "platform/linux/mirrors/archive_changes.h"
+#include "services/client/backup/snapshot_replay.h"
+
+namespace es::client::backup {
+
+namespace {
+
+// The changed blocks of later rounds interrupt one long write many times.
+constexpr size_t kCachedWrites = 16;
+
+// The tar archive in a run of mirrors::Record::kArchiveData.
+class ArchiveData final : public layers::ByteSource {
+ public:
+  using NextRecord = std::function<Result<mirrors::LocatedRecord>()>;
+
+  explicit ArchiveData(NextRecord next_record) : next_record_(std::move(next_record)) {}
+
+  Result<std::string_view> next() override {
+    if (has_ended_) return std::string_view();
+    ES_TRY(mirrors::LocatedRecord next, next_record_());
+    chunk_ = std::move(next.record.data);
+    has_ended_ = chunk_.empty();
+    return std::string_view(chunk_);
+  }
+
+ private:
+  const NextRecord next_record_;
+  std::string chunk_;
+  bool has_ended_ = false;
+};
+
+// Reads the writes of one volume.
+class WriteCache {
+ public:
+  WriteCache(BackupReader& file, const ListedPart& listed, uint32_t base_part)
+      : file_(file), listed_(listed), base_part_(base_part) {}
+
+  Result<const mirrors::Record*> operator()(const WriteLocation& location) {
+    for (const auto& [cached, write] : writes_) {
+      if (cached.is_in_base == location.is_in_base && cached.frame.begin == location.frame.begin)
+        return &write;
+    }
+    const Range range{location.frame.begin, location.frame.end - location.frame.begin};
+    BackupReader* const base = file_.base();
+    const auto data = location.is_in_base ? base->open(base->parts()[base_part_], range)
+                                          : file_.open(listed_, range);
+    ES_TRY(mirrors::LocatedRecord write, mirrors::RecordReader(*data).next());
+    ES_CHECK(mirrors::unpack_change(write.record));
+    if (writes_.size() == kCachedWrites) writes_.pop_front();
+    return &std::as_const(writes_.emplace_back(location, std::move(write.record)).second);
+  }
+
+ private:
+  BackupReader& file_;
+  const ListedPart& listed_;
+  const uint32_t base_part_;
+  std::deque<std::pair<WriteLocation, mirrors::Record>> writes_;
+};
+
+// Returns the files that the volume has in the base, without their data.
+Result<SavedTree> indexed_tree(BackupReader* base, const SavedVolume& volume) {
+  SavedTree tree;
+  if (volume.base_part == 0) return tree;
+  const Error missing = invalid("the base lacks volume " + volume.name);
+  if (base == nullptr || volume.base_part >= base->parts().size()) return missing;
+  const ListedPart& listed = base->parts()[volume.base_part];
+  if (listed.part.kind != PartKind::kVolumes || !listed.end.error.empty() ||
+      !listed.end.ranges.contains(volume.name))
+    return missing;
+  const auto index = base->open(listed, listed.end.ranges.at(volume.name));
+  for (mirrors::RecordReader records(*index);;) {
+    ES_TRY(const mirrors::LocatedRecord next, records.next());
+    if (next.record.kind == 0) return tree;
+    if (next.record.kind == mirrors::Record::kIndexEntry) ES_CHECK(tree.add_indexed(next.record));
+  }
+}
+
+// Applies the changes that the part has for one volume to `tree`. It stops at the volume's archive.
+Result<SnapshotReplay::Volume> replay_volume(BackupReader& file, const ListedPart& listed,
+                                             const std::string& name, SavedTree tree,
+                                             SnapshotReplay::Purpose purpose) {
+  SnapshotReplay replay(listed.part.volumes, purpose);
+  SnapshotReplay::Volume& volume = replay.volume(name);
+  volume.tree = std::move(tree);
+  const auto data = file.open(listed);
+  for (mirrors::RecordReader records(*data); !volume.archive_position;) {
+    ES_TRY(mirrors::LocatedRecord next, records.next());
+    if (next.record.kind == 0) break;
+    ES_CHECK(replay.add(std::move(next)));
+  }
+  return std::move(volume);
+}
+
+}  // namespace
+
+Result<Ranges> check_volumes(const Part& part, layers::ByteSource& data, BackupReader* base) {
+  SnapshotReplay replay(part.volumes, SnapshotReplay::Purpose::kCheck);
+  for (const SavedVolume& volume : part.volumes) {
+    ES_TRY(replay.volume(volume.name).tree, indexed_tree(base, volume));
+  }
+  mirrors::RecordReader records(data);
+  const auto replay_next = [&]() -> Result<mirrors::LocatedRecord> {
+    ES_TRY(mirrors::LocatedRecord next, records.next());
+    if (next.record.kind != 0) ES_CHECK(replay.add(next));
+    return next;
+  };
+  for (;;) {
+    ES_TRY(const mirrors::LocatedRecord next, replay_next());
+    if (next.record.kind == 0) return replay.finish_check();
+    if (next.record.kind != mirrors::Record::kArchive) continue;
+    ArchiveData archive(replay_next);
+    ES_CHECK(mirrors::check_volume_archive(archive));
+  }
+}
+
+Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
+                                                        const ListedPart& listed,
+                                                        const SavedVolume& volume) {
+  using enum SnapshotReplay::Purpose;
+  SnapshotReplay::Volume saved{SavedTree()};
+  if (BackupReader* const base = file.base(); volume.base_part != 0) {
+    ES_TRY(saved,
+           replay_volume(*base, base->parts()[volume.base_part], volume.name, {}, kReadBase));
+  }
+  ES_TRY(saved, replay_volume(file, listed, volume.name, std::move(*saved.tree), kRead));
+  if (saved.tree)
+    return std::move(*saved.tree)
+        .into_archive(std::move(saved.merge_record), WriteCache(file, listed, volume.base_part));
+  const std::shared_ptr<layers::ByteSource> data =
+      file.open(listed, {*saved.archive_position, listed.end.size_bytes - *saved.archive_position});
+  const auto next_record = [data, records = mirrors::RecordReader(*data)]() mutable {
+    return records.next();
+  };
+  return {std::make_unique<ArchiveData>(next_record)};
+}
+
+}  // namespace es::client::backup

@@ -1,0 +1,18 @@
+#pragma once
+// Reads the volumes in a backup, together with what they have in its base.
+
+#include "services/client/backup/backup_reader.h"
+
+namespace es::client::backup {
+
+// Makes the checks of an import that need no disk. Of `base`, which may be null, it reads only the
+// indexes. Returns PartEnd::ranges. Errors: kInvalid; kCorrupt; kLimit; those of `data` and `base`.
+Result<Ranges> check_volumes(const Part& part, layers::ByteSource& data, BackupReader* base);
+
+// Returns one volume of the part as the tar archive of `volume export`, which must not outlive `file`.
+// Pre: the file and its base are verified, and the part has no error. Errors: those of `file`.
+Result<std::unique_ptr<layers::ByteSource>> open_volume(BackupReader& file,
+                                                        const ListedPart& listed,
+                                                        const SavedVolume& volume);
+
+}  // namespace es::client::backup
