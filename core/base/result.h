@@ -48,6 +48,7 @@ enum class Reason : uint8_t {
   kInterrupted = 8,    // the user has pressed Ctrl-C; only the command line has this reason
   kMirrorIsSound = 9,  // a pass has failed for an export or for the owner's disk
   kNoRoom = 10,        // a disk is too full for the data
+  kProvenDamage = 11,  // a pass has failed because the owner's disk has damaged a file
 };
 constexpr auto enum_names(Reason) {
   using enum Reason;
@@ -61,7 +62,8 @@ constexpr auto enum_names(Reason) {
                     EnumName{kFenced, "fenced"},
                     EnumName{kInterrupted, "interrupted"},
                     EnumName{kMirrorIsSound, "mirror-is-sound"},
-                    EnumName{kNoRoom, "no-room"}};
+                    EnumName{kNoRoom, "no-room"},
+                    EnumName{kProvenDamage, "proven-damage"}};
 }
 
 struct Error {

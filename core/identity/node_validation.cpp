@@ -234,6 +234,11 @@ void sanitize_inventory(wire::VolumeInventory& inventory) {
   std::ranges::sort(inventory.paths, {}, &HostPath::path);
   for (MirrorSummary& mirror : inventory.mirrors) {
     if (mirror.age && (mirror.age->ns < 0 || *mirror.age > hours(24 * 36'500))) mirror.age.reset();
+    if (mirror.digest.size() > kMirrorDigestBytes) mirror.digest.clear();
+    if (!mirror.damage) continue;
+    std::string& description = mirror.damage->what.description;
+    sanitize_text(description);
+    description = shortened(description, kMaxPassErrorBytes);
   }
   if (inventory.findings.size() > kMaxVolumesPerNode) inventory.findings.clear();
   for (auto& [mirror, findings] : inventory.findings) {

@@ -32,7 +32,8 @@ struct VolumeSummary {
   bool has_options = false;                   // then it cannot be mirrored or moved
   bool is_absent = false;  // the node had it, and no user has removed it; its disk may be unplugged
   DiskFault fault = DiskFault::kNone;  // with `is_absent`: the volume is there, but counts as lost
-  // A counter beside the data, as of the last listing. A pass with changes raises and syncs it.
+  // A counter beside the data, as of the last listing. A pass with changes raises and syncs
+  // that of the first volume of its group.
   uint64_t stamp = 0;
   std::optional<SetAside> set_aside = {};
 
@@ -115,6 +116,19 @@ struct VolumeClaim {
   bool operator==(const VolumeClaim&) const = default;
 };
 
+// An abandoned copy becomes a mirror of its successor if it has what the promoted mirror had
+// (core/orchestrator/volume_demotions.h).
+struct PendingDemotion {
+  WallTime successor;        // the `created_at` of the copy that has taken its place
+  std::string digest;        // as in MirrorSummary
+  bool is_verified = false;  // its node has read it, and found this digest
+
+  static constexpr auto kFields = field_list(field(1, "Successor", &PendingDemotion::successor),
+                                             field(2, "Digest", &PendingDemotion::digest),
+                                             field(3, "Verified", &PendingDemotion::is_verified));
+  bool operator==(const PendingDemotion&) const = default;
+};
+
 struct VolumeCopy {
   VolumeCopyId id;
   Meta meta;
@@ -161,6 +175,8 @@ struct VolumeCopy {
   DiscardReason discard_reason = DiscardReason::kNone;
 
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
+  std::optional<PendingDemotion> demotion = {};  // only if it is abandoned
+
   bool is_host_path() const { return name.starts_with('/'); }
   // "volume db", or "directory /srv/db".
   std::string title() const { return (is_host_path() ? "directory " : "volume ") + name; }
@@ -208,6 +224,7 @@ struct VolumeCopy {
       field(31, "ServiceMirror", &VolumeCopy::service_mirror),
       field(32, "Replacement", &VolumeCopy::replacement),
       field(19, "DiscardReason", &VolumeCopy::discard_reason),
+      field(40, "Demotion", &VolumeCopy::demotion),
       field(50, "PromotionNumber", &VolumeCopy::promotion_number));
   bool operator==(const VolumeCopy&) const = default;
 };
@@ -233,7 +250,7 @@ inline std::string replaced_volume_name(const std::string& name, const std::stri
   return set_aside_name(name, ".replaced-", replacement);
 }
 
-// After a move, the old copy becomes the mirror with this ID.
+// After a move or a PendingDemotion, the old copy becomes the mirror with this ID.
 inline VolumeMirrorId demoted_id(const VolumeCopy& copy) { return {copy.id.bits}; }
 
 }  // namespace es

@@ -19,6 +19,9 @@ constexpr Duration kLeaseDuration = seconds(15);
 constexpr Duration kLeaseGuardTime = seconds(20);
 // After an orderly shutdown or a power cut of the site, the owner has at least this long to return.
 constexpr Duration kOwnerBootTimeout = minutes(5);
+// If a proven damage has not led to a failover in this time, the owner goes on, and the mirror is
+// set aside.
+constexpr Duration kDamageFailoverTimeout = minutes(2);
 
 // Returns the age up to which a mirror is promoted. A burst of writes delays a pass for minutes.
 constexpr Duration max_failover_age(Duration max_age) { return std::max(max_age * 2, minutes(5)); }

@@ -13,11 +13,15 @@
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/meta.h"
+#include "core/model/set_aside.h"
 
 namespace es {
 
 using VolumeMirrorId = Id<struct VolumeMirrorTag>;
 using VolumeMoveId = Id<struct VolumeMoveTag>;
+
+// The VolumeSummary::handed_over of a former owner's copy that is fit to become this mirror.
+inline VolumeMoveId verification_mark(VolumeMirrorId mirror) { return {mirror.bits}; }
 
 // Labels of a volume. The first two are a duration or "off". On a service, they apply to all its data.
 constexpr const char* kMirrorLabel = "edgeswarm.volume.mirror";
@@ -29,9 +33,10 @@ constexpr Duration kDefaultMirrorAge = minutes(1);
 
 // Of one copy: the present one, its replacement, the target of a move, and a discarded one.
 constexpr size_t kMaxMirrorsPerCopy = 4;
-// Volumes that move together. Their passes run at once, beside those of mirrors (ports::kMaxPasses).
+// Volumes that move together, or are mirrored together. They share one pass.
 constexpr size_t kMaxVolumesPerMove = 6;
 constexpr size_t kMaxPassErrorBytes = 256;
+constexpr size_t kMirrorDigestBytes = 64;
 // How long a board that shuts down waits for its last passes, after its tasks have stopped.
 constexpr Duration kLastPassTimeout = seconds(30);
 
@@ -77,6 +82,19 @@ struct PassFindings {
   bool operator==(const PassFindings&) const = default;
 };
 
+// A pass has found that the volumes of a group must not overwrite their mirrors. These take no more
+// passes, and are either promoted or set aside (docs/decisions/0081).
+struct MirrorDamage {
+  VolumeDamage what;
+  bool is_proven = false;  // a file at rest is blank, shorter or gone, and sound in the mirror
+  VolumeMirrorId id = {};  // random, and the same for the whole group; for the names of the copies
+
+  static constexpr auto kFields =
+      field_list(field(1, "What", &MirrorDamage::what),
+                 field(2, "Proven", &MirrorDamage::is_proven), field(3, "ID", &MirrorDamage::id));
+  bool operator==(const MirrorDamage&) const = default;
+};
+
 struct VolumeMirror {
   VolumeMirrorId id;
   NodeId node_id;
@@ -90,8 +108,10 @@ struct VolumeMirror {
   bool is_adopted = false;
   bool is_failing = false;  // many passes to it have failed in a row
   PassFindings findings = {};
-  bool has_disk_fault = false;  // it gets no passes, because one could hang
-  bool lacks_room = false;      // see MirrorSummary
+  bool has_disk_fault = false;      // it gets no passes, because one could hang
+  std::string digest_at_loss = {};  // its MirrorSummary::digest, only while the owner is lost
+  std::optional<VolumeDamage> damage = {};  // of the owner, as in MirrorSummary
+  bool lacks_room = false;                  // see MirrorSummary
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &VolumeMirror::id), field(2, "NodeID", &VolumeMirror::node_id),
@@ -101,6 +121,8 @@ struct VolumeMirror {
       field(6, "Adopted", &VolumeMirror::is_adopted),
       field(7, "Failing", &VolumeMirror::is_failing), field(8, "Findings", &VolumeMirror::findings),
       field(9, "DiskFault", &VolumeMirror::has_disk_fault),
+      field(10, "DigestAtLoss", &VolumeMirror::digest_at_loss),
+      field(11, "Damage", &VolumeMirror::damage),
       field(20, "LacksRoom", &VolumeMirror::lacks_room));
   bool operator==(const VolumeMirror&) const = default;
 };
@@ -139,12 +161,16 @@ struct MirrorSummary {
   std::optional<Duration> age = {};
   WallTime created_at = {};  // of the volume
   uint64_t stamp = 0;        // that the owner had synced before the last pass; see VolumeSummary
-  bool lacks_room = false;   // the last pass has failed because this disk is too full
+  // A hash of its files, with which a former owner compares its own; empty: unknown.
+  std::string digest = {};
+  std::optional<MirrorDamage> damage = {};
+  bool lacks_room = false;  // the last pass has failed because this disk is too full
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &MirrorSummary::id), field(2, "Name", &MirrorSummary::name),
       field(3, "Complete", &MirrorSummary::is_complete), field(4, "Age", &MirrorSummary::age),
       field(5, "CreatedAt", &MirrorSummary::created_at), field(6, "Stamp", &MirrorSummary::stamp),
+      field(7, "Digest", &MirrorSummary::digest), field(8, "Damage", &MirrorSummary::damage),
       field(20, "LacksRoom", &MirrorSummary::lacks_room));
   bool operator==(const MirrorSummary&) const = default;
 };
