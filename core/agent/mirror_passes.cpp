@@ -22,6 +22,11 @@ ports::MirrorPass pass_for(const wire::OutgoingMirror& mirror, bool is_interim =
           is_move ? 0 : mirror.settings.requested_passes};
 }
 
+bool any_volume_of(const ports::MirrorPass& pass,
+                   const std::function<bool(const std::string&)>& test) {
+  return std::ranges::any_of(members_of(pass), test, &ports::MirrorPass::volume);
+}
+
 // The next pass must be complete before the mirror is too old, even if it takes twice as long. The
 // age counts from before the end of this one.
 Duration delay_after_pass(Duration max_age, Duration took) {
@@ -53,7 +58,8 @@ ports::MirrorPass without_comparison(ports::MirrorPass pass) {
 
 ports::MirrorPass MirrorPasses::Mirror::pass(bool is_interim) const {
   ports::MirrorPass whole = pass_for(assigned, is_interim);
-  whole.companions = companions;
+  for (const wire::OutgoingMirror& member : companions)
+    whole.companions.push_back(pass_for(member, is_interim));
   return whole;
 }
 
@@ -63,16 +69,20 @@ bool MirrorPasses::Mirror::needs(const Running& running) const {
 
 void MirrorPasses::assign(const std::vector<wire::OutgoingMirror>& mirrors) {
   std::map<VolumeMirrorId, Mirror> before = std::exchange(mirrors_, {});
-  std::map<std::pair<std::string, NodeId>, VolumeMirrorId> firsts;
+  std::map<std::tuple<VolumeMoveId, std::string, NodeId>, VolumeMirrorId> firsts;
   for (const wire::OutgoingMirror& one : mirrors) {
-    const bool is_alone = one.group.empty() || one.move;
-    const VolumeMirrorId first =
-        is_alone ? one.id : firsts.try_emplace({one.group, one.to}, one.id).first->second;
+    const std::tuple key(one.move ? one.move->id : VolumeMoveId(), one.move ? "" : one.group,
+                         one.to);
+    const bool is_alone = one.group.empty() && !one.move;
+    const VolumeMirrorId first = is_alone ? one.id : firsts.try_emplace(key, one.id).first->second;
     Mirror& mirror = mirrors_.try_emplace(first, Mirror{one}).first->second;
     if (first == one.id) continue;
-    mirror.companions.push_back(pass_for(one));
+    mirror.companions.push_back(one);
     MirrorSettings& settings = mirror.assigned.settings;
-    settings.max_age = std::min(settings.max_age, one.settings.max_age);
+    // A move may include volumes without a mirror.
+    if (settings.max_age.ns == 0 ||
+        (one.settings.max_age.ns > 0 && one.settings.max_age < settings.max_age))
+      settings.max_age = one.settings.max_age;
     settings.freeze_timeout = std::max(settings.freeze_timeout, one.settings.freeze_timeout);
   }
   for (auto& [id, mirror] : mirrors_) {
@@ -80,6 +90,7 @@ void MirrorPasses::assign(const std::vector<wire::OutgoingMirror>& mirrors) {
         known != before.end() && known->second.assigned.settings == mirror.assigned.settings &&
         known->second.pass() == mirror.pass()) {
       known->second.assigned = mirror.assigned;
+      known->second.companions = mirror.companions;
       mirror = known->second;
     }
     if (mirror.stops_tasks()) mirror.due = {};
@@ -131,6 +142,8 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
 
 bool MirrorPasses::may_start(const ports::MirrorPass& pass,
                              const std::vector<VolumeSummary>& volumes) const {
+  // A crash may come after only some volumes of a move were handed over.
+  bool is_handed_over = true;
   for (const ports::MirrorPass& one : members_of(pass)) {
     const auto volume = std::ranges::find(volumes, one.volume, &VolumeSummary::name);
     const auto is_in = [&](const auto& running) {
@@ -138,15 +151,15 @@ bool MirrorPasses::may_start(const ports::MirrorPass& pass,
                                 &ports::MirrorPass::mirror) > 0;
     };
     if (volume == volumes.end() || volume->is_absent || volume->created_at != one.created_at ||
-        !volume->handed_over.empty() || is_unchecked(one.mirror) ||
-        std::ranges::any_of(running_, is_in))
+        (!volume->handed_over.empty() && volume->handed_over != pass.move) ||
+        is_unchecked(one.mirror) || std::ranges::any_of(running_, is_in))
       return false;
+    is_handed_over = is_handed_over && !volume->handed_over.empty();
   }
+  if (is_handed_over) return false;
   size_t mirror_passes = 0;
   for (const auto& [id, other] : running_) {
-    // The volumes of a move wait for each other, so moves take turns.
-    if (!pass.move.empty() && !other.pass.move.empty() && other.pass.move != pass.move)
-      return false;
+    if (!pass.move.empty() && !other.pass.move.empty()) return false;  // moves take turns
     if (!pass.move.empty() || !other.pass.move.empty()) continue;
     if (other.pass.volume == pass.volume || ++mirror_passes == kMaxMirrorPasses) return false;
   }
@@ -197,7 +210,7 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
       running.is_cancelled = true;
       effects.emplace_back(MirrorRequest{MirrorRequest::Cancel{id}});
     } else if (running.stage == Stage::kCaughtUp && mirror->second.stops_tasks() &&
-               !is_open(running.pass.volume)) {
+               !any_volume_of(running.pass, is_open)) {
       running.stage = Stage::kFinishing;
       effects.emplace_back(MirrorRequest{MirrorRequest::Finish{id}});
     }
@@ -216,9 +229,8 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
   });
   for (const Mirror* mirror : queue) {
     const wire::OutgoingMirror& assigned = mirror->assigned;
-    const bool is_interim = assigned.move && assigned.group.empty() &&
-                            assigned.settings.max_age > Duration() &&
-                            !may_start(pass_for(assigned), volumes);
+    const bool is_interim = assigned.move && assigned.settings.max_age > Duration() &&
+                            !may_start(mirror->pass(), volumes);
     const ports::MirrorPass pass = mirror->pass(is_interim);
     if (mirror->has_given_up() || !may_start(pass, volumes)) continue;
     if (is_interim && now < mirror->interim_due) {
@@ -238,12 +250,13 @@ bool MirrorPasses::has_move(VolumeMoveId move) const {
 }
 
 bool MirrorPasses::is_handing_over(const std::string& volume) const {
+  const auto is_it = [&](const std::string& name) { return name == volume; };
   for (const auto& [id, mirror] : mirrors_) {
-    if (mirror.assigned.name == volume && mirror.stops_tasks() && !mirror.has_given_up())
+    if (mirror.stops_tasks() && !mirror.has_given_up() && any_volume_of(mirror.pass(), is_it))
       return true;
   }
   return std::ranges::any_of(running_, [&](const auto& one) {
-    return one.second.pass.volume == volume && one.second.stage == Stage::kFinishing;
+    return one.second.stage == Stage::kFinishing && any_volume_of(one.second.pass, is_it);
   });
 }
 
@@ -252,10 +265,12 @@ std::vector<wire::MoveReport> MirrorPasses::move_reports() const {
   for (const auto& [id, mirror] : mirrors_) {
     if (!mirror.assigned.move) continue;
     const auto running = running_.find(id);
-    if (mirror.has_given_up())
-      reports.push_back({mirror.assigned.move->id, mirror.assigned.name, mirror.error});
-    else if (running != running_.end() && running->second.stage != Stage::kCopying)
-      reports.push_back({running->second.pass.move, mirror.assigned.name});
+    for (const ports::MirrorPass& member : members_of(mirror.pass())) {
+      if (mirror.has_given_up())
+        reports.push_back({member.move, member.volume, mirror.error});
+      else if (running != running_.end() && running->second.stage != Stage::kCopying)
+        reports.push_back({running->second.pass.move, member.volume});
+    }
   }
   return reports;
 }

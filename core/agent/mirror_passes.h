@@ -16,8 +16,8 @@
 
 namespace es::agent {
 
-// Besides those of one move. With two, a long first copy does not hold up all other mirrors.
-constexpr size_t kMaxMirrorPasses = ports::kMaxPasses - kMaxVolumesPerMove;
+// Besides that of one move. With two, a long first copy does not hold up all other mirrors.
+constexpr size_t kMaxMirrorPasses = ports::kMaxPasses - 1;
 // The first pass may reach the target before its assignment does.
 constexpr Duration kMinPassBackoff = milliseconds(500);
 constexpr Duration kMaxPassBackoff = minutes(1);
@@ -77,7 +77,7 @@ class MirrorPasses {
   };
   struct Mirror {
     wire::OutgoingMirror assigned;  // with the strictest times of its group
-    std::vector<ports::MirrorPass> companions = {};
+    std::vector<wire::OutgoingMirror> companions = {};
     Instant due = {};
     Instant interim_due = {};
     Backoff backoff{kMinPassBackoff, kMaxPassBackoff};
@@ -105,7 +105,7 @@ class MirrorPasses {
   Instant advance_shutdown(Instant now, std::vector<Effect>& effects);
   bool may_start(const ports::MirrorPass& pass, const std::vector<VolumeSummary>& volumes) const;
 
-  std::map<VolumeMirrorId, Mirror> mirrors_;  // only the first of each group
+  std::map<VolumeMirrorId, Mirror> mirrors_;  // only the first of each group or move
   std::set<VolumeMirrorId> unchecked_;
   std::set<VolumeMirrorId> excused_;
   std::map<VolumeMirrorId, Running> running_;  // also those that are no longer assigned

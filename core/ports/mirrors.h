@@ -3,7 +3,7 @@
 // decides nothing. All functions return at once; results reach the listener later, on the loop's
 // thread.
 //
-// A pass brings one mirror up to date. It sends rounds of changes while tasks write, then a last
+// A pass brings the mirrors of a group up to date. It sends rounds of changes while tasks write, then a last
 // round while none can, and commits. Until the commit, the mirror is what it was before.
 
 #include <map>
@@ -17,8 +17,8 @@
 
 namespace es::ports {
 
-// In each direction. The passes of one move wait for each other, so all of them must run at once.
-constexpr size_t kMaxPasses = 8;
+// That a node sends at once: one for a move, and the others for mirrors.
+constexpr size_t kMaxPasses = 3;
 
 struct MirrorPass {
   VolumeMirrorId mirror;
@@ -35,7 +35,7 @@ struct MirrorPass {
   Duration comparison_time = {};
   uint64_t comparison = 0;  // a new number starts one; otherwise, one starts each week
   uint64_t request = 0;     // a new number means that an export needs the owner's hashes
-  // The other volumes of its group, to the same node. All mirrors get the data of one instant, or
+  // The other volumes of its group or its move, to the same node. All mirrors get the data of one instant, or
   // none does. The listener hears of the end only for `mirror`.
   std::vector<MirrorPass> companions = {};
 
@@ -60,13 +60,17 @@ struct MirrorChange {
     kTakeBack,  // the volume `name` loses VolumeSummary::handed_over
     kReplace,   // volumes get the data of their `replacements`; see replaced_volume_name()
     kDiscard,   // the volume `name` is deleted
+    // The volume `name` is read. If it has `digest`, it gets the verification_mark() of `mirror`.
+    // Otherwise, pass_found() reports a difference for `mirror`.
+    kVerify,
   };
   Kind kind;
   VolumeMirrorId mirror = {};
   std::string name = {};
-  WallTime created_at = {};                 // for kPromote: of the new volume
-  Labels replacements = {};                 // for kReplace, by the name of the volume
+  WallTime created_at = {};  // for kPromote: of the new volume; for kVerify: of the volume
+  Labels replacements = {};  // for kReplace, by the name of the volume
   std::optional<VolumeDamage> damage = {};  // for kSetAside
+  std::string digest = {};                  // for kVerify; see MirrorSummary
 
   bool operator==(const MirrorChange&) const = default;
 };

@@ -50,7 +50,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   static const std::string top = temporary.add_directory().value();
   const std::string bytes(fuzz::Input(data, size).view());
   const std::string source = top + "/source";
-  const MirrorDirectory mirror(top + "/mirror");
+  const MirrorIds ids{{{0, 1}}, {{0, 2}}};
+  const MirrorGroup group(top + "/mirror", ids);
   std::filesystem::create_directories(source);
   std::filesystem::create_directories(top + "/import");
   ES_ASSERT(os::create_file(source + "/file", "safe", 0600).ok());
@@ -58,19 +59,26 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Origin origin{{"db", {}, {}}, {}, {}};
   TreeIndex index;
 
-  const auto receive = [&](int socket) { return receive_pass(socket, mirror, cancellation); };
+  const auto open = [&](const MirrorIds& named) { return MirrorGroup(top + "/mirror", named); };
+  const auto receive = [&](int socket) { return receive_pass(socket, {}, open, cancellation); };
   feed(bytes, receive);
-  // Directly, and by the journal. With the generation, the receiver sends no index.
+  // The first mirror is written directly, and then by the log or the journal, as the second is.
   for (const std::string generation : {"", "1"}) {
-    ES_ASSERT(mirror.create(origin).ok() && mirror.save({origin, generation}).ok());
-    const Record hello{.kind = Record::kHello,
-                       .data = wire::encode(Hello{origin, index.key, generation})};
-    feed(frame(hello) + bytes + frame({Record::kCommit}), receive);
-    ES_ASSERT(mirror.state().ok());
+    Hello hello;
+    for (const VolumeMirrorId id : ids) {
+      const MirrorDirectory mirror = group.directory_of(id);
+      ES_ASSERT(mirror.create(origin).ok() &&
+                mirror.save({origin, id == ids.front() ? generation : "1"}).ok());
+      hello.volumes.push_back({id, origin, index.key});
+    }
+    feed(frame({.kind = Record::kHello, .data = wire::encode(hello)}) + bytes +
+             frame({Record::kCommit}),
+         receive);
+    ES_ASSERT(group.states().ok());
   }
   NoWriters writers;
   feed(frame({Record::kHello}) + bytes, [&](int socket) {
-    return send_pass({{socket, source, [&] { return origin; }, index}}, writers, cancellation);
+    return send_pass(socket, {{source, [&] { return origin; }, index}}, writers, cancellation);
   });
   layers::StringSource archive(bytes);
   const Status unpacked = unpack_volume(archive, layers::RootedDir::open(top + "/import").value());

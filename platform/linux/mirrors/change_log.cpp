@@ -37,7 +37,7 @@ Result<std::vector<LoggedPass>> read_log(const std::string& path) {
                     static_cast<size_t>(read_big_endian(rest.substr(0, kLogLengthBytes))));
     if (rest.substr(kLogLengthBytes, kLogChecksumBytes) != log_checksum(body)) break;
     Result<LoggedPass> pass = wire::decode<LoggedPass>(body);
-    if (!pass.ok()) break;
+    if (!pass.ok() || pass->mirrors.size() != pass->states.size()) break;
     passes.push_back(*std::move(pass));
     rest.remove_prefix(kLogLengthBytes + kLogChecksumBytes + body.size());
   }
@@ -59,11 +59,11 @@ Result<size_t> append_to_log(const std::string& path, const LoggedPass& pass) {
     begin += kLogLengthBytes + kLogChecksumBytes + static_cast<size_t>(size);
   }
   const size_t end = begin + entry.size();
-  if (end > bytes.size()) entry.append(kLogGrowthBytes - end % kLogGrowthBytes, '\0');
   if (!old.ok()) {
     ES_CHECK(os::write_file_atomically(path, entry, 0600));
     return end;
   }
+  if (end > bytes.size()) entry.append(kLogGrowthBytes - end % kLogGrowthBytes, '\0');
   ES_TRY(const os::FileHandle file, os::open_file(path, O_WRONLY));
   if (lseek(file.get(), static_cast<off_t>(begin), SEEK_SET) < 0 ||
       !os::write_all(file.get(), entry) || fdatasync(file.get()) != 0)

@@ -1,5 +1,5 @@
 #pragma once
-// The log of a mirror: small passes that change only the content and the attributes of files. Each is
+// The log of a group: small passes that change only the content and the attributes of files. Each is
 // appended with one sync, and applied without one. Such changes give the same result however much of
 // them has reached the disk, if all are applied again in order. All functions block.
 
@@ -21,11 +21,13 @@ inline bool may_be_logged(const Record& change) {
 }
 
 struct LoggedPass {
-  std::vector<Record> changes;  // as they have arrived
-  MirrorState state;            // after them
+  std::vector<Record> changes;          // as they have arrived
+  std::vector<VolumeMirrorId> mirrors;  // by Record::volume
+  std::vector<MirrorState> states;      // of each of these, after the changes
 
-  static constexpr auto kFields =
-      field_list(field(1, "Changes", &LoggedPass::changes), field(2, "State", &LoggedPass::state));
+  static constexpr auto kFields = field_list(field(1, "Changes", &LoggedPass::changes),
+                                             field(3, "Mirrors", &LoggedPass::mirrors),
+                                             field(4, "States", &LoggedPass::states));
 };
 
 // Returns the passes up to the first that is torn; none without a log. Errors: kIo.

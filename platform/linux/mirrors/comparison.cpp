@@ -70,6 +70,28 @@ bool has_missed_change(const Node& node, TreeIndex& index, const std::string& pa
          });
 }
 
+// Only the receiver has the earlier data, and can tell whether a file at rest has turned blank.
+Status send_evidence(const Node& node, const TreeIndex& index, const std::string& path,
+                     std::span<const Block> blocks, const RecordSink& send) {
+  const Result<os::FileHandle> file = node.reopen(O_RDONLY);
+  if (!file.ok() || !index.mirror_fault.empty()) return {};
+  for (const Block& block :
+       differing_blocks(file->get(), index.key, blocks).value_or(std::vector<Block>())) {
+    std::string bytes(block.length, '\0');
+    struct stat info{};
+    if (pread(file->get(), bytes.data(), bytes.size(), static_cast<off_t>(block.offset())) < 0 ||
+        fstat(file->get(), &info) != 0 || !index.is_at_rest(index.entries.at(path), entry_of(info)))
+      return {};
+    ES_CHECK(send({.kind = Record::kWrite,
+                   .path = path,
+                   .offset = block.offset(),
+                   .length = block.length,
+                   .data = std::move(bytes),
+                   .is_unexplained = true}));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index,
@@ -101,8 +123,10 @@ Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index
     if (const Result<Node> node = Node::open(root, path);
         node.ok() && has_missed_change(*node, index, path, blocks)) {
       ES_CHECK(cancellation.sleep(kSettlingDelay));  // a write may still be on its way
-      if (has_missed_change(*node, index, path, blocks))
+      if (has_missed_change(*node, index, path, blocks)) {
+        ES_CHECK(send_evidence(*node, index, path, blocks, mirror.send));
         return "has changed \"" + shortened(path) + "\" without a trace";
+      }
     }
     unanswered += blocks.size() + 1;
     cursor.offset = blocks.empty() ? 0 : blocks.back().end();

@@ -20,7 +20,7 @@ struct ComparedMirror {
 
 // Goes on at the cursor of index.comparison until `deadline`, and clears the cursor at the end. Returns
 // a description of a damage on the owner's disk; empty: none. Other findings go to the index.
-// Pre: the mirror has the index's generation.
+// After a damage, the pass must not commit. Pre: the mirror has the index's generation.
 // Errors: those of `mirror`; kPrecondition if cancelled.
 Result<std::string> compare_part(const layers::RootedDir& root, TreeIndex& index,
                                  const ComparedMirror& mirror, Instant deadline,

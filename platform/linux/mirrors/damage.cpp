@@ -45,7 +45,7 @@ Entries directories_of(const Entries& entries) {
   Entries directories;
   for (const auto& [path, entry] : entries) {
     if (entry.type == S_IFDIR) directories[path] = entry;
-    if (!path.empty()) ++directories[layers::parent_path(path)].size;
+    if (!path.empty() && entry.type != S_IFSOCK) ++directories[layers::parent_path(path)].size;
   }
   return directories;
 }
@@ -74,7 +74,8 @@ std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, con
   Entries mirrored = at_boot != nullptr ? directories_of(index.entries) : Entries();
   std::vector<std::string> lost;
   for (const auto& [path, entry] : index.entries) {
-    if (found.contains(path)) continue;
+    // A socket holds no data, and tar leaves it out.
+    if (found.contains(path) || entry.type == S_IFSOCK) continue;
     const std::string parent = layers::parent_path(path);
     if (rests(parent) || (at_boot != nullptr && rests_in(*at_boot, parent) &&
                           at_boot->at(parent).size < mirrored[parent].size))
@@ -88,13 +89,34 @@ std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, con
   return about_paths("has lost ", std::move(lost));
 }
 
-WallTime settled_time_of(const Entries& entries) {
+bool is_copy_of_mirrored(const Entries& mirrored, const Entries& found, const Entries* at_boot,
+                         bool is_on_new_disk) {
+  const auto is_unchanged_in = [&](const Entries& scan, const std::string& path) {
+    return scan.contains(path) && mirrored.contains(path) &&
+           scan.at(path).modified_at == mirrored.at(path).modified_at;
+  };
+  // On the same disk, a user may have put older data there, so only an exact copy counts.
+  if (!is_on_new_disk)
+    return std::ranges::all_of(
+        mirrored, [&](const auto& file) { return is_unchanged_in(found, file.first); });
+  // Tasks may have changed any file since the last pass, both before the copy and after it.
+  if (mirrored.size() <= 1 || is_unchanged_in(at_boot != nullptr ? *at_boot : found, ""))
+    return true;
+  if (at_boot != nullptr && at_boot->at("").size == 0) return false;
+  return std::ranges::any_of(mirrored, [&](const auto& file) {
+    return !file.first.empty() && found.contains(file.first);
+  });
+}
+
+WallTime settled_time_of(const std::vector<const Entries*>& group) {
   WallTime after_all;
   WallTime first_unsettled{INT64_MAX};
-  for (const auto& [path, entry] : entries) {
-    after_all = std::max(after_all, entry.changed_at + Duration{1});
-    if (!entry.is_settled && entry.type != kHardLink)
-      first_unsettled = std::min(first_unsettled, entry.changed_at);
+  for (const Entries* entries : group) {
+    for (const auto& [path, entry] : *entries) {
+      after_all = std::max(after_all, entry.changed_at + Duration{1});
+      if (!entry.is_settled && entry.type != kHardLink)
+        first_unsettled = std::min(first_unsettled, entry.changed_at);
+    }
   }
   return std::min(after_all, first_unsettled);
 }
@@ -131,7 +153,10 @@ Status UnexplainedChanges::examine_range(const Record& change, int file, uint64_
   if (!loses_data) return {};
   ES_TRY(const std::string path,
          reserve(change.path + "@" + std::to_string(offset), old.size(), overwritten_bytes_));
-  if (path.empty()) return conflict(about_paths("has other data in ", {change.path}));
+  if (path.empty()) {
+    ES_CHECK(finish_round());
+    return damage_error(about_paths("has other data in ", {change.path}), false);
+  }
   if (!os::exists(path)) ES_CHECK(os::create_file(path, old, 0600));
   return {};
 }
@@ -176,7 +201,8 @@ Status UnexplainedChanges::finish_round() {
   for (const auto& [path, evidence] : std::exchange(files_, {})) {
     if (evidence.has_blanked && !evidence.has_new_data) blanked.push_back(path);
   }
-  if (!blanked.empty()) return conflict(about_paths("has erased a part of ", std::move(blanked)));
+  if (!blanked.empty())
+    return damage_error(about_paths("has erased a part of ", std::move(blanked)), true);
   return !std::exchange(is_dirty_, false) || syncfs(root_.descriptor()) == 0
              ? Status()
              : os::os_error("cannot sync " + directory_);

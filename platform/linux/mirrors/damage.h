@@ -19,8 +19,19 @@ BootDirectories scan_directories(const std::string& data_path,
 std::string find_lost_files(const layers::RootedDir& root, TreeIndex& index, const Entries& found,
                             const Entries* at_boot);
 
-// Returns Stamp::settled_before for a mirror with these entries.
-WallTime settled_time_of(const Entries& entries);
+// For the sender, if the directory of a volume is not the one that was mirrored. Returns true if it
+// is a copy of that. `is_on_new_disk`: the directory of all volumes is new, too. `at_boot` may be null.
+bool is_copy_of_mirrored(const Entries& mirrored, const Entries& found, const Entries* at_boot,
+                         bool is_on_new_disk);
+
+// Returns Stamp::settled_before for the mirrors with these entries.
+WallTime settled_time_of(const std::vector<const Entries*>& group);
+
+// Returns a kConflict whose message follows "the owner's disk". See MirrorDamage::is_proven.
+inline Error damage_error(std::string description, bool is_proven) {
+  return {Errc::kConflict, std::move(description),
+          is_proven ? Reason::kProvenDamage : Reason::kNone};
+}
 
 // For the receiver of one pass. A power cut can keep a write and lose its time, so other content in
 // a file at rest is no proof of a damage. But a file that has only turned blank is.
@@ -33,7 +44,7 @@ class UnexplainedChanges {
 
   // Pre: the change is unpacked, and the mirror is as before the pass. Errors: kIo.
   Status examine(const Record& change, const os::Cancellation& cancellation);
-  // Call this after each round. Errors: kConflict with a description of the damage; kIo.
+  // Call this after each round. Errors: damage_error(); kIo.
   Status finish_round();
 
  private:

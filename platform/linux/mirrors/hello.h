@@ -2,22 +2,29 @@
 // Hello: the data of the first record of a pass.
 
 #include <string>
+#include <vector>
 
 #include "platform/linux/mirrors/mirror_directory.h"
 
 namespace es::mirrors {
 
 // The state of a mirror contains the origin, and must stay below os::kSmallFileBytes.
-constexpr size_t kMaxHelloBytes = 60 << 10;
+constexpr size_t kMaxOriginBytes = 60 << 10;
 
-struct Hello {
+struct OfferedVolume {
+  VolumeMirrorId mirror;
   Origin origin;
-  std::string key;         // as in TreeIndex
-  std::string generation;  // as in TreeIndex
+  std::string key;  // as in TreeIndex
 
   static constexpr auto kFields =
-      field_list(field(1, "Origin", &Hello::origin), field(2, "Key", &Hello::key),
-                 field(3, "Generation", &Hello::generation));
+      field_list(field(1, "Mirror", &OfferedVolume::mirror),
+                 field(2, "Origin", &OfferedVolume::origin), field(3, "Key", &OfferedVolume::key));
+};
+
+struct Hello {
+  std::vector<OfferedVolume> volumes;  // from 1 to kMaxVolumesPerMove
+
+  static constexpr auto kFields = field_list(field(4, "Volumes", &Hello::volumes));
 };
 
 }  // namespace es::mirrors

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "core/model/volume_copy.h"
-#include "platform/linux/crypto/random.h"
 #include "platform/linux/mirrors/mirror_changes.h"
 #include "platform/linux/mirrors/pass_receiver.h"
+#include "platform/linux/mirrors/tree_digest.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/remove_tree.h"
@@ -20,7 +20,7 @@ constexpr Duration kLoadRetryInterval = seconds(10);
 constexpr Duration kClockPollInterval = seconds(5);
 // Beside those for passes, so that a promotion waits for none of them.
 constexpr size_t kMaxChangeThreads = 8;
-constexpr size_t kMaxIncomingPasses = 4 * kMaxVolumesPerMove;  // each volume of a group is one
+constexpr size_t kMaxIncomingPasses = 24;
 
 }  // namespace
 
@@ -32,12 +32,16 @@ LocalMirrors::LocalMirrors(MirrorPorts ports)
 
 LocalMirrors::~LocalMirrors() {
   for (const auto& [mirror, slot] : slots_) {
-    if (slot.is_busy) slot.cancellation->cancel();
+    if (slot.claim) slot.claim->cancellation.cancel();
   }
 }
 
+MirrorGroup LocalMirrors::group_of(MirrorIds mirrors) const {
+  return {ports_.volumes.mirrors_path(), std::move(mirrors)};
+}
+
 MirrorDirectory LocalMirrors::directory_of(VolumeMirrorId mirror) const {
-  return MirrorDirectory(ports_.volumes.mirrors_path() + "/" + mirror.to_string());
+  return group_of({mirror}).directory_of(mirror);
 }
 
 void LocalMirrors::watch(Listener* listener) {
@@ -45,31 +49,42 @@ void LocalMirrors::watch(Listener* listener) {
   if (listener != nullptr) load_timer_.after({});
 }
 
+Result<LocalMirrors::Slots> LocalMirrors::read_slots() const {
+  Slots found;
+  os::DirectoryReader names(ports_.volumes.mirrors_path());
+  if (!names && errno == ENOENT) return found;
+  while (const dirent* one = names ? names.next() : nullptr) {
+    const auto id = VolumeMirrorId::parse(one->d_name);
+    if (!id || id->empty() || found.size() >= kMaxVolumesPerNode) continue;
+    ES_TRY(auto state, directory_of(*id).state());
+    static_cast<void>(
+        os::remove_tree(state ? group_of({*id}).pending_path() : directory_of(*id).path()).ok());
+    if (state) found[*id].state = std::move(state);
+  }
+  if (errno != 0) return os::os_error("cannot read " + ports_.volumes.mirrors_path());
+  for (const auto& [id, slot] : found) {
+    ES_TRY(const LoggedPass last, group_of({id}).last_pass());
+    for (size_t i = 0; i < last.mirrors.size(); ++i) {
+      const auto member = found.find(last.mirrors[i]);
+      if (member == found.end()) continue;
+      member->second.state = last.states[i];
+      member->second.group = last.mirrors;
+    }
+  }
+  return found;
+}
+
 void LocalMirrors::load() {
   if (is_loaded_) return report();
   if (jobs_.count() > 0) return;
-  const auto found = std::make_shared<Slots>();
-  const auto work = [this, found](const loop::Job&) -> Status {
-    os::DirectoryReader names(ports_.volumes.mirrors_path());
-    if (!names && errno == ENOENT) return {};
-    while (const dirent* one = names ? names.next() : nullptr) {
-      const auto id = VolumeMirrorId::parse(one->d_name);
-      if (!id || id->empty() || found->size() >= kMaxVolumesPerNode) continue;
-      const MirrorDirectory mirror = directory_of(*id);
-      ES_TRY(auto state, mirror.state());
-      mirror.drop_unprepared();
-      if (!state) static_cast<void>(os::remove_tree(mirror.path()).ok());
-      if (state) (*found)[*id].state = std::move(state);
-    }
-    return errno == 0 ? Status() : os::os_error("cannot read " + ports_.volumes.mirrors_path());
-  };
-  jobs_.start(work, [this, found](const Status& status) {
-    if (!status.ok()) {
-      ports_.log.error("cannot list the mirrors of this node", {{"error", status.error()}});
+  const auto work = [this](const loop::Job&) { return read_slots(); };
+  jobs_.start<Slots>(work, [this](Result<Slots> found) {
+    if (!found.ok()) {
+      ports_.log.error("cannot list the mirrors of this node", {{"error", found.error()}});
       return load_timer_.after(kLoadRetryInterval);
     }
     is_loaded_ = true;
-    slots_ = std::move(*found);
+    slots_ = *std::move(found);
     report();
     start_changes();
   });
@@ -81,7 +96,8 @@ std::vector<MirrorSummary> LocalMirrors::list() const {
     if (const std::optional<MirrorState>& state = slot.state)
       summaries.push_back({id, state->origin.volume.name, state->is_complete(),
                            state->is_complete() ? state->copied_at.age() : std::nullopt,
-                           state->origin.volume.created_at, state->stamp.number, slot.lacks_room});
+                           state->origin.volume.created_at, state->stamp.number, state->digest,
+                           state->is_complete() ? state->damage : std::nullopt, slot.lacks_room});
   }
   return summaries;
 }
@@ -104,105 +120,170 @@ void LocalMirrors::poll_clock() {
   clock_timer_.after(kClockPollInterval);
 }
 
-std::function<void()> LocalMirrors::reread(VolumeMirrorId mirror,
+std::function<void()> LocalMirrors::reread(const MirrorIds& mirrors,
                                            std::optional<CopyTime> copied_at) {
-  return [this, mirror, copied_at, alive = std::weak_ptr(alive_),
-          state = directory_of(mirror).state()]() mutable {
+  return [this, mirrors, copied_at, alive = std::weak_ptr(alive_),
+          states = group_of(mirrors).states()] {
     if (alive.expired()) return;
-    std::optional<MirrorState>& known = slots_[mirror].state;
-    if (state.ok()) {
+    for (const VolumeMirrorId id : mirrors) {
+      std::optional<MirrorState>& known = slots_[id].state;
+      const std::optional<MirrorState> before = known;
+      if (states.ok()) known = states->contains(id) ? std::optional(states->at(id)) : std::nullopt;
       // After passes without changes, only the memory has the time.
-      if (!copied_at && known && *state && known->generation == (*state)->generation)
-        copied_at = known->copied_at;
-      known = *state;
+      if (known && before && known->generation == before->generation)
+        known->copied_at = before->copied_at;
+      if (known && copied_at) known->copied_at = *copied_at;
     }
-    if (known && copied_at) known->copied_at = *copied_at;
     report();
   };
 }
 
-const os::Cancellation& LocalMirrors::begin_job(VolumeMirrorId mirror, NodeId sender) {
-  Slot& slot = slots_[mirror];
-  slot.is_busy = true;
-  slot.is_recovered = false;
-  slot.owner_index.reset();
-  if (const std::shared_ptr<Hold> hold = std::exchange(slot.hold, {}).lock())
-    hold->is_broken = true;
-  slot.sender = sender;
-  slot.cancellation = std::make_shared<os::Cancellation>();
-  return *slot.cancellation;
+MirrorIds LocalMirrors::with_groups(MirrorIds mirrors) const {
+  for (const auto& [id, slot] : slots_) {
+    if (std::ranges::find_first_of(slot.group, mirrors) != slot.group.end() &&
+        std::ranges::count(mirrors, id) == 0)
+      mirrors.push_back(id);
+  }
+  return mirrors;
 }
 
-void LocalMirrors::end_job(VolumeMirrorId mirror) {
-  Slot& slot = slots_[mirror];
-  slot.is_busy = false;
-  slot.sender = {};
-  if (!slot.state) slots_.erase(mirror);
+void LocalMirrors::take(const std::shared_ptr<Claim>& claim, const MirrorIds& mirrors) {
+  for (const VolumeMirrorId id : mirrors) {
+    Slot& slot = slots_[id];
+    if (slot.claim == claim) continue;
+    ES_ASSERT(!slot.claim);
+    slot.claim = claim;
+    claim->mirrors.push_back(id);
+    slot.owner_index.reset();
+    if (const std::shared_ptr<Hold> hold = std::exchange(slot.hold, {}).lock())
+      hold->is_broken = true;
+  }
+}
+
+void LocalMirrors::release(Claim& claim, const MirrorIds& kept) {
+  for (const VolumeMirrorId id : std::exchange(claim.mirrors, kept)) {
+    if (std::ranges::count(kept, id) > 0) continue;
+    slots_[id].claim.reset();
+    if (!slots_[id].state) slots_.erase(id);
+  }
   start_changes();
 }
 
+Status LocalMirrors::recover(const loop::Job& job, const MirrorIds& mirrors,
+                             const os::Cancellation& cancellation) {
+  Status status = group_of(mirrors).recover(cancellation);
+  job.post([this, mirrors, is_recovered = status.ok()] {
+    for (const VolumeMirrorId id : mirrors) {
+      slots_[id].is_recovered = is_recovered;
+      if (is_recovered) slots_[id].group.clear();
+    }
+  });
+  if (!status.ok()) job.post(reread(mirrors));
+  return status;
+}
+
 void LocalMirrors::accept_passes(const std::map<VolumeMirrorId, NodeId>& sources) {
-  sources_ = sources;
-  for (const auto& [mirror, slot] : slots_) {
-    const auto source = sources_.find(mirror);
-    if (!slot.sender.empty() && (source == sources_.end() || source->second != slot.sender))
-      slot.cancellation->cancel();
+  for (const auto& [mirror, from] : std::exchange(sources_, sources)) {
+    const auto slot = slots_.find(mirror);
+    if (slot == slots_.end() || !slot->second.claim || slot->second.claim->sender.empty()) continue;
+    if (!sources.contains(mirror) || sources.at(mirror) != from)
+      slot->second.claim->cancellation.cancel();
   }
 }
 
-Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) {
-  const auto source = sources_.find(mirror);
-  if (!is_loaded_ || mirror.empty() || source == sources_.end() || source->second != from)
-    return Error{Errc::kUnauthorized, "it does not expect this copy yet"};
-  if (const auto slot = slots_.find(mirror); slot != slots_.end() && slot->second.is_busy) {
-    // Its sender has given up the earlier pass.
-    if (!slot->second.sender.empty()) slot->second.cancellation->cancel();
+Status LocalMirrors::claim_for_pass(const std::shared_ptr<Claim>& claim, const MirrorIds& mirrors) {
+  for (const VolumeMirrorId id : mirrors) {
+    const auto source = sources_.find(id);
+    if (!is_loaded_ || id.empty() || source == sources_.end() || source->second != claim->sender)
+      return Error{Errc::kUnauthorized, "it does not expect this copy yet"};
+  }
+  const MirrorIds all = with_groups(mirrors);
+  for (const VolumeMirrorId id : all) {
+    const auto slot = slots_.find(id);
+    if (slot == slots_.end() || slot->second.claim == claim) continue;
+    if (!slot->second.hold.expired())
+      return Error{Errc::kUnavailable, "the mirror is being exported", Reason::kMirrorIsSound};
+    Claim* const other = slot->second.claim.get();
+    if (other == nullptr) continue;
+    // The sender has given up an earlier pass that began with one of these mirrors.
+    if (!other->sender.empty() && std::ranges::count(mirrors, other->mirrors.front()) > 0)
+      other->cancellation.cancel();
     return conflict("it is still busy with this mirror");
   }
+  take(claim, all);
+  return {};
+}
 
-  if (const auto slot = slots_.find(mirror); slot != slots_.end() && !slot->second.hold.expired())
-    return Error{Errc::kUnavailable, "the mirror is being exported", Reason::kMirrorIsSound};
-  const auto is_receiving = [](const auto& one) { return !one.second.sender.empty(); };
-  if (static_cast<size_t>(std::ranges::count_if(slots_, is_receiving)) >= kMaxIncomingPasses)
+Result<MirrorGroup> LocalMirrors::open_group(const loop::Job& job,
+                                             const std::shared_ptr<Claim>& claim,
+                                             const MirrorIds& mirrors) {
+  const auto take_all = [this, claim, mirrors](const Done<MirrorIds>& done) {
+    if (const Status taken = claim_for_pass(claim, mirrors); !taken.ok())
+      return done(taken.error());
+    const bool is_ready = std::ranges::all_of(claim->mirrors, [&](VolumeMirrorId id) {
+      return slots_[id].is_recovered && slots_[id].group == mirrors;
+    });
+    done(is_ready ? MirrorIds() : claim->mirrors);
+  };
+  ES_TRY(const MirrorIds unrecovered, job.call<MirrorIds>(take_all));
+  if (!unrecovered.empty()) ES_CHECK(recover(job, unrecovered, claim->cancellation));
+  job.post([this, claim, mirrors] {
+    for (const VolumeMirrorId id : mirrors) {
+      slots_[id].group = mirrors;
+      slots_[id].is_recovered = false;
+    }
+    release(*claim, mirrors);
+  });
+  return group_of(mirrors);
+}
+
+Status LocalMirrors::receive(const loop::Job& job, const std::shared_ptr<Claim>& claim,
+                             os::FileHandle socket) {
+  MirrorIds opened;
+  const auto open = [&](const MirrorIds& mirrors) {
+    Result<MirrorGroup> group = open_group(job, claim, mirrors);
+    if (group.ok()) opened = mirrors;
+    return group;
+  };
+  const Result<ReceivedPass> pass =
+      receive_pass(socket.get(), claim->sender, open, claim->cancellation);
+  socket = {};
+  job.post([this, opened, lacks_room = !pass.ok() && pass.error().reason == Reason::kNoRoom] {
+    for (const VolumeMirrorId id : opened) slots_[id].lacks_room = lacks_room;
+  });
+  if (!opened.empty())
+    job.post(reread(opened, pass.ok() ? std::optional(pass->copied_at) : std::nullopt));
+  if (!pass.ok()) return pass.error();
+  job.post([this, opened, received = *pass] {
+    for (const VolumeMirrorId id : opened) slots_[id].is_recovered = true;
+    for (const auto& [id, index] : received.owner_indexes) slots_[id].owner_index = index;
+    ports_.log.debug("pass received",
+                     {{"mirror", opened.front()}, {"written_bytes", received.written_bytes}});
+  });
+  return {};
+}
+
+Result<os::FileHandle> LocalMirrors::accept(NodeId from, VolumeMirrorId mirror) {
+  const auto begins_pass = [](const auto& slot) {
+    const Claim* const claim = slot.second.claim.get();
+    return claim != nullptr && !claim->sender.empty() && claim->mirrors.front() == slot.first;
+  };
+  if (static_cast<size_t>(std::ranges::count_if(slots_, begins_pass)) >= kMaxIncomingPasses)
     return over_limit("it receives too many copies at once");
   ES_TRY(os::SocketPair pair, os::socket_pair());
+  const auto claim = std::make_shared<Claim>();
+  claim->sender = from;
+  ES_CHECK(claim_for_pass(claim, {mirror}));
   const auto socket = std::make_shared<os::FileHandle>(std::move(pair.near));
-  const bool is_recovered = slots_[mirror].is_recovered;
-  const os::Cancellation& cancellation = begin_job(mirror, from);
-  const auto work = [this, mirror, socket, is_recovered,
-                     &cancellation](const loop::Job& job) -> Status {
-    const Result<ReceivedPass> pass =
-        receive_pass(socket->get(), directory_of(mirror), cancellation, is_recovered);
-    *socket = {};
-    job.post(reread(mirror, pass.ok() ? std::optional(pass->copied_at) : std::nullopt));
-    if (!pass.ok()) return pass.error();
-    job.post([this, mirror, bytes = pass->written_bytes, index = pass->owner_index] {
-      slots_[mirror].owner_index = index;
-      ports_.log.debug("pass received", {{"mirror", mirror}, {"written_bytes", bytes}});
-    });
-    return {};
+  const auto work = [this, claim, socket](const loop::Job& job) {
+    return receive(job, claim, std::move(*socket));
   };
-  jobs_.start(work, [this, mirror, from](const Status& status) {
+  jobs_.start(work, [this, mirror, claim](const Status& status) {
     if (!status.ok()) {
       ports_.log.warn("pass to a mirror abandoned",
-                      {{"mirror", mirror}, {"node", from}, {"error", status.error()}});
+                      {{"mirror", mirror}, {"node", claim->sender}, {"error", status.error()}});
     }
-    slots_[mirror].is_recovered = status.ok();
-    const bool lacks_room = !status.ok() && status.error().reason == Reason::kNoRoom;
-    if (std::exchange(slots_[mirror].lacks_room, lacks_room) != lacks_room) report();
-    // Otherwise a move or a new mirror would destroy what may be the last copy of the data.
-    const std::optional<MirrorState>& state = slots_[mirror].state;
-    if (!status.ok() && status.error().code == Errc::kConflict && state) {
-      crypto::OsRandom random;
-      const auto suffix = VolumeMirrorId::draw(random);  // the mirror's ID stays in use
-      change({ports::MirrorChange::Kind::kSetAside,
-              mirror,
-              set_aside_name(state->origin.volume.name, suffix),
-              {},
-              {},
-              VolumeDamage{from, status.error().message}});
-    }
-    end_job(mirror);
+    release(*claim);
     os::release_free_memory();
   });
   return std::move(pair.far);
@@ -214,22 +295,18 @@ std::shared_ptr<LocalMirrors::Hold> LocalMirrors::hold(VolumeMirrorId mirror,
   const auto found = slots_.find(mirror);
   if (found == slots_.end()) return nullptr;
   Slot& slot = found->second;
-  if (slot.is_busy || !slot.state || !slot.state->is_complete() ||
+  if (slot.claim || !slot.state || !slot.state->is_complete() ||
       slot.state->origin.volume.name != volume)
     return nullptr;
   const std::optional<Duration> age = slot.state->copied_at.age();
   if (since && (!slot.owner_index || !age || os::steady_now() - *age < *since)) return nullptr;
   if (!slot.is_recovered) {
-    const auto recover = [this, mirror,
-                          &cancellation = begin_job(mirror, {})](const loop::Job& job) {
-      Status status = directory_of(mirror).recover(cancellation);
-      job.post(reread(mirror));
-      return status;
+    const auto claim = std::make_shared<Claim>();
+    take(claim, with_groups({mirror}));
+    const auto work = [this, claim, mirrors = claim->mirrors](const loop::Job& job) {
+      return recover(job, mirrors, claim->cancellation);
     };
-    jobs_.start(recover, [this, mirror](const Status& status) {
-      slots_[mirror].is_recovered = status.ok();
-      end_job(mirror);
-    });
+    jobs_.start(work, [this, claim](const Status&) { release(*claim); });
     return nullptr;
   }
   std::shared_ptr<Hold> hold = slot.hold.lock();
@@ -248,45 +325,81 @@ void LocalMirrors::change(const ports::MirrorChange& change) {
 void LocalMirrors::start_changes() {
   if (!is_loaded_) return;
   for (const ports::MirrorChange& change : std::exchange(waiting_, {})) {
-    const Slot& slot = slots_[change.mirror];
-    if (!slot.sender.empty()) slot.cancellation->cancel();
-    if (slot.is_busy)
+    std::shared_ptr<Claim> other;
+    for (const VolumeMirrorId id : with_groups({change.mirror})) {
+      if (const auto slot = slots_.find(id); !other && slot != slots_.end())
+        other = slot->second.claim;
+    }
+    if (other && !other->sender.empty()) other->cancellation.cancel();
+    if (other)
       waiting_.push_back(change);
+    else if (change.kind == ports::MirrorChange::Kind::kVerify)
+      start_verification(change);
     else
       start_change(change);
   }
 }
 
+void LocalMirrors::start_verification(const ports::MirrorChange& change) {
+  const auto claim = std::make_shared<Claim>();
+  take(claim, {change.mirror});
+  const auto work = [this, change, claim](const loop::Job&) -> Status {
+    ES_CHECK(check_volume_name(change.name));
+    ES_CHECK(check_tree_digest(ports_.volumes.data_path(change.name), change.digest,
+                               claim->cancellation));
+    return ports_.volumes.change([&](const volumes::VolumeStore& store) -> Status {
+      ES_TRY(const Volume volume, store.find(change.name));
+      if (volume.created_at != change.created_at) return conflict("it was created again");
+      return hand_over(store, change.name, verification_mark(change.mirror), {});
+    });
+  };
+  jobs_.start(work, [this, change, claim](const Status& status) {
+    std::erase(waiting_, change);  // it was requested again while the volume was read
+    release(*claim);
+    if (status.ok() || listener_ == nullptr) return;
+    ports_.log.info("the copy of a former owner cannot become a mirror",
+                    {{"volume", change.name}, {"reason", status.error()}});
+    listener_->pass_found(change.mirror, {.difference = status.error().message});
+  });
+}
+
 // What takes long happens outside the queue of the volumes, for which containers wait.
 void LocalMirrors::start_change(const ports::MirrorChange& change) {
   using Kind = ports::MirrorChange::Kind;
-  const os::Cancellation& cancellation = begin_job(change.mirror, {});
-  const auto work = [this, change, &cancellation](const loop::Job& job) -> Status {
+  const auto claim = std::make_shared<Claim>();
+  take(claim, with_groups({change.mirror}));
+  // A removal must work on a full disk, so it applies only a log that other mirrors would lose.
+  const MirrorIds& group = slots_[change.mirror].group;
+  const bool has_shared_log =
+      claim->mirrors.size() > 1 && !group.empty() && group.front() == change.mirror;
+  const auto work = [this, change, claim, has_shared_log,
+                     mirrors = claim->mirrors](const loop::Job& job) -> Status {
     const MirrorDirectory mirror = directory_of(change.mirror);
     const bool has_mirror = change.kind < Kind::kTakeBack;
     if (has_mirror && change.mirror.empty()) return invalid("no mirror is named");
-    Status status = change.kind == Kind::kRemove ? mirror.remove()
-                    : has_mirror                 ? mirror.recover(cancellation)
-                                                 : Status();
-    if (change.kind == Kind::kRemove || !status.ok()) {
-      job.post(reread(change.mirror));
+    if (change.kind == Kind::kRemove ? has_shared_log : has_mirror)
+      ES_CHECK(recover(job, mirrors, claim->cancellation));
+    Status status;
+    if (change.kind == Kind::kRemove) {
+      status = mirror.remove();
+      job.post(reread(mirrors));
       return status;
     }
     return ports_.volumes.change([&](const volumes::VolumeStore& store) {
       status = apply_change(store, mirror, change);
       // A copy is reported in its new form before it vanishes in the old one.
       if (change.kind != Kind::kDemote) ports_.volumes.rescan();
-      if (has_mirror) job.post(reread(change.mirror));
+      if (has_mirror) job.post(reread(mirrors));
       return status;
     });
   };
-  jobs_.start(work, [this, change](const Status& status) {
+  jobs_.start(work, [this, change, claim](const Status& status) {
     if (!status.ok()) {
       ports_.log.error(
           "cannot change a mirror",
           {{"mirror", change.mirror}, {"volume", change.name}, {"error", status.error()}});
     }
-    end_job(change.mirror);
+    release(*claim);
   });
 }
 

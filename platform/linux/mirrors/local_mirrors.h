@@ -1,13 +1,14 @@
 #pragma once
 // LocalMirrors: implements the Mirrors port. It runs on the loop's thread. Each mirror on this node
-// has at most one job at a time: a pass that arrives, or a change.
+// has at most one job at a time: a pass that arrives, or a change. A job also takes the mirrors that
+// may share a log with its own.
 
 #include <map>
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "platform/linux/mirrors/mirror_directory.h"
+#include "platform/linux/mirrors/mirror_group.h"
 #include "platform/linux/mirrors/outgoing_passes.h"
 
 namespace es::mirrors {
@@ -24,11 +25,11 @@ class LocalMirrors final : public ports::Mirrors {
   void accept_passes(const std::map<VolumeMirrorId, NodeId>& sources) override;
   void change(const ports::MirrorChange& change) override;
 
-  // Begins to receive a pass, and returns the socket for it. Errors: kUnauthorized; kConflict if the
-  // mirror is busy; kLimit; kIo.
+  // Begins to receive a pass whose first mirror is this, and returns the socket for it. Errors:
+  // kUnauthorized; kConflict if the mirror is busy; kUnavailable if it has a Hold; kLimit; kIo.
   Result<os::FileHandle> accept(NodeId from, VolumeMirrorId mirror);
 
-  // No pass changes a mirror while this exists. Any thread may use and destroy it.
+  // No pass changes a mirror or its group while this exists. Any thread may use and destroy it.
   struct Hold {
     std::string data_path;
     std::shared_ptr<const TreeIndex> owner_index;  // may be null without `since`
@@ -41,26 +42,47 @@ class LocalMirrors final : public ports::Mirrors {
   std::vector<MirrorSummary> list() const;
 
  private:
+  // The mirrors that a job has taken. Only the loop's thread uses `mirrors`.
+  struct Claim {
+    MirrorIds mirrors;
+    NodeId sender;  // if the job is a pass
+    os::Cancellation cancellation;
+  };
   struct Slot {
     std::optional<MirrorState> state;  // not set: it is not on the disk
-    bool is_busy = false;
-    std::shared_ptr<os::Cancellation> cancellation;  // of the job
-    NodeId sender;                                   // if the job is a pass
-    bool is_recovered = false;                       // see receive_pass()
-    bool lacks_room = false;                         // see MirrorSummary
+    std::shared_ptr<Claim> claim;      // null: it has no job
+    MirrorIds group;  // those with which it may share a log, itself included; or none
+    // Its files have all that is committed, and a pass to exactly `group` needs no recovery.
+    bool is_recovered = false;
+    bool lacks_room = false;  // see MirrorSummary
     std::weak_ptr<Hold> hold;
     std::shared_ptr<const TreeIndex> owner_index;  // if the last pass has brought it
   };
   using Slots = std::map<VolumeMirrorId, Slot>;
 
+  MirrorGroup group_of(MirrorIds mirrors) const;
   MirrorDirectory directory_of(VolumeMirrorId mirror) const;
+  Result<Slots> read_slots() const;
   void load();
+  // Returns the mirrors, followed by those with which they may share a log.
+  MirrorIds with_groups(MirrorIds mirrors) const;
+  // Adds the mirrors and their groups to the claim of a pass. Errors: as for accept().
+  Status claim_for_pass(const std::shared_ptr<Claim>& claim, const MirrorIds& mirrors);
+  // These two run in the job of a pass.
+  Status receive(const loop::Job& job, const std::shared_ptr<Claim>& claim, os::FileHandle socket);
+  Result<MirrorGroup> open_group(const loop::Job& job, const std::shared_ptr<Claim>& claim,
+                                 const MirrorIds& mirrors);
+  // For jobs. Recovers the mirrors, which then belong to no group.
+  Status recover(const loop::Job& job, const MirrorIds& mirrors,
+                 const os::Cancellation& cancellation);
   void start_changes();
   void start_change(const ports::MirrorChange& change);
-  // For jobs. Returns what updates the mirror's state on the loop.
-  std::function<void()> reread(VolumeMirrorId mirror, std::optional<CopyTime> copied_at = {});
-  const os::Cancellation& begin_job(VolumeMirrorId mirror, NodeId sender);
-  void end_job(VolumeMirrorId mirror);
+  void start_verification(const ports::MirrorChange& change);
+  // For jobs. Returns what updates the states of the mirrors on the loop.
+  std::function<void()> reread(const MirrorIds& mirrors, std::optional<CopyTime> copied_at = {});
+  // Pre: no other job has one of the mirrors.
+  void take(const std::shared_ptr<Claim>& claim, const MirrorIds& mirrors);
+  void release(Claim& claim, const MirrorIds& kept = {});
   void report();
   void poll_clock();
 

@@ -11,6 +11,17 @@ namespace {
 
 using Kind = ports::MirrorChange::Kind;
 
+// Returns 0 if the file system does not tell.
+Result<WallTime> birth_time_of(const std::string& path) {
+  struct statx info{};
+  if (statx(AT_FDCWD, path.c_str(), 0, STATX_BTIME, &info) != 0)
+    return os::os_error("cannot find " + path);
+  timespec born{};
+  born.tv_sec = info.stx_btime.tv_sec;
+  born.tv_nsec = static_cast<long>(info.stx_btime.tv_nsec);
+  return (info.stx_mask & STATX_BTIME) ? to_wall_time(born) : WallTime();
+}
+
 Status promote(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
                const ports::MirrorChange& change) {
   ES_TRY(const std::optional<MirrorState> state, mirror.state());
@@ -49,16 +60,9 @@ Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string&
     return unsupported(
         "it has driver options, and only plain directories on the data disk are copied");
   ES_CHECK(store.check_not_being_replaced(name));
-  struct statx info{};
-  if (statx(AT_FDCWD, store.data_path(name).c_str(), 0, STATX_BTIME, &info) != 0)
-    return os::os_error("cannot find " + store.data_path(name));
-  timespec born{};
-  born.tv_sec = info.stx_btime.tv_sec;
-  born.tv_nsec = static_cast<long>(info.stx_btime.tv_nsec);
-  return Origin{std::move(volume),
-                {},
-                (info.stx_mask & STATX_BTIME) ? to_wall_time(born) : WallTime(),
-                store.is_restored(name)};
+  ES_TRY(const WallTime data_born_at, birth_time_of(store.data_path(name)));
+  ES_TRY(const WallTime store_born_at, birth_time_of(store.directory_of("")));
+  return Origin{std::move(volume), {}, data_born_at, store.is_restored(name), store_born_at};
 }
 
 // The state is for the mirror that the volume may become.

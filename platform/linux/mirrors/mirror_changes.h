@@ -17,7 +17,7 @@ Result<Origin> find_origin(const volumes::VolumeStore& store, const std::string&
 Status hand_over(const volumes::VolumeStore& store, const std::string& name, VolumeMoveId move,
                  const CopyTime& copied_at);
 
-// For all kinds but kRemove. Pre: MirrorDirectory::recover() has succeeded. Errors: kNotFound,
+// For all kinds but kRemove and kVerify. Pre: MirrorGroup::recover() has succeeded. Errors: kNotFound,
 // kConflict, kLimit, kIo.
 Status apply_change(const volumes::VolumeStore& store, const MirrorDirectory& mirror,
                     const ports::MirrorChange& change);

@@ -4,13 +4,9 @@
 //
 //   mirror           the encoded MirrorState; without it, the directory is rubbish
 //   _data/           the files
-//   log              small passes, which may not have reached the files on the disk (change_log.h)
-//   pending/           the journal that a pass is writing
-//   journal/1, 2...  a committed journal, as far as it has not been applied: one file per barrier
-//   journal/mirror   the state after it
+//   log, pending/, journal/  only in the first mirror of a group; see MirrorGroup
 //   merged           see volumes::VolumeMerge
 //   overwritten/     see UnexplainedChanges
-//   ../<id>.commit   the last transaction that this mirror has decided; it outlasts a promotion
 
 #include <optional>
 #include <string>
@@ -19,34 +15,32 @@
 #include "core/model/volume_mirror.h"
 #include "platform/linux/mirrors/copy_time.h"
 #include "platform/linux/mirrors/record.h"
-#include "platform/linux/os/cancellation.h"
 
 namespace es::mirrors {
-
-// Two files for each round.
-constexpr size_t kMaxJournalFiles = 1024;
 
 // The volume that a pass copies.
 struct Origin {
   Volume volume;
   NodeId node;
-  WallTime data_born_at;     // of its "_data"; 0: the file system does not tell
-  bool is_restored = false;  // `volume restore` has brought that directory
+  WallTime data_born_at;        // of its "_data"; 0: the file system does not tell
+  bool is_restored = false;     // `volume restore` has brought that directory
+  WallTime store_born_at = {};  // of the directory of all volumes, which is new on a copied card
 
   static constexpr auto kFields = field_list(
       field(1, "Volume", &Origin::volume), field(2, "Node", &Origin::node),
-      field(3, "DataBornAt", &Origin::data_born_at), field(4, "Restored", &Origin::is_restored));
+      field(3, "DataBornAt", &Origin::data_born_at), field(4, "Restored", &Origin::is_restored),
+      field(5, "StoreBornAt", &Origin::store_born_at));
   bool operator==(const Origin&) const = default;
 };
 
 struct MirrorState {
   Origin origin;
-  std::string generation = {};  // random, and new after each change; empty: it is not complete
+  // Random, and new after each change of its group; empty: not complete.
+  std::string generation = {};
   CopyTime copied_at = {};
   Stamp stamp = {};
-  // A prepared journal counts if the ".commit" file of this mirror has the transaction.
-  VolumeMirrorId coordinator = {};
-  std::string transaction = {};
+  std::string digest = {};  // see tree_digest(); empty: unknown
+  std::optional<MirrorDamage> damage = {};
 
   bool is_complete() const { return !generation.empty(); }
   static std::string new_generation();
@@ -54,11 +48,8 @@ struct MirrorState {
   static constexpr auto kFields = field_list(
       field(1, "Origin", &MirrorState::origin), field(2, "Generation", &MirrorState::generation),
       field(3, "CopiedAt", &MirrorState::copied_at), field(4, "Stamp", &MirrorState::stamp),
-      field(5, "Coordinator", &MirrorState::coordinator),
-      field(6, "Transaction", &MirrorState::transaction));
+      field(7, "Digest", &MirrorState::digest), field(8, "Damage", &MirrorState::damage));
 };
-
-struct LoggedPass;
 
 // Errors of all functions: kIo.
 class MirrorDirectory {
@@ -67,40 +58,16 @@ class MirrorDirectory {
 
   const std::string& path() const { return path_; }
   std::string data_path() const { return path_ + "/_data"; }
-  std::string pending_path() const { return path_ + "/pending"; }
 
-  // Returns nothing if there is no mirror. One with a damaged state is not complete.
+  // Returns nothing if there is no mirror. One with a damaged state is not complete. The log of
+  // its group may have a later one; see MirrorGroup::states().
   Result<std::optional<MirrorState>> state() const;
   Status save(const MirrorState& state) const;
   // Replaces whatever is there with an empty mirror.
   Status create(const Origin& origin) const;
   Status remove() const;
 
-  // Commits a small pass, and applies it. Pre: recover() has succeeded, and nothing has failed since.
-  // Errors: also those of checkpoint().
-  Status log(LoggedPass pass) const;
-  // Applies the log again, syncs the files, and removes the log. Errors: as for recover().
-  Status checkpoint() const;
-  // Makes the journal in pending_path() valid. Pre: its files are synced, and there is no log.
-  Status commit(const MirrorState& state) const;
-  // The two phases of a commit together with other mirrors. The second one is called for the
-  // coordinator first, and from then on, recover() completes all of them.
-  Status prepare(const MirrorState& state) const;
-  Status commit_prepared(const MirrorState& state) const;
-  void drop_unprepared() const;
-  // Applies a committed journal, and deletes any other. Call it before using the files. Errors:
-  // also kPrecondition if cancelled; kInvalid if the journal does not fit the files, which makes the
-  // mirror incomplete; kUnsupported if it is applied, except for an extended attribute.
-  Status recover(const os::Cancellation& cancellation) const;
-
  private:
-  std::string journal_path() const { return path_ + "/journal"; }
-  std::string decision_path(VolumeMirrorId coordinator) const {
-    return path_.substr(0, path_.rfind('/') + 1) + coordinator.to_string() + ".commit";
-  }
-  std::string log_path() const { return path_ + "/log"; }
-  Status replay(const os::Cancellation& cancellation) const;
-
   std::string path_;
 };
 

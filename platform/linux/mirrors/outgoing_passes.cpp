@@ -129,19 +129,15 @@ Result<Origin> OutgoingPasses::origin_of(const ports::MirrorPass& request) const
 }
 
 Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
-  std::vector<os::FileHandle> sockets;
+  const bool sends_index = std::ranges::any_of(
+      group, [](const auto& member) { return member->started_at < member->sends_index_until; });
   std::vector<PassSource> sources;
   std::vector<std::string> names;
   for (const auto& one : group) {
     const ports::MirrorPass& member = one->request;
     ES_CHECK(origin_of(member));
-    ES_TRY(sockets.emplace_back(),
-           job.call<os::FileHandle>([this, member](Done<os::FileHandle> done) {
-             ports_.connect(member.to, member.mirror, std::move(done));
-           }));
     names.push_back(member.volume);
-    sources.push_back({sockets.back().get(),
-                       ports_.volumes.data_path(member.volume),
+    sources.push_back({ports_.volumes.data_path(member.volume),
                        [this, &member] { return origin_of(member); },
                        one->index,
                        kSettlingDelay,
@@ -150,7 +146,7 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
                        member.mirror,
                        ports_.volumes.directory_of(member.volume),
                        {},
-                       one->started_at < one->sends_index_until});
+                       sends_index});
     ES_CHECK(ports_.volumes.inspect([&](const volumes::VolumeStore&) {
       if (one->index.stamp != 0) at_boot_.erase(member.volume);
       if (at_boot_.contains(member.volume)) sources.back().at_boot = at_boot_.at(member.volume);
@@ -159,6 +155,10 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
   }
   Pass& pass = *group.front();
   const ports::MirrorPass& request = pass.request;
+  ES_TRY(const os::FileHandle socket,
+         job.call<os::FileHandle>([this, request](Done<os::FileHandle> done) {
+           ports_.connect(request.to, request.mirror, std::move(done));
+         }));
   FrozenTasks frozen(job, ports_.volumes.post(), ports_.freezer.weak(), names,
                      std::max(request.freeze_timeout, milliseconds(1)));
   StoppingTasks stopping(pass, [&] {
@@ -167,13 +167,15 @@ Status OutgoingPasses::run(const loop::Job& job, const Group& group) {
     });
   });
   Writers& writers = request.move.empty() ? static_cast<Writers&>(frozen) : stopping;
-  ES_TRY(const std::vector<SentPass> sent, send_pass(sources, writers, pass.cancellation));
+  ES_TRY(const std::vector<SentPass> sent,
+         send_pass(socket.get(), sources, writers, pass.cancellation));
   for (size_t i = 0; i < sent.size(); ++i) group[i]->sent = sent[i];
   if (request.move.empty()) return {};
   ES_CHECK(pass.cancellation.check());
-  return ports_.volumes.change([&](const volumes::VolumeStore& store) {
-    return hand_over(store, request.volume, request.move,
-                     CopyTime::ago(os::steady_now() - pass.sent.copied_at));
+  return ports_.volumes.change([&](const volumes::VolumeStore& store) -> Status {
+    const CopyTime copied_at = CopyTime::ago(os::steady_now() - pass.sent.copied_at);
+    for (const std::string& name : names) ES_CHECK(hand_over(store, name, request.move, copied_at));
+    return {};
   });
 }
 

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <bit>
+#include <deque>
 
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
@@ -19,6 +19,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/remove_tree.h"
 #include "platform/linux/volumes/host_paths.h"
 #include "platform/linux/volumes/volume_merge.h"
 
@@ -30,122 +31,183 @@ constexpr uint64_t kMaxCopyAgeNs = hours(24 * 365).ns;
 
 Result<Hello> receive_hello(RecordStream& stream) {
   ES_TRY(const Record record, stream.receive());
-  if (record.kind != Record::kHello || record.data.size() > kMaxHelloBytes)
-    return invalid("the pass does not begin with a greeting");
+  if (record.kind != Record::kHello) return invalid("the pass does not begin with a greeting");
   ES_TRY(Hello hello, wire::decode<Hello>(record.data));
-  Volume& volume = hello.origin.volume;
-  ES_CHECK(check_volume_name(volume.name));
-  if (hello.key.size() != crypto::kHashKeyBytes || !volume.options.empty())
+  if (hello.volumes.empty() || hello.volumes.size() > kMaxVolumesPerMove)
     return invalid("the greeting is malformed");
-  volume.labels.erase(kAnonymousLabel);
-  volume.set_aside.reset();
+  for (OfferedVolume& offered : hello.volumes) {
+    Volume& volume = offered.origin.volume;
+    ES_CHECK(check_volume_name(volume.name));
+    if (offered.key.size() != crypto::kHashKeyBytes || !volume.options.empty() ||
+        wire::encode(offered.origin).size() > kMaxOriginBytes || offered.mirror.empty() ||
+        std::ranges::count(hello.volumes, offered.mirror, &OfferedVolume::mirror) > 1)
+      return invalid("the greeting is malformed");
+    volume.labels.erase(kAnonymousLabel);
+    volume.set_aside.reset();
+  }
   return hello;
 }
 
-// A node gives a volume an empty "_data" if that is missing.
-Status check_same_data(const Origin& old, const Origin& now) {
-  if (now.is_restored || old.node != now.node || old.volume.created_at != now.volume.created_at ||
-      old.data_born_at == now.data_born_at || old.data_born_at.ns == 0 || now.data_born_at.ns == 0)
-    return {};
-  return conflict("shows that the directory of the volume was replaced");
+Error refusal_for(const MirrorDamage& damage) {
+  return damage_error("the mirror is kept, because the owner's disk " + damage.what.description,
+                      damage.is_proven);
 }
+
+// One mirror during a pass.
+struct ReceivingMirror {
+  ReceivingMirror(const OfferedVolume& volume, MirrorDirectory place, MirrorState before,
+                  layers::RootedDir files)
+      : offered(volume),
+        directory(std::move(place)),
+        state(std::move(before)),
+        root(std::move(files)) {}
+
+  const OfferedVolume& offered;
+  const MirrorDirectory directory;
+  const MirrorState state;  // before the pass; changes go to the journal if it is complete
+  const layers::RootedDir root;
+  TreeWriter writer{root};
+  UnexplainedChanges unexplained{root, directory.path() + "/overwritten"};
+  std::string digest = state.digest;
+  std::string differing_path;
+  std::optional<std::string> merge_record;  // not set: the mirror has that of the owner
+};
 
 class PassReceiver {
  public:
-  PassReceiver(RecordStream& stream, const MirrorDirectory& mirror, const layers::RootedDir& root,
-               MirrorState state, const os::Cancellation& cancellation)
+  PassReceiver(RecordStream& stream, const MirrorGroup& group, std::deque<ReceivingMirror>& mirrors,
+               NodeId sender, const os::Cancellation& cancellation)
       : stream_(stream),
-        mirror_(mirror),
-        root_(root),
-        state_(std::move(state)),
+        group_(group),
+        mirrors_(mirrors),
+        sender_(sender),
         cancellation_(cancellation) {}
 
-  Result<ReceivedPass> run(const Hello& hello) {
-    static const uint64_t incarnation = static_cast<uint64_t>(os::steady_now().ns) | 1;
-    Stamp stamp =
-        state_.is_complete() && state_.origin.volume.created_at == hello.origin.volume.created_at
-            ? state_.stamp
-            : Stamp();
-    if (state_.origin.data_born_at != hello.origin.data_born_at) stamp.settled_before = {};
-    ES_CHECK(stream_.send({.kind = Record::kHello,
-                           .target = volumes::merge_record_version(mirror_.path()),
-                           .offset = incarnation,
-                           .data = state_.generation,
-                           .stamp = stamp}));
-    if (!state_.is_complete() || hello.generation != state_.generation)
-      ES_CHECK(send_index(hello.key));
+  Result<ReceivedPass> run() {
+    for (const ReceivingMirror& mirror : mirrors_) ES_CHECK(greet(mirror));
     for (;;) {
       ES_TRY(Record record, stream_.receive());
       if (record.kind == 0) return unavailable("the sender has given up");
-      if (record.kind == Record::kDamage)
-        return conflict(shortened(record.data, kMaxPassErrorBytes));
-      const bool is_final = record.kind == Record::kCommit || record.kind == Record::kPrepare;
-      if (is_final || record.kind == Record::kSync) ES_CHECK(unexplained_.finish_round());
-      if (is_final) return commit(hello.origin, record);
-      if (record.kind == Record::kBarrier || record.kind == Record::kSync)
-        ES_CHECK(sync());
-      else if (record.kind == Record::kCompare)
-        ES_CHECK(compare(hello.key, record));
-      else if (record.kind == Record::kSendIndex)
-        ES_CHECK(send_index(hello.key));
-      else if (record.kind == Record::kOwnerIndex)
-        ES_CHECK(receive_owner_index(hello.key));
-      else if (record.kind == Record::kMergeRecord)
-        ES_CHECK(add_to_merge_record(record.data));
-      else
-        ES_CHECK(take(record));
-      if (record.kind == Record::kSync) ES_CHECK(stream_.send({.kind = Record::kDone}));
+      if (record.volume >= mirrors_.size()) return invalid("a record names no volume");
+      if (record.kind == Record::kCommit) return commit(record);
+      ES_CHECK(handle(mirrors_[record.volume], record));
     }
   }
 
  private:
-  Status compare(const std::string& key, const Record& expected) {
+  Status greet(const ReceivingMirror& mirror) {
+    static const uint64_t incarnation = static_cast<uint64_t>(os::steady_now().ns) | 1;
+    MirrorState state = mirror.state;
+    state.origin.volume.labels.clear();
+    state.copied_at = {};
+    return stream_.send({.kind = Record::kHello,
+                         .target = volumes::merge_record_version(mirror.directory.path()),
+                         .offset = incarnation,
+                         .data = wire::encode(state)});
+  }
+
+  Status handle(ReceivingMirror& mirror, Record& record) {
+    switch (record.kind) {
+      case Record::kBarrier:
+        return sync();
+      case Record::kSync:
+        ES_CHECK(finish_round());
+        return stream_.send({.kind = Record::kDone});
+      case Record::kDamage:
+        ES_CHECK(finish_round());
+        return keep_if_damaged(mirror, damage_error(record.data, record.type == 1));
+      case Record::kCompare:
+        return compare(mirror, record);
+      case Record::kSendIndex:
+        return send_index(mirror);
+      case Record::kOwnerIndex:
+        return receive_owner_index(mirror.offered);
+      case Record::kMergeRecord:
+        return add_to_merge_record(mirror, record.data);
+      case Record::kDigest:
+        mirror.digest = record.data.substr(0, kMirrorDigestBytes);
+        return {};
+      default:
+        return take(mirror, record);
+    }
+  }
+
+  // The evidence may be gone at the next pass, so the damage is committed for the whole group.
+  Status keep_if_damaged(const ReceivingMirror& damaged, const Status& examined) {
+    if (examined.ok() || examined.error().code != Errc::kConflict) return examined;
+    std::string description = examined.error().message;
+    if (mirrors_.size() > 1) description += " in volume " + damaged.offered.origin.volume.name;
+    crypto::OsRandom random;
+    const MirrorDamage damage{{sender_, shortened(description, kMaxPassErrorBytes)},
+                              is_sound_ && examined.error().reason == Reason::kProvenDamage,
+                              VolumeMirrorId::draw(random)};
+    std::vector<MirrorState> states;
+    for (const ReceivingMirror& mirror : mirrors_) {
+      states.push_back(mirror.state);
+      if (mirror.state.is_complete()) states.back().damage = damage;
+    }
+    ES_CHECK(group_.log({}, std::move(states)));
+    return refusal_for(damage);
+  }
+
+  Status finish_round() {
+    for (ReceivingMirror& mirror : mirrors_)
+      ES_CHECK(keep_if_damaged(mirror, mirror.unexplained.finish_round()));
+    return sync();
+  }
+
+  Status compare(ReceivingMirror& mirror, const Record& expected) {
     constexpr size_t kMaxPathBytes = 60;
     if (expected.type == 0)
-      return stream_.send({.kind = Record::kDone, .data = std::exchange(differing_path_, {})});
-    if (differing_path_.empty() && !matches(root_, key, expected))
-      differing_path_ = expected.path.empty() ? "." : expected.path.substr(0, kMaxPathBytes);
+      return stream_.send(
+          {.kind = Record::kDone, .data = std::exchange(mirror.differing_path, {})});
+    if (!mirror.differing_path.empty() || matches(mirror.root, mirror.offered.key, expected))
+      return {};
+    mirror.differing_path = expected.path.empty() ? "." : expected.path.substr(0, kMaxPathBytes);
+    is_sound_ = false;
     return {};
   }
 
-  Status send_index(const std::string& key) {
-    ES_CHECK(stream_.flush());
+  Status send_index(const ReceivingMirror& mirror) {
     TreeIndex index;
-    index.key = key;
-    ES_CHECK(TreeDiffer(root_, index, nullptr, cancellation_).run(true));
+    index.key = mirror.offered.key;
+    ES_CHECK(TreeDiffer(mirror.root, index, nullptr, cancellation_).run(true));
+    if (!index.unreadable.empty()) is_sound_ = false;
     return send_entries(index.entries, [this](const Record& one) { return stream_.send(one); });
   }
 
-  Status receive_owner_index(const std::string& key) {
-    result_.owner_index = std::make_shared<TreeIndex>();
-    result_.owner_index->key = key;
-    ES_TRY(result_.owner_index->entries, receive_entries([this] { return stream_.receive(); }));
+  Status receive_owner_index(const OfferedVolume& offered) {
+    const auto& index = result_.owner_indexes[offered.mirror] = std::make_shared<TreeIndex>();
+    index->key = offered.key;
+    ES_TRY(index->entries, receive_entries([this] { return stream_.receive(); }));
     return {};
   }
 
-  Status add_to_merge_record(const std::string& part) {
-    merge_record_ = std::move(merge_record_).value_or("") + part;
-    return merge_record_->size() <= layers::kMaxFileListBytes
+  static Status add_to_merge_record(ReceivingMirror& mirror, const std::string& part) {
+    mirror.merge_record = std::move(mirror.merge_record).value_or("") + part;
+    return mirror.merge_record->size() <= layers::kMaxFileListBytes
                ? Status()
                : invalid("the list of merged files is too long");
   }
 
-  Status take(Record& change) {
-    const std::string framed = state_.is_complete() ? frame(change) : std::string();
-    const bool is_logged = state_.is_complete() && journal_files_ == 0 && may_be_logged(change) &&
+  Status take(ReceivingMirror& mirror, Record& change) {
+    const bool is_complete = mirror.state.is_complete();
+    const std::string framed = is_complete ? frame(change) : std::string();
+    const bool is_logged = is_complete && journal_files_ == 0 && may_be_logged(change) &&
                            (logged_bytes_ += framed.size()) <= kMaxLoggedPassBytes;
     if (is_logged) logged_.push_back(change);
     ES_CHECK(unpack_change(change));
     const SpaceBudget::Need need = SpaceBudget::need_of(change);
     result_.written_bytes += framed.size() + change.data.size();
-    has_changes_ = true;
-    if (!state_.is_complete()) {
-      is_dirty_ = true;
+    mirror.digest.clear();
+    if (!is_complete) {
+      has_unsynced_files_ = true;
       ES_CHECK(space_.take(need));
-      ES_CHECK(writer_.apply(change));
-      return writer_.refused_attribute();
+      ES_CHECK(mirror.writer.apply(change));
+      return mirror.writer.refused_attribute();
     }
-    if (change.is_unexplained) ES_CHECK(unexplained_.examine(change, cancellation_));
+    if (change.is_unexplained)
+      ES_CHECK(keep_if_damaged(mirror, mirror.unexplained.examine(change, cancellation_)));
     replay_need_.bytes += need.bytes;
     replay_need_.files += need.files;
     if (is_logged) return {};
@@ -160,126 +222,129 @@ class PassReceiver {
     return sync();  // they may be of an earlier round
   }
 
-  // The first mirror of the transaction decides for all, when its sender tells it to commit.
-  Status commit_in_transaction(MirrorState next, const Record& prepare) {
-    next.coordinator = VolumeMirrorId::parse(prepare.path).value_or(VolumeMirrorId());
-    next.transaction = prepare.data;
-    if (next.coordinator.empty() || next.transaction.size() != next.generation.size())
-      return invalid("the transaction is malformed");
-    ES_CHECK(mirror_.prepare(next));
-    ES_CHECK(stream_.send({.kind = Record::kDone}));
-    ES_TRY(const Record decision, stream_.receive());
-    if (decision.kind != Record::kCommit) return unavailable("the sender has given up");
-    return mirror_.commit_prepared(next);
-  }
-
   Status add_to_journal(const std::string& framed) {
-    is_dirty_ = true;
     ES_CHECK(space_.take({framed.size(), journal_ ? 0u : 2u}));
     if (!journal_) {
       if (++journal_files_ > kMaxJournalFiles) return invalid("the pass has too many rounds");
-      ES_CHECK(os::make_directories(mirror_.pending_path(), 0700));
-      ES_TRY(
-          journal_,
-          os::create_file(mirror_.pending_path() + "/" + std::to_string(journal_files_), {}, 0600));
+      ES_CHECK(os::make_directories(group_.pending_path(), 0700));
+      ES_TRY(journal_, os::create_file(group_.pending_path() + "/" + std::to_string(journal_files_),
+                                       {}, 0600));
     }
     return pacer_.write(journal_.get(), framed).ok() ? Status()
                                                      : os::os_error("cannot write a journal");
   }
 
   Status sync() {
-    if (!std::exchange(is_dirty_, false)) return {};
     const os::FileHandle journal = std::exchange(journal_, {});
-    if ((journal ? fsync(journal.get()) : syncfs(root_.descriptor())) == 0) return {};
-    return os::os_error("cannot sync " + mirror_.path());
+    if ((journal && fsync(journal.get()) != 0) || (std::exchange(has_unsynced_files_, false) &&
+                                                   syncfs(mirrors_.front().root.descriptor()) != 0))
+      return os::os_error("cannot sync " + mirrors_.front().directory.path());
+    return {};
   }
 
-  Result<ReceivedPass> commit(const Origin& origin, const Record& request) {
-    const bool prepares = request.kind == Record::kPrepare;
-    if (prepares) ES_CHECK(move_log_to_journal());
+  // Writes nothing if only the time of the copy is new.
+  Status write_commit(const std::string& generation, Stamp stamp) {
+    std::vector<MirrorState> states;
+    bool has_changed = false;
+    for (const ReceivingMirror& mirror : mirrors_) {
+      const MirrorState& old = mirror.state;
+      states.push_back(
+          {mirror.offered.origin, generation, result_.copied_at, stamp, mirror.digest});
+      has_changed = has_changed || old.generation != generation || old.stamp != stamp ||
+                    old.origin != mirror.offered.origin || old.digest != mirror.digest;
+      stamp.number = 0;
+    }
+    if (!has_changed) return {};
+    ES_CHECK(space_.take({replay_need_.bytes + logged_bytes_, replay_need_.files + 1}));
+    if (journal_files_ == 0) return group_.log(std::move(logged_), std::move(states));
+    ES_CHECK(group_.commit(std::move(states)));
+    return group_.apply_journal(cancellation_);
+  }
+
+  Result<ReceivedPass> commit(const Record& request) {
     result_.copied_at =
         CopyTime::ago({static_cast<int64_t>(std::min(request.length, kMaxCopyAgeNs))});
-    ES_CHECK(sync());
-    const bool is_new = has_changes_ || !state_.is_complete();
-    const MirrorState next{origin, is_new ? MirrorState::new_generation() : state_.generation,
-                           result_.copied_at, request.stamp};
-    if (!logged_.empty() || (!is_new && next.stamp != state_.stamp)) {
-      ES_CHECK(space_.take({replay_need_.bytes + logged_bytes_, 1}));
-      ES_CHECK(mirror_.log({std::move(logged_), next}));
-    } else if (journal_files_ > 0) {
-      ES_CHECK(space_.take(replay_need_));
-      ES_CHECK(mirror_.checkpoint());
-      ES_CHECK(prepares ? commit_in_transaction(next, request) : mirror_.commit(next));
-      ES_CHECK(mirror_.recover(cancellation_));
-    } else if (is_new || origin != state_.origin) {
-      // What an earlier pass has written may not be on the disk yet.
-      if (is_new && !has_changes_ && syncfs(root_.descriptor()) != 0)
-        return os::os_error("cannot sync " + mirror_.path());
-      ES_CHECK(mirror_.checkpoint());
-      ES_CHECK(mirror_.save(next));
+    std::string generation = mirrors_.front().state.generation;
+    const bool has_new_member = std::ranges::any_of(mirrors_, [&](const ReceivingMirror& mirror) {
+      return !mirror.state.is_complete() || mirror.state.generation != generation;
+    });
+    // What an earlier pass has written to an incomplete mirror may not be on the disk yet.
+    if (has_new_member) has_unsynced_files_ = true;
+    ES_CHECK(finish_round());
+    if (has_new_member || !logged_.empty() || journal_files_ > 0)
+      generation = MirrorState::new_generation();
+    ES_CHECK(write_commit(generation, request.stamp));
+    // A mirror that has just become complete must not depend on the log of another for that.
+    if (has_new_member) ES_CHECK(group_.recover(cancellation_));
+    for (const ReceivingMirror& mirror : mirrors_) {
+      if (!mirror.merge_record) continue;
+      const std::string path = mirror.directory.path() + volumes::kMergeRecordFile;
+      ES_CHECK(mirror.merge_record->empty()
+                   ? os::remove_file(path)
+                   : os::write_file_atomically(path, *mirror.merge_record, 0600));
     }
-    if (const std::string path = mirror_.path() + volumes::kMergeRecordFile; merge_record_)
-      ES_CHECK(merge_record_->empty() ? os::remove_file(path)
-                                      : os::write_file_atomically(path, *merge_record_, 0600));
-    ES_CHECK(stream_.send({.kind = Record::kDone, .data = next.generation}));
+    ES_CHECK(stream_.send({.kind = Record::kDone, .data = generation}));
     ES_CHECK(stream_.flush());
     return result_;
   }
 
   RecordStream& stream_;
-  const MirrorDirectory& mirror_;
-  const layers::RootedDir& root_;
-  const MirrorState state_;  // before the pass; changes go to the journal if it is complete
+  const MirrorGroup& group_;
+  std::deque<ReceivingMirror>& mirrors_;  // by Record::volume
+  const NodeId sender_;
   const os::Cancellation& cancellation_;
-  TreeWriter writer_{root_};
-  UnexplainedChanges unexplained_{root_, mirror_.path() + "/overwritten"};
-  SpaceBudget space_{root_.descriptor()};
+  SpaceBudget space_{mirrors_.front().root.descriptor()};
   os::WritePacer pacer_;  // of the journal
   os::FileHandle journal_;
   size_t journal_files_ = 0;
   std::vector<Record> logged_;  // all changes, as long as they fit into the log
   size_t logged_bytes_ = 0;
-  std::string differing_path_;
-  std::optional<std::string> merge_record_;  // not set: the mirror has that of the owner
   SpaceBudget::Need replay_need_;
-  bool has_changes_ = false;
-  bool is_dirty_ = false;
+  bool has_unsynced_files_ = false;
+  bool is_sound_ = true;  // this pass has found no fault in the mirrors
   ReceivedPass result_;
 };
 
-Result<ReceivedPass> receive_from(RecordStream& stream, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation, bool is_recovered) {
+Result<ReceivedPass> receive_from(RecordStream& stream, NodeId sender, const OpenGroup& open,
+                                  const os::Cancellation& cancellation) {
   ES_TRY(const Hello hello, receive_hello(stream));
-  ES_TRY(std::optional<MirrorState> state, mirror.state());
-  if (state && os::exists(mirror.data_path())) {
-    if (!is_recovered) {
-      ES_CHECK(mirror.recover(cancellation));
-      ES_TRY(state, mirror.state());
-    }
-  } else {
-    ES_CHECK(mirror.create(hello.origin));
-    state = MirrorState{hello.origin};
+  MirrorIds ids;
+  for (const OfferedVolume& offered : hello.volumes) ids.push_back(offered.mirror);
+  ES_TRY(const MirrorGroup group, open(ids));
+  ES_TRY(MirrorStates states, group.states());
+  for (const auto& [id, state] : states) {
+    if (state.damage && state.is_complete()) return refusal_for(*state.damage);
   }
-  if (state->is_complete()) ES_CHECK(check_same_data(state->origin, hello.origin));
-  if (!state->is_complete()) ES_CHECK(volumes::check_keeps_owners(mirror.path()));
-  ES_TRY(const layers::RootedDir root, layers::RootedDir::open(mirror.data_path()));
-  return PassReceiver(stream, mirror, root, *state, cancellation).run(hello);
+  std::deque<ReceivingMirror> mirrors;
+  for (const OfferedVolume& offered : hello.volumes) {
+    const MirrorDirectory directory = group.directory_of(offered.mirror);
+    if (!states.contains(offered.mirror) || !os::exists(directory.data_path())) {
+      ES_CHECK(group.recover(cancellation));
+      ES_CHECK(directory.create(offered.origin));
+      states[offered.mirror] = {offered.origin};
+    }
+    const MirrorState& state = states.at(offered.mirror);
+    if (!state.is_complete()) ES_CHECK(volumes::check_keeps_owners(directory.path()));
+    ES_TRY(layers::RootedDir root, layers::RootedDir::open(directory.data_path()));
+    mirrors.emplace_back(offered, directory, state, std::move(root));
+  }
+  Result<ReceivedPass> result = PassReceiver(stream, group, mirrors, sender, cancellation).run();
+  if (!result.ok()) static_cast<void>(os::remove_tree(group.pending_path()).ok());
+  return result;
 }
 
 }  // namespace
 
-Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation, bool is_recovered) {
+Result<ReceivedPass> receive_pass(int socket, NodeId sender, const OpenGroup& open,
+                                  const os::Cancellation& cancellation) {
   RecordStream stream(socket, cancellation);
-  Result<ReceivedPass> result = receive_from(stream, mirror, cancellation, is_recovered);
+  Result<ReceivedPass> result = receive_from(stream, sender, open, cancellation);
   if (result.ok()) return result;
-  mirror.drop_unprepared();
-  const char* const prefix = result.error().code == Errc::kConflict
-                                 ? "the mirror is set aside, because the owner's disk "
-                                 : "";
-  static_cast<void>(
-      stream.send({.kind = Record::kError, .data = prefix + result.error().message}).ok() &&
-      stream.flush().ok());
+  const Record error{.kind = Record::kError,
+                     .type = static_cast<uint32_t>(result.error().code),
+                     .offset = static_cast<uint64_t>(result.error().reason),
+                     .data = result.error().message};
+  static_cast<void>(stream.send(error).ok() && stream.flush().ok());
   return result;
 }
 

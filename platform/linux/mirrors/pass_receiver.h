@@ -1,7 +1,7 @@
 #pragma once
 // The receiving side of a pass (docs/formats/volume-pass.md). It does not trust the sender.
 
-#include "platform/linux/mirrors/mirror_directory.h"
+#include "platform/linux/mirrors/mirror_group.h"
 #include "platform/linux/mirrors/tree_index.h"
 
 namespace es::mirrors {
@@ -9,15 +9,18 @@ namespace es::mirrors {
 struct ReceivedPass {
   CopyTime copied_at;  // newer than that on the disk, if nothing has changed
   uint64_t written_bytes = 0;
-  std::shared_ptr<TreeIndex> owner_index = {};  // only if an export has asked for the pass
+  // Only if an export has asked for the pass.
+  std::map<VolumeMirrorId, std::shared_ptr<TreeIndex>> owner_indexes = {};
 };
 
-// Blocks until the pass has ended, and tells the sender of an error. A complete mirror is afterwards
-// what it was, or the new copy. Errors: those of RecordStream and MirrorDirectory; kInvalid; kLimit
-// if the disk is too full; kConflict if the volume must not overwrite the mirror, with a message
-// that follows "the owner's disk".
-// `is_recovered`: the last use of the mirror was a pass of this process that has succeeded.
-Result<ReceivedPass> receive_pass(int socket, const MirrorDirectory& mirror,
-                                  const os::Cancellation& cancellation, bool is_recovered = false);
+// Returns the group that a sender has named, ready for MirrorGroup::log(). An error ends the pass.
+using OpenGroup = std::function<Result<MirrorGroup>(const MirrorIds&)>;
+
+// Blocks until the pass has ended, and tells the sender of an error. Afterwards, all complete mirrors
+// are what they were, or all have the new copy. If the volumes must not overwrite them, they get a
+// MirrorState::damage. Errors: those of RecordStream, MirrorGroup and `open`; kInvalid; kLimit if the
+// disk is too full; kConflict for mirrors with a damage.
+Result<ReceivedPass> receive_pass(int socket, NodeId sender, const OpenGroup& open,
+                                  const os::Cancellation& cancellation);
 
 }  // namespace es::mirrors

@@ -1,8 +1,7 @@
 #include "platform/linux/mirrors/pass_sender.h"
 
-#include <cstring>
-
 #include <deque>
+
 #include "core/base/utf8.h"
 #include "core/wire/codec.h"
 #include "platform/linux/mirrors/comparison.h"
@@ -10,6 +9,7 @@
 #include "platform/linux/mirrors/hello.h"
 #include "platform/linux/mirrors/index_transfer.h"
 #include "platform/linux/mirrors/record_stream.h"
+#include "platform/linux/mirrors/tree_digest.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/volumes/volume_store.h"
 
@@ -24,82 +24,143 @@ constexpr size_t kMaxHeldBytes = 4 << 20;
 
 Error malformed_reply() { return corrupt("the receiving node has sent a malformed reply"); }
 
-// Sends one volume of a pass.
-class PassSender {
+// The stream that the volumes of a pass share.
+class SenderStream {
  public:
-  PassSender(const PassSource& source, const os::Cancellation& cancellation)
-      : stream_(source.socket, cancellation),
+  SenderStream(int socket, const os::Cancellation& cancellation) : stream_(socket, cancellation) {}
+
+  Status send(const Record& record) { return explained(stream_.send(record)); }
+
+  Status send_change(Record change, bool is_last_round) {
+    held_bytes_ += change.data.size() + change.path.size() + sizeof change;
+    held_.push_back(std::move(change));
+    return is_last_round && held_bytes_ <= kMaxHeldBytes ? Status() : send_held();
+  }
+
+  Status send_held() {
+    held_bytes_ = 0;
+    for (Record& record : std::exchange(held_, {})) {
+      compress(record);
+      ES_CHECK(send(record));
+    }
+    return {};
+  }
+
+  Result<Record> receive() {
+    ES_CHECK(explained(stream_.flush()));
+    return receive_next();
+  }
+
+  // Returns the data of the kDone that answers the request.
+  Result<std::string> ask(const Record& request) {
+    ES_CHECK(send(request));
+    ES_TRY(Record reply, receive());
+    if (reply.kind != Record::kDone || reply.data.size() > kMaxGenerationBytes)
+      return malformed_reply();
+    return std::move(reply.data);
+  }
+
+  uint64_t sent_bytes() const { return stream_.sent_bytes(); }
+
+ private:
+  Result<Record> receive_next() {
+    ES_TRY(Record record, stream_.receive());
+    if (record.kind == 0) return unavailable("the connection was lost");
+    if (record.kind != Record::kError) return record;
+    std::string text = record.data.substr(0, kMaxReasonBytes);
+    std::ranges::replace_if(text, [](char one) { return one < ' ' || one > '~'; }, '?');
+    Error error = conflict("on the receiving node, " + text);
+    if (record.type == static_cast<uint32_t>(Errc::kUnavailable)) error.code = Errc::kUnavailable;
+    for (const Reason reason : {Reason::kMirrorIsSound, Reason::kProvenDamage}) {
+      if (record.offset == static_cast<uint64_t>(reason)) error.reason = reason;
+    }
+    return error;
+  }
+
+  // A receiver says why before it closes the connection.
+  Status explained(Status sent) {
+    if (sent.ok() || sent.error().code != Errc::kUnavailable) return sent;
+    const Result<Record> last = receive_next();
+    return last.ok() ? sent : last.error();
+  }
+
+  RecordStream stream_;
+  std::vector<Record> held_;
+  size_t held_bytes_ = 0;
+};
+
+// Sends one volume of a pass. Its functions are called in their order here.
+class VolumeSender {
+ public:
+  VolumeSender(SenderStream& stream, uint32_t number, const PassSource& source,
+               const os::Cancellation& cancellation)
+      : stream_(stream),
+        number_(number),
         source_(source),
         index_(source.index),
         cancellation_(cancellation) {}
 
-  // Makes the index that of the mirror, and returns the differ for the rounds.
-  Result<TreeDiffer*> begin() {
+  Result<OfferedVolume> offer() {
     ES_TRY(origin_, source_.origin());
     ES_TRY(root_, layers::RootedDir::open(source_.data_path));
-    const std::string hello = wire::encode(Hello{origin_, index_.key, index_.generation});
-    if (hello.size() > kMaxHelloBytes) return over_limit("its labels are too large");
-    ES_TRY(greeting_, ask({.kind = Record::kHello, .data = hello}));
-    const uint64_t own = has_stamp() ? volumes::read_stamp(source_.directory, &settled_before_) : 0;
-    if (own != greeting_.stamp.number || greeting_.stamp.settled_before.ns == 0)
-      settled_before_ = {};
-    settled_before_ = std::max(settled_before_, greeting_.stamp.settled_before);
-    if (is_complete() && greeting_.data == index_.generation) {
+    if (wire::encode(origin_).size() > kMaxOriginBytes)
+      return over_limit("its labels are too large");
+    return OfferedVolume{source_.mirror, origin_, index_.key};
+  }
+
+  Status receive_greeting() {
+    ES_TRY(greeting_, stream_.receive());
+    Result<MirrorState> state = wire::decode<MirrorState>(greeting_.data);
+    if (greeting_.kind != Record::kHello || !state.ok()) return malformed_reply();
+    mirror_ = *std::move(state);
+    if (!is_complete() || mirror_.origin.volume.created_at != origin_.volume.created_at)
+      mirror_.stamp = {};
+    if (has_new_directory() && !must_be_copy()) mirror_.stamp.settled_before = {};
+    return {};
+  }
+
+  // Makes the index that of the mirror, and returns the differ for the rounds. `settled_before` is as
+  // in Stamp. `has_gone_back`: the group has an older stamp than its node had confirmed.
+  Result<TreeDiffer*> begin(WallTime settled_before, bool has_gone_back) {
+    if (is_complete() && mirror_.generation == index_.generation) {
       ES_CHECK(compare());
     } else {
-      if (is_complete() && greeting_.stamp.number < index_.stamp)
+      if (is_complete() && has_gone_back)
         index_.mirror_fault = "the mirror's disk had lost writes that it had confirmed";
-      ES_CHECK(receive_index(settled_before_));
+      ES_CHECK(receive_index(settled_before));
     }
     index_.receiver = greeting_.offset;
-    if (has_stamp() && own < greeting_.stamp.number)
+    if (has_stamp() && volumes::read_stamp(source_.directory) < mirror_.stamp.number)
       return report_damage(disk_fault_text(DiskFault::kLostWrites));
     if (has_stamp()) ES_CHECK(send_merge_record());
     if (is_complete()) before_.emplace(index_.generation, index_.entries);
-    const auto sink = [this](Record record) -> Status {
-      held_bytes_ += record.data.size() + record.path.size() + sizeof record;
-      held_.push_back(std::move(record));
-      return differ_->is_last() && held_bytes_ <= kMaxHeldBytes ? Status() : send_held();
+    const auto sink = [this](Record change) {
+      return stream_.send_change(addressed(std::move(change)), differ_->is_last());
     };
     differ_.emplace(*root_, index_, sink, cancellation_, source_.settling_delay);
-    differ_->check_scan = [this, is_first = true](const Entries& found) mutable -> Status {
-      if (!std::exchange(is_first, false) || !is_complete()) return {};
-      const std::string lost = find_lost_files(*root_, index_, found, source_.at_boot.get());
-      return lost.empty() ? Status() : report_damage(lost);
+    differ_->check_scan = [this, is_first = true](const Entries& found) mutable {
+      return std::exchange(is_first, false) && is_complete() ? check_first_scan(found) : Status();
     };
     return &*differ_;
   }
 
-  bool is_complete() const { return !greeting_.data.empty(); }
-  // Returns true if the commit replaces one complete copy with another.
-  bool replaces_data() const { return is_complete() && index_.generation.empty(); }
-  VolumeMirrorId mirror() const { return source_.mirror; }
-
-  Result<Record> sync() { return ask({.kind = Record::kSync}); }
-
   // Call this after the last round.
   Status finish(Instant copied_at) {
     sent_.copied_at = copied_at;
-    ES_CHECK(send_held());
     ES_TRY(const Origin now, source_.origin());
     if (now.data_born_at != origin_.data_born_at)
       return conflict("the directory of the volume was replaced during the copy");
-    if (has_stamp()) advance_stamp();
+    if (index_.generation.empty() || mirror_.digest.empty())
+      ES_CHECK(send({.kind = Record::kDigest, .data = tree_digest(index_)}));
     if (!source_.sends_index) return {};
     ES_CHECK(send({.kind = Record::kOwnerIndex}));
     return send_entries(index_.entries, [this](const Record& one) { return send(one); });
   }
 
-  // `request`: a kPrepare or a kCommit.
-  Status commit(Record request) {
-    request.length = static_cast<uint64_t>((os::steady_now() - sent_.copied_at).ns);
-    request.stamp = stamp_;
-    ES_TRY(const Record reply, ask(request));
-    if (request.kind != Record::kCommit) return {};
-    index_.generation = reply.data;
-    index_.stamp = stamp_.number;
+  void set_committed(const std::string& generation, const Stamp& stamp) {
+    index_.generation = generation;
+    index_.stamp = stamp.number;
     has_committed_ = true;
-    return {};
   }
 
   // Call this last, also after an error.
@@ -118,8 +179,31 @@ class PassSender {
     return sent_;
   }
 
- private:
+  const PassSource& source() const { return source_; }
+  // The state before this pass, with only as much of its stamp as applies to the volume.
+  const MirrorState& mirror() const { return mirror_; }
+  bool is_complete() const { return mirror_.is_complete(); }
   bool has_stamp() const { return !source_.directory.empty(); }
+  bool has_new_directory() const { return mirror_.origin.data_born_at != origin_.data_born_at; }
+
+ private:
+  // Returns true if the directory is new, and neither a restore nor a new owner explains that.
+  bool must_be_copy() const {
+    const Origin& old = mirror_.origin;
+    if (!has_new_directory() || old.data_born_at.ns == 0 || origin_.data_born_at.ns == 0)
+      return false;
+    return !origin_.is_restored && old.node == origin_.node &&
+           old.volume.created_at == origin_.volume.created_at;
+  }
+
+  Status check_first_scan(const Entries& found) {
+    const Entries* const at_boot = source_.at_boot.get();
+    const bool is_on_new_disk = mirror_.origin.store_born_at != origin_.store_born_at;
+    if (must_be_copy() && !is_copy_of_mirrored(index_.entries, found, at_boot, is_on_new_disk))
+      return report_damage("shows that the directory of the data was replaced");
+    const std::string lost = find_lost_files(*root_, index_, found, at_boot);
+    return lost.empty() ? Status() : report_damage(lost, index_.mirror_fault.empty());
+  }
 
   // The record is read before the files, so it is never newer than they are.
   Status send_merge_record() {
@@ -132,36 +216,18 @@ class PassSender {
     return {};
   }
 
-  // The mirror gets only a stamp that this disk has confirmed.
-  void advance_stamp() {
-    const Stamp next{volumes::read_stamp(source_.directory) + 1, settled_time_of(index_.entries)};
-    stamp_ = greeting_.stamp;
-    if (!index_.generation.empty() && next.settled_before <= settled_before_) return;
-    // That files have come to rest is noted only here, so a pass without changes leaves the mirror alone.
-    if (!index_.generation.empty() && next.number == stamp_.number + 1 &&
-        stamp_.settled_before.ns != 0)
-      return static_cast<void>(
-          volumes::write_stamp(source_.directory, stamp_.number, next.settled_before));
-    stamp_.settled_before = std::min(stamp_.settled_before, next.settled_before);
-    if (volumes::write_stamp(source_.directory, next.number).ok()) stamp_ = next;
-  }
-
-  // The receiver answers with an error, and sets the mirror aside.
-  Error report_damage(const std::string& damage) {
-    const Result<Record> reply = ask({.kind = Record::kDamage, .data = damage});
+  // The receiver answers with an error, and keeps the mirrors as they are.
+  Error report_damage(const std::string& damage, bool is_proven = false) {
+    const auto reply = stream_.ask(
+        addressed({.kind = Record::kDamage, .type = is_proven ? 1u : 0u, .data = damage}));
     return reply.ok() ? malformed_reply() : reply.error();
   }
 
-  Status send(const Record& record) { return explained(stream_.send(record)); }
-
-  Status send_held() {
-    held_bytes_ = 0;
-    for (Record& record : std::exchange(held_, {})) {
-      compress(record);
-      ES_CHECK(send(record));
-    }
-    return {};
+  Record addressed(Record record) const {
+    record.volume = number_;
+    return record;
   }
+  Status send(Record record) { return stream_.send(addressed(std::move(record))); }
 
   // A mirror is compared after its node has started, because e2fsck may have changed it. It is
   // repaired only at the end, when all of the owner's data has been checked.
@@ -173,115 +239,132 @@ class PassSender {
         index_.receiver != greeting_.offset)
       state = {now + kComparisonInterval, source_.comparison, ComparisonCursor()};
     if (!state.cursor) return {};
-    const ComparedMirror mirror{[this](const Record& record) { return send(record); },
-                                [this]() -> Result<std::string> {
-                                  ES_TRY(Record reply, ask({.kind = Record::kCompare}));
-                                  return std::move(reply.data);
-                                }};
+    const ComparedMirror mirror{
+        [this](const Record& record) { return send(record); },
+        [this] { return stream_.ask(addressed({.kind = Record::kCompare})); }};
     ES_TRY(const std::string damage,
            compare_part(*root_, index_, mirror, now + source_.comparison_time, cancellation_));
     if (!damage.empty()) return report_damage(damage);
     state.has_ended = !state.cursor;
     if (state.cursor || index_.mirror_fault.empty()) return {};
-    ES_CHECK(send({.kind = Record::kSendIndex}));
     return receive_index({});
-  }
-
-  Result<Record> receive() {
-    ES_TRY(Record record, stream_.receive());
-    if (record.kind == 0) return unavailable("the connection was lost");
-    if (record.kind != Record::kError) return record;
-    std::string reason = record.data.substr(0, kMaxReasonBytes);
-    std::ranges::replace_if(reason, [](char one) { return one < ' ' || one > '~'; }, '?');
-    return conflict("on the receiving node, " + reason);
-  }
-
-  // A receiver says why before it closes the connection.
-  Status explained(Status sent) {
-    if (sent.ok() || sent.error().code != Errc::kUnavailable) return sent;
-    const Result<Record> last = receive();
-    return last.ok() ? sent : last.error();
-  }
-
-  Result<Record> ask(const Record& request) {
-    ES_CHECK(send(request));
-    ES_CHECK(explained(stream_.flush()));
-    ES_TRY(const Record reply, receive());
-    if (reply.kind != (request.kind == Record::kHello ? Record::kHello : Record::kDone) ||
-        reply.data.size() > kMaxGenerationBytes)
-      return malformed_reply();
-    return reply;
   }
 
   // Both nodes then read everything, which is a comparison, too.
   Status receive_index(WallTime settled_before) {
     index_.generation.clear();
     index_.entries.clear();
-    ES_TRY(index_.entries, receive_entries([this] { return receive(); }));
-    index_.generation = greeting_.data;
+    ES_CHECK(send({.kind = Record::kSendIndex}));
+    ES_TRY(index_.entries, receive_entries([this] { return stream_.receive(); }));
+    index_.generation = mirror_.generation;
     index_.settled_before = settled_before;
+    index_.has_new_ctimes = must_be_copy();
     index_.comparison = {os::steady_now() + kComparisonInterval, source_.comparison, {}, true};
     return {};
   }
 
-  RecordStream stream_;
+  SenderStream& stream_;
+  const uint32_t number_;  // see Record::volume
   const PassSource& source_;
   TreeIndex& index_;
   const os::Cancellation& cancellation_;
   Origin origin_;
   std::optional<layers::RootedDir> root_;
   Record greeting_;  // of the receiver
+  MirrorState mirror_;
   std::optional<TreeDiffer> differ_;
   // The generation and the entries before the first round, if the mirror is complete.
   std::optional<std::pair<std::string, Entries>> before_;
-  std::vector<Record> held_;
-  size_t held_bytes_ = 0;
-  Stamp stamp_;
-  WallTime settled_before_;  // for the mirror as it was before this pass
   SentPass sent_;
   bool has_committed_ = false;
 };
 
-// A mirror without changes fits both instants, and an incomplete one is never promoted. So a
-// transaction is needed only if several others change.
-Status commit_together(std::deque<PassSender>& senders) {
-  std::vector<PassSender*> changed;
-  std::vector<PassSender*> others;
-  for (PassSender& one : senders) (one.replaces_data() ? changed : others).push_back(&one);
-  const std::string transaction = MirrorState::new_generation();
-  for (size_t i = 0; changed.size() > 1 && i < changed.size(); ++i)
-    ES_CHECK(changed[i]->commit(
-        {.kind = Record::kPrepare, .path = changed[0]->mirror().to_string(), .data = transaction}));
-  changed.insert(changed.end(), others.begin(), others.end());
-  for (PassSender* one : changed) ES_CHECK(one->commit({.kind = Record::kCommit}));
-  return {};
+// Returns true if the stamp beside the first volume is that of the mirror of `member`, too.
+bool shares_stamp(const VolumeSender& member, const VolumeSender& first) {
+  return first.has_stamp() && first.mirror().stamp.number != 0 &&
+         member.mirror().stamp.settled_before.ns != 0 &&
+         member.mirror().generation == first.mirror().generation;
 }
 
-Status send_together(std::deque<PassSender>& senders, Writers& writers) {
+// Returns Stamp::settled_before for the mirror of `member`. This disk may have noted a later time.
+WallTime settled_before_of(const VolumeSender& member, const VolumeSender& first) {
+  WallTime noted;
+  if (!shares_stamp(member, first) ||
+      volumes::read_stamp(first.source().directory, &noted) != first.mirror().stamp.number)
+    noted = {};
+  return std::max(noted, member.mirror().stamp.settled_before);
+}
+
+// Returns the stamp for the commit. The mirrors get only one that this disk has confirmed.
+Stamp advance_stamp(const std::deque<VolumeSender>& senders) {
+  const VolumeSender& first = senders.front();
+  const std::string& directory = first.source().directory;
+  Stamp old = first.mirror().stamp;
+  std::vector<const Entries*> entries;
+  bool is_unchanged = true;
+  for (const VolumeSender& member : senders) {
+    const PassSource& source = member.source();
+    entries.push_back(&source.index.entries);
+    old.settled_before = std::min(old.settled_before, member.mirror().stamp.settled_before);
+    is_unchanged = is_unchanged && !source.index.generation.empty() &&
+                   !member.has_new_directory() && shares_stamp(member, first);
+    // The next daemon scans only the volumes with a stamp at its start, so the others get one once.
+    if (&member != &first && volumes::read_stamp(source.directory) == 0)
+      static_cast<void>(volumes::write_stamp(source.directory, 1).ok());
+  }
+  const Stamp next{volumes::read_stamp(directory) + 1, settled_time_of(entries)};
+  if (is_unchanged && next.settled_before <= settled_before_of(first, first)) return old;
+  // That files have come to rest is noted only here, so a pass without changes leaves the mirrors alone.
+  if (is_unchanged && next.number == old.number + 1) {
+    static_cast<void>(volumes::write_stamp(directory, old.number, next.settled_before).ok());
+    return old;
+  }
+  old.settled_before = std::min(old.settled_before, next.settled_before);
+  return volumes::write_stamp(directory, next.number).ok() ? next : old;
+}
+
+Status send_group(SenderStream& stream, std::deque<VolumeSender>& senders, Writers& writers) {
+  Hello hello;
+  for (VolumeSender& member : senders) {
+    ES_TRY(hello.volumes.emplace_back(), member.offer());
+  }
+  ES_CHECK(stream.send({.kind = Record::kHello, .data = wire::encode(hello)}));
+  for (VolumeSender& member : senders) ES_CHECK(member.receive_greeting());
+  const VolumeSender& first = senders.front();
+  const uint64_t mirrored_stamp = first.mirror().stamp.number;
+  const bool has_gone_back = mirrored_stamp != 0 && mirrored_stamp < first.source().index.stamp;
   std::vector<TreeDiffer*> differs;
-  for (PassSender& one : senders) {
-    ES_TRY(differs.emplace_back(), one.begin());
+  for (VolumeSender& member : senders) {
+    ES_TRY(differs.emplace_back(), member.begin(settled_before_of(member, first), has_gone_back));
   }
   const auto sync = [&]() -> Status {
-    for (PassSender& one : senders) ES_CHECK(one.sync());
+    ES_CHECK(stream.ask({.kind = Record::kSync}));
     return {};
   };
   ES_TRY(
       const Instant copied_at,
-      run_rounds(differs, sync, std::ranges::all_of(senders, &PassSender::is_complete), writers));
-  for (PassSender& one : senders) ES_CHECK(one.finish(copied_at));
-  return commit_together(senders);
+      run_rounds(differs, sync, std::ranges::all_of(senders, &VolumeSender::is_complete), writers));
+  ES_CHECK(stream.send_held());
+  for (VolumeSender& member : senders) ES_CHECK(member.finish(copied_at));
+  const Stamp stamp = first.has_stamp() ? advance_stamp(senders) : Stamp();
+  const auto age_ns = static_cast<uint64_t>((os::steady_now() - copied_at).ns);
+  ES_TRY(const std::string generation,
+         stream.ask({.kind = Record::kCommit, .length = age_ns, .stamp = stamp}));
+  for (VolumeSender& member : senders) member.set_committed(generation, stamp);
+  return {};
 }
 
 }  // namespace
 
-Result<std::vector<SentPass>> send_pass(const std::vector<PassSource>& sources, Writers& writers,
-                                        const os::Cancellation& cancellation) {
-  std::deque<PassSender> senders;
-  for (const PassSource& source : sources) senders.emplace_back(source, cancellation);
-  const Status status = send_together(senders, writers);
+Result<std::vector<SentPass>> send_pass(int socket, const std::vector<PassSource>& sources,
+                                        Writers& writers, const os::Cancellation& cancellation) {
+  SenderStream stream(socket, cancellation);
+  std::deque<VolumeSender> senders;
+  for (const PassSource& source : sources)
+    senders.emplace_back(stream, static_cast<uint32_t>(senders.size()), source, cancellation);
+  const Status status = send_group(stream, senders, writers);
   std::vector<SentPass> sent;
-  for (PassSender& one : senders) sent.push_back(one.end());
+  for (VolumeSender& member : senders) sent.push_back(member.end());
   ES_CHECK(status);
   return sent;
 }

@@ -10,7 +10,6 @@
 namespace es::mirrors {
 
 struct PassSource {
-  int socket;
   std::string data_path;
   // Called before the first round and before the commit. An error ends the pass.
   std::function<Result<Origin>()> origin;
@@ -27,18 +26,17 @@ struct PassSource {
 
 struct SentPass {
   Instant copied_at;
-  uint64_t sent_bytes = 0;
+  uint64_t sent_bytes = 0;  // for all volumes
   std::string full_read_reason = {};
   // Set if a comparison has ended: what it has found; empty: nothing.
   std::optional<std::string> difference = {};
   bool is_of_owner = false;  // as in PassFindings
 };
 
-// Blocks until the receivers, which are on one node, have committed the data of one instant.
-// After an error, the index is as the mirror is, if that is
-// known. Errors: those of run_rounds() and RecordStream; kConflict
-// with the receiver's reason.
-Result<std::vector<SentPass>> send_pass(const std::vector<PassSource>& sources, Writers& writers,
-                                        const os::Cancellation& cancellation);
+// Blocks until the receiver has committed the data of one instant for all sources. After an error,
+// each index is as its mirror is, if that is known. Errors: those of run_rounds() and RecordStream;
+// kConflict with the receiver's reason.
+Result<std::vector<SentPass>> send_pass(int socket, const std::vector<PassSource>& sources,
+                                        Writers& writers, const os::Cancellation& cancellation);
 
 }  // namespace es::mirrors

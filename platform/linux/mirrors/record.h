@@ -37,7 +37,7 @@ constexpr uint32_t kHardLink = 1;
 
 // What an owner had on its disk when it made a pass (docs/decisions/0077).
 struct Stamp {
-  uint64_t number = 0;           // see VolumeSummary::stamp
+  uint64_t number = 0;  // see VolumeSummary::stamp; only the first volume of a group has it
   WallTime settled_before = {};  // a file with an earlier ctime was as in the mirror, and durable
 
   static constexpr auto kFields = field_list(field(1, "Number", &Stamp::number),
@@ -64,16 +64,15 @@ struct Record {
     kIndexBlocks = 12,
     kCommit = 13,
     kDone = 14,
-    kError = 15,
+    kError = 15,  // `data` is the message, `type` the Errc, and `offset` the Reason
     // The file should have `type`, the size `length`, and the blocks in `data`. Without a type, it is
     // answered with kDone and the first path that has differed.
     kCompare = 16,
-    kSendIndex = 17,  // answered like a kHello with another generation
-    kDamage = 18,     // the mirror must be set aside; `data` says why
-    kPrepare =
-        19,  // like kCommit, but it takes effect when mirror `path` commits the transaction `data`
+    kSendIndex = 17,  // answered with the mirror's index
+    kDamage = 18,  // the mirrors must be kept; `data` says why, and `type` is 1 if that is proven
     kOwnerIndex = 20,   // the sender's index follows, for an export
     kMergeRecord = 21,  // `data` is the next part of the volume's volumes::kMergeRecordFile
+    kDigest = 22,       // `data` is the tree_digest() of the volume after this pass
     // Only in a snapshot (docs/formats/backup.md).
     kSnapshotVolume = 30,  // the next records are about the volume `path`
     kArchive = 31,         // that volume follows as a tar archive, and not as changes
@@ -91,16 +90,18 @@ struct Record {
   Attributes attributes = {};
   // The times of the file do not show that a task has made this change.
   bool is_unexplained = false;
-  Stamp stamp = {};  // in kPrepare, kCommit, and the reply to kHello
+  Stamp stamp = {};     // in kCommit
+  uint32_t volume = 0;  // in a pass: the index of the volume in its Hello
 
   bool is_change() const { return kind >= kRename && kind <= kSetAttributes; }
 
-  static constexpr auto kFields = field_list(
-      field(1, "Kind", &Record::kind), field(2, "Path", &Record::path),
-      field(3, "Target", &Record::target), field(4, "Type", &Record::type),
-      field(5, "Offset", &Record::offset), field(6, "Length", &Record::length),
-      field(7, "Data", &Record::data), field(8, "Attributes", &Record::attributes),
-      field(9, "Unexplained", &Record::is_unexplained), field(10, "Stamp", &Record::stamp));
+  static constexpr auto kFields =
+      field_list(field(1, "Kind", &Record::kind), field(2, "Path", &Record::path),
+                 field(3, "Target", &Record::target), field(4, "Type", &Record::type),
+                 field(5, "Offset", &Record::offset), field(6, "Length", &Record::length),
+                 field(7, "Data", &Record::data), field(8, "Attributes", &Record::attributes),
+                 field(9, "Unexplained", &Record::is_unexplained),
+                 field(10, "Stamp", &Record::stamp), field(11, "Volume", &Record::volume));
 };
 
 using RecordSink = std::function<Status(Record)>;

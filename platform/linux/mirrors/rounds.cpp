@@ -8,7 +8,7 @@ namespace es::mirrors {
 namespace {
 
 constexpr int kMaxCatchUpRounds = 10;
-// While a move waits for its tasks to stop. Must stay below half of kMaxJournalFiles.
+// While a move waits for its tasks to stop. kMaxJournalFiles must suffice for them.
 constexpr int kMaxRounds = 400;
 constexpr int kMaxRestarts = 2;
 constexpr Duration kShortRoundOfMove = seconds(1);

@@ -140,6 +140,7 @@ struct TreeIndex {
   std::shared_ptr<ChangeTracker> tracker = make_change_tracker();
   Comparison comparison;
   WallTime settled_before = {};  // see Stamp; for the entries that have come from the mirror
+  bool has_new_ctimes = false;   // the volume was copied file by file since then
   uint64_t stamp = 0;            // that the mirror has confirmed
   uint64_t receiver = 0;         // changes with each start of the mirror's daemon
   // What was found since the last comparison ended: a file that cannot be read, and a fault of the mirror.
@@ -149,9 +150,10 @@ struct TreeIndex {
   // Returns true if no task has changed the file since `known` was copied, by the times that it has `now`.
   bool is_at_rest(const Entry& known, const Entry& now) const {
     return known.modified_at == now.modified_at &&
-           (known.inode.number == 0 ? now.changed_at < settled_before
-                                    : known.is_settled && known.changed_at == now.changed_at &&
-                                          known.inode.number == now.inode.number);
+           (known.inode.number == 0
+                ? (has_new_ctimes ? now.modified_at : now.changed_at) < settled_before
+                : known.is_settled && known.changed_at == now.changed_at &&
+                      known.inode.number == now.inode.number);
   }
 };
 

@@ -1,9 +1,9 @@
-// Changes that no task has made, and commits of several volumes. A test cannot change a file and keep
+// Changes that no task has made. A test cannot change a file and keep
 // its ctime, so it gives the mirror what the owner's card is said to have had.
 
 #include "platform/linux/mirrors/damage.h"
 
-#include "platform/linux/os/directory.h"
+#include "platform/linux/mirrors/tree_digest.h"
 #include "platform/linux/volumes/volume_store.h"
 #include "tests/unit/linux_mirrors/trees.h"
 #include "tests/unit/skip.h"
@@ -20,7 +20,7 @@ struct RebootedTree : MirroredTree {
     for (int i = 0; i < 2; ++i) REQUIRE(pass() == "ok");
     is_skipped =
         skipped_unless(index.entries["table"].is_settled, "this file system has no reliable ctime");
-    REQUIRE(mirror.checkpoint().ok());
+    REQUIRE(group.recover(cancellation).ok());
     index = {};
   }
 
@@ -31,6 +31,13 @@ struct RebootedTree : MirroredTree {
     write_at(mirror.data_path() + path, offset, "the good data");
     const timespec times[2]{info.st_atim, info.st_mtim};
     REQUIRE(utimensat(AT_FDCWD, (mirror.data_path() + timed).c_str(), times, 0) == 0);
+  }
+
+  void copy_files(bool to_new_card) {
+    REQUIRE(std::system(("cp -a " + source + " " + source + ".new").c_str()) == 0);
+    source += ".new";
+    origin.data_born_at = WallTime{2};
+    if (to_new_card) origin.store_born_at = WallTime{2};
   }
 
   std::string kept(const std::string& name) const {
@@ -44,6 +51,7 @@ TEST_CASE("a damage on the owner's disk does not reach the mirror") {
   RebootedTree tree;
   if (tree.is_skipped) return;
   std::string damage = "has erased a part of \"table\"";
+  bool is_proven = true;
   SUBCASE("zeros") { tree.give_mirror("/table", 100, "/table"); }
   SUBCASE("a shorter file") { tree.give_mirror("/table", 2 * kBlockBytes, "/table"); }
   SUBCASE("a lost file") {
@@ -58,12 +66,42 @@ TEST_CASE("a damage on the owner's disk does not reach the mirror") {
   SUBCASE("an older stamp") {
     REQUIRE(volumes::write_stamp(tree.stamp_directory, 0).ok());
     damage = "has lost writes that it had confirmed";
+    is_proven = false;
+  }
+  SUBCASE("a lost file, while the mirror has lost another") {
+    tree.give_mirror("/lost", 0, "");
+    const auto time = std::filesystem::last_write_time(tree.mirror.data_path());
+    REQUIRE(unlink((tree.mirror.data_path() + "/table").c_str()) == 0);
+    std::filesystem::last_write_time(tree.mirror.data_path(), time);
+    damage = "has lost \"lost\"";
+    is_proven = false;
+  }
+  SUBCASE("a file that the copy of a card lacks") {
+    tree.give_mirror("/lost", 0, "");
+    tree.copy_files(true);
+    damage = "has lost \"lost\"";
+  }
+  SUBCASE("another directory") {
+    damage = "shows that the directory of the data was replaced";
+    is_proven = false;
+    SUBCASE("with other data under the same name") {
+      tree.copy_files(false);
+      std::filesystem::last_write_time(tree.source + "/table", {});
+    }
+    SUBCASE("that is empty") {
+      SUBCASE("on the same card") { tree.copy_files(false); }
+      SUBCASE("on a new card") { tree.copy_files(true); }
+      tree.source = tree.directory.make("empty");
+      tree.at_boot = scan_directories(tree.source, tree.cancellation);
+      write_at(tree.source + "/table", 0, "a new database");
+    }
   }
   const std::string before = tree.copy();
   for (int attempt = 0; attempt < 2; ++attempt)
     CHECK(tree.pass() ==
-          "on the receiving node, the mirror is set aside, because the owner's disk " + damage);
+          "on the receiving node, the mirror is kept, because the owner's disk " + damage);
   CHECK(tree.copy() == before);
+  CHECK(tree.state().damage.value().is_proven == is_proven);
 }
 
 TEST_CASE("what a power cut or a user may have done is copied, and what it replaces is kept") {
@@ -85,55 +123,37 @@ TEST_CASE("what a power cut or a user may have done is copied, and what it repla
     write_at(tree.source + "/table", kBlockBytes, std::string(kBlockBytes, '\0'));
     REQUIRE(tree.pass() == "ok");
   }
+  SUBCASE("an exact copy of the directory") {
+    tree.copy_files(false);
+    REQUIRE(tree.pass() == "ok");
+  }
+  SUBCASE("a card that was copied file by file, and on which tasks have run") {
+    tree.copy_files(true);
+    write_at(tree.source + "/table", kBlockBytes, std::string(kBlockBytes, '\0'));
+    write_at(tree.source + "/pid", 0, "7");
+    REQUIRE(tree.pass() == "ok");
+  }
   CHECK(tree.sent.difference == "");
   CHECK(tree.copy() == tree.original());
 }
 
-TEST_CASE("the mirrors of a group get the data of one instant, or keep that of the one before") {
-  std::array<MirroredTree, 2> trees;
-  Prng random{1};
-  const std::string disk = trees[0].directory.make("mirrors") + "/";
-  for (MirroredTree& one : trees) {
-    one.id = VolumeMirrorId::draw(random);
-    one.mirror = MirrorDirectory(disk + one.id.to_string());
-  }
-  FakeWriters writers;
-  const auto pass = [&](const char* word, const std::string& obstacle) {
-    writers.before_pause = [&] {
-      for (MirroredTree& one : trees) write_at(one.source + "/file", 0, word);
-      if (!obstacle.empty()) REQUIRE(os::make_directories(obstacle + "/x", 0700).ok());
-    };
-    write_at(trees[0].source + "/file", 0, "---");
-    std::vector<std::jthread> receivers;
-    std::array<os::FileHandle, 2> ends;
-    for (size_t i = 0; i < 2; ++i) {
-      SocketPair pair;
-      ends[i] = std::move(pair.near);
-      receivers.emplace_back([&one = trees[i], far = std::move(pair.far)] {
-        static_cast<void>(receive_pass(far.get(), one.mirror, one.cancellation).ok());
-      });
-    }
-    return send_pass({trees[0].source_for(ends[0].get()), trees[1].source_for(ends[1].get())},
-                     writers, trees[0].cancellation)
-        .ok();
+TEST_CASE(
+    "the digest of a mirror fits its owner until that has another write, also one without a time") {
+  Prng random(3);
+  MirroredTree tree;
+  const auto fits = [&] {
+    return check_tree_digest(tree.source, tree.state().digest, tree.cancellation).ok();
   };
-  REQUIRE(pass("old", ""));
-  CHECK(writers.pauses == 1);
-
-  std::string obstacle;
-  std::string expected = "new";
-  SUBCASE("without a failure") {}
-  SUBCASE("a failure before the decision") {
-    obstacle = trees[0].mirror.path() + ".commit";
-    expected = "old";
-  }
-  SUBCASE("a failure just after it") { obstacle = trees[0].mirror.path() + "/journal"; }
-  SUBCASE("a failure between the two commits") { obstacle = trees[1].mirror.path() + "/journal"; }
-  CHECK(pass("new", obstacle) == obstacle.empty());
-  if (!obstacle.empty()) REQUIRE(os::remove_tree(obstacle).ok());
-  for (MirroredTree& one : trees) {
-    REQUIRE(one.mirror.recover(one.cancellation).ok());
-    CHECK(os::read_small_file(one.mirror.data_path() + "/file").value() == expected);
+  const std::string table = tree.source + "/table";
+  write_at(table, 0, noise(random, 2 << 20));
+  for (int round = 0; round < 8; ++round) {
+    mutate(tree.source, random, 20);
+    REQUIRE(tree.pass() == "ok");
+    CHECK(fits());
+    const auto time = std::filesystem::last_write_time(table);
+    write_at(table, 50'000, noise(random, 8));
+    std::filesystem::last_write_time(table, time);
+    CHECK_FALSE(fits());
   }
 }
 

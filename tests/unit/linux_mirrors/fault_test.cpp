@@ -24,7 +24,7 @@ std::vector<Record> changes_of(MirroredTree& tree) {
 
 std::string greeting(const MirroredTree& tree) {
   return frame({.kind = Record::kHello,
-                .data = wire::encode(Hello{tree.origin, tree.index.key, tree.index.generation})});
+                .data = wire::encode(Hello{{{tree.id, tree.origin, tree.index.key}}})});
 }
 
 // Runs `reader` on a socket that delivers `bytes`, and then ends.
@@ -44,8 +44,7 @@ auto fed_with(const std::string& bytes, Reader reader) {
 }
 
 bool is_received(const MirroredTree& tree, const std::string& bytes) {
-  return fed_with(
-      bytes, [&](int socket) { return receive_pass(socket, tree.mirror, tree.cancellation).ok(); });
+  return fed_with(bytes, [&](int socket) { return tree.receive(socket).ok(); });
 }
 
 // Sets up the disk as a power cut after so many changes of a journal leaves it.
@@ -62,12 +61,12 @@ void crash_in_replay(const MirroredTree& tree, const std::vector<Record>& record
       files.emplace_back();
     }
   }
-  std::filesystem::create_directory(tree.mirror.pending_path());
+  std::filesystem::create_directory(tree.group.pending_path());
   for (size_t i = 0; i < files.size(); ++i) {
     if (!files[i].empty())
-      write_at(tree.mirror.pending_path() + "/" + std::to_string(i + 1), 0, files[i]);
+      write_at(tree.group.pending_path() + "/" + std::to_string(i + 1), 0, files[i]);
   }
-  REQUIRE(tree.mirror.commit({tree.origin, "next"}).ok());
+  REQUIRE(tree.group.commit({MirrorState{tree.origin, "next"}}).ok());
 }
 
 }  // namespace
@@ -111,10 +110,10 @@ TEST_CASE("slow: a journal is completed after a crash at any of its changes") {
       }
       count = records.size();
       crash_in_replay(tree, records, std::min(applied, count));
-      REQUIRE(tree.mirror.state().value()->generation == "next");
-      REQUIRE(tree.mirror.recover(tree.cancellation).ok());
+      REQUIRE(tree.state().generation == "next");
+      REQUIRE(tree.group.recover(tree.cancellation).ok());
       REQUIRE(tree.copy() == tree.original());
-      REQUIRE(tree.mirror.state().value()->generation == "next");
+      REQUIRE(tree.state().generation == "next");
     }
   }
 }
@@ -146,6 +145,7 @@ TEST_CASE("a hostile sender reaches nothing outside the mirror") {
       {"no zstd", {file, {R::kWrite, "x", "", 0, 0, 100, "x"}}},
       {"huge write", {file, {R::kWrite, "x", "", 0, 0, uint64_t{1} << 40, "x"}}},
       {"huge offset", {file, {R::kWrite, "x", "", 0, UINT64_MAX, 1, "x"}}},
+      {"unknown volume", {{.kind = R::kRemove, .path = "x", .volume = 1}}},
       {"unknown kind", {{99, "x"}}},
       {"attributes of a link",
        {to_file,

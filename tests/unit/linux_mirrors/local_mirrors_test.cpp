@@ -2,6 +2,7 @@
 
 #include "platform/linux/mirrors/local_mirrors.h"
 
+#include "platform/linux/os/directory.h"
 #include "tests/unit/linux_mirrors/trees.h"
 
 namespace es::mirrors {
@@ -89,7 +90,102 @@ struct TwoMirrorNodes {
   ports::MirrorPass pass{kMirror, b.id, "db", volume.created_at, seconds(60)};
 };
 
+// The volumes "db" and "wal" are a group, whose mirrors have the word "old".
+struct MirroredGroup : TwoMirrorNodes {
+  static constexpr VolumeMirrorId kSecond{{0, 2}};
+
+  MirroredGroup() {
+    pass.companions = {{kSecond, b.id, "wal", a.create({"wal", {}, {}}).created_at, seconds(60)}};
+    b.local->accept_passes({{kMirror, a.id}, {kSecond, a.id}});
+    write("old");
+    REQUIRE(run(pass) == " frozen thawed ended:ok");
+  }
+  void write(const char* word) const {
+    for (const char* name : {"db", "wal"}) write_at(a.store.data_path(name) + "/word", 0, word);
+  }
+  // The receiver may still be busy with the previous pass.
+  std::string run(const ports::MirrorPass& request) {
+    for (;;) {
+      a.local->start_pass(request);
+      if (std::string seen = a.await("ended:"); !seen.ends_with("still busy with this mirror"))
+        return seen;
+    }
+  }
+  std::string path_of(VolumeMirrorId mirror) const {
+    return b.volumes.mirrors_path() + "/" + mirror.to_string();
+  }
+  std::string promoted_word(VolumeMirrorId mirror, const std::string& name) {
+    b.local->change({Change::Kind::kPromote, mirror, name, WallTime{5}});
+    b.await("volumes:" + std::to_string(b.inventory.size() + 1));
+    return os::read_small_file(b.store.data_path(name) + "/word").value_or("");
+  }
+};
+
 }  // namespace
+
+TEST_CASE_FIXTURE(MirroredGroup,
+                  "a group has one log and one stamp, which no member loses in a power cut") {
+  write("new");
+  REQUIRE(run(pass).ends_with("ok"));
+  CHECK(os::exists(path_of(kMirror) + "/log"));
+  CHECK_FALSE(os::exists(path_of(kSecond) + "/log"));
+  CHECK(volumes::read_stamp(a.store.directory_of("db")) == 2);
+  CHECK(volumes::read_stamp(a.store.directory_of("wal")) == 1);
+  for (const VolumeMirrorId id : {kMirror, kSecond})
+    write_at(path_of(id) + "/_data/word", 0, "old");
+  b.restart();
+  std::string expected = "new";
+  SUBCASE("the second is promoted first") {}
+  SUBCASE("the first is removed") {
+    b.local->change({Change::Kind::kRemove, kMirror});
+    b.await("mirrors:1");
+  }
+  SUBCASE("the second leaves the group") {
+    write((expected = "own").c_str());
+    b.local->accept_passes({{kSecond, a.id}});
+    REQUIRE(run(pass.companions.front()).ends_with("ok"));
+    CHECK(promoted_word(kMirror, "db") == "new");
+  }
+  CHECK(promoted_word(kSecond, "wal") == expected);
+}
+
+TEST_CASE_FIXTURE(
+    MirroredGroup,
+    "the mirrors of a group get the data of one instant, or keep that of the one before") {
+  write("new");
+  write_at(a.store.data_path("wal") + "/segment", 0, "a new file needs a journal");
+  std::string obstacle;
+  std::string expected = "old";
+  SUBCASE("a failure of the commit") { obstacle = path_of(kMirror) + "/journal"; }
+  SUBCASE("a failure after it") {
+    obstacle = path_of(kSecond) + "/merged";
+    write_at(a.store.directory_of("wal") + "/merged", 0, "1 x\n");
+    expected = "new";
+  }
+  SUBCASE("an export of the second") {
+    std::shared_ptr<LocalMirrors::Hold> hold;
+    loop.run_until(loop.now() + seconds(30),
+                   [&] { return (hold = b.local->hold(kSecond, "wal", {})) != nullptr; });
+    CHECK(run(pass).ends_with("the mirror is being exported"));
+  }
+  SUBCASE("the second has another source") {
+    b.local->accept_passes({{kMirror, a.id}});
+    CHECK(run(pass).ends_with("it does not expect this copy yet"));
+  }
+  SUBCASE("a damage of the first") {
+    REQUIRE(volumes::write_stamp(a.store.directory_of("db"), 0).ok());
+    CHECK(run(pass).ends_with("in volume db"));
+    b.restart();
+    CHECK(b.mirrors.at(1).damage.has_value());
+  }
+  if (!obstacle.empty()) {
+    REQUIRE(os::make_directories(obstacle + "/x", 0700).ok());
+    CHECK_FALSE(run(pass).ends_with("ended:ok"));
+    REQUIRE(os::remove_tree(obstacle).ok());
+  }
+  CHECK(promoted_word(kSecond, "wal") == expected);
+  CHECK(promoted_word(kMirror, "db") == expected);
+}
 
 TEST_CASE_FIXTURE(TwoMirrorNodes, "a volume moves, and its source becomes its mirror") {
   pass.move = kMove;

@@ -175,10 +175,6 @@ TEST_CASE("a pass that fails leaves the previous copy, and says why") {
     expected = "raise the label edgeswarm.volume.freeze-timeout";
   }
   SUBCASE("the tasks were not still") { tree.writers.resumed = unavailable(expected = "thawed"); }
-  SUBCASE("the directory is new") {
-    tree.origin.data_born_at = WallTime{2};
-    expected = "the mirror is set aside";
-  }
   SUBCASE("the directory is replaced during the pass") {
     tree.writers.before_pause = [&] { tree.origin.data_born_at = WallTime{2}; };
     expected = "replaced during the copy";
@@ -188,7 +184,7 @@ TEST_CASE("a pass that fails leaves the previous copy, and says why") {
   CHECK(error.find(expected) != error.npos);
   CHECK(tree.copy() == previous);
   CHECK(tree.is_complete());
-  CHECK(!std::filesystem::exists(tree.mirror.pending_path()));
+  CHECK(!std::filesystem::exists(tree.group.pending_path()));
 
   tree.writers = {};
   tree.origin.data_born_at = WallTime{1};

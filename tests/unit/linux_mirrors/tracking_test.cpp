@@ -208,14 +208,14 @@ TEST_CASE(
     write_at(tree.table, size - 5'000, noise(tree.random, 100));
     REQUIRE(tree.pass() == "ok");
   }
-  const std::string generation = tree.mirror.state().value()->generation;
+  const std::string generation = tree.state().generation;
   const std::string log = tree.mirror.path() + "/log";
   const std::string entries = os::read_file(log, 1 << 20).value();
   write_at(log, static_cast<off_t>(entries.find_last_not_of('\0') + 1), entries.substr(0, 40));
   write_at(tree.mirrored, 0, synced);
-  REQUIRE(tree.mirror.recover(tree.cancellation).ok());
+  REQUIRE(tree.group.recover(tree.cancellation).ok());
   CHECK(tree.is_equal());
-  CHECK(tree.mirror.state().value()->generation == generation);
+  CHECK(tree.state().generation == generation);
   CHECK_FALSE(os::exists(log));
 }
 

@@ -152,7 +152,7 @@ struct MirroredTree {
   std::string pass() {
     SocketPair sockets;
     std::thread receiver([&] {
-      received = receive_pass(sockets.far.get(), mirror, cancellation, is_recovered).value_or({});
+      received = receive(sockets.far.get()).value_or({});
       sockets.far = {};
     });
     const Result<SentPass> result = send(sockets.near.get());
@@ -162,21 +162,33 @@ struct MirroredTree {
     sent_bytes = result.ok() ? result->sent_bytes : 0;
     return result.ok() ? "ok" : result.error().message;
   }
-  PassSource source_for(int socket) {
-    return {socket,     source, [this] { return origin; }, index,  settling_delay, comparison_time,
-            comparison, id,     stamp_directory,           at_boot};
+  Result<ReceivedPass> receive(int socket) const {
+    const auto open = [this](const MirrorIds& ids) -> Result<MirrorGroup> {
+      const MirrorGroup named(disk, ids);
+      if (!is_recovered) ES_CHECK(named.recover(cancellation));
+      return named;
+    };
+    return receive_pass(socket, {}, open, cancellation);
+  }
+  PassSource pass_source() {
+    return {source, [this] { return origin; }, index,  settling_delay, comparison_time, comparison,
+            id,     stamp_directory,           at_boot};
   }
   Result<SentPass> send(int socket) {
-    ES_TRY(const auto all, send_pass({source_for(socket)}, writers, cancellation));
+    ES_TRY(const auto all, send_pass(socket, {pass_source()}, writers, cancellation));
     return all.front();
   }
-  bool is_complete() const { return mirror.state().value().value_or(MirrorState()).is_complete(); }
+  MirrorState state() const { return MirrorStates(group.states().value())[id]; }
+  bool is_complete() const { return state().is_complete(); }
   std::string original() const { return describe_tree(source); }
   std::string copy() const { return describe_tree(mirror.data_path()); }
 
   layers::TempDir directory;
   std::string source = directory.make("source");
-  MirrorDirectory mirror{directory.make("disk") + "/mirror"};
+  std::string disk = directory.make("disk");
+  VolumeMirrorId id{{0, 1}};
+  MirrorGroup group{disk, {id}};
+  MirrorDirectory mirror = group.directory_of(id);
   Origin origin{{"db", {}, {}}, {}, WallTime{1}};
   FakeWriters writers;
   TreeIndex index;
@@ -185,7 +197,6 @@ struct MirroredTree {
   Duration comparison_time;
   uint64_t comparison = 0;
   bool is_recovered = false;
-  VolumeMirrorId id;
   std::string stamp_directory;
   BootDirectories at_boot;
   SentPass sent;  // of the last pass that has succeeded
