@@ -23,12 +23,34 @@ void NodeVolumes::set_inventory(std::vector<VolumeSummary> volumes) {
   mark_unreported();
 }
 
+std::set<std::string> NodeVolumes::find_damaged(Instant now, Instant& next) {
+  std::set<std::string> damaged;
+  if (!assignments_) return damaged;
+  std::erase_if(damaged_since_, [&](const auto& found) {
+    return std::ranges::none_of(assignments_->leases, [&](const wire::LeaseAssignment& lease) {
+      return lease.is_armed && lease.mirror == found.first;
+    });
+  });
+  const std::vector<wire::OutgoingMirror>& outgoing = assignments_->outgoing;
+  for (const auto& [id, since] : damaged_since_) {
+    const auto first = std::ranges::find(outgoing, id, &wire::OutgoingMirror::id);
+    if (first == outgoing.end() || now >= since + kDamageFailoverTimeout) continue;
+    next = earlier(next, since + kDamageFailoverTimeout);
+    for (const wire::OutgoingMirror& member : outgoing) {
+      if (member.id == id || (!member.group.empty() && member.group == first->group))
+        damaged.insert(member.name);
+    }
+  }
+  return damaged;
+}
+
 Instant NodeVolumes::apply_faults(Instant now, DiskFault fault) {
   // The host reports a read-only disk one poll after it has found it.
   const Duration known_for = fault == DiskFault::kHung ? kHungDiskTimeout : seconds(10);
   faulty_since_ = fault == DiskFault::kNone ? kNever : earlier(faulty_since_, now - known_for);
   if (!volumes_) return kNever;
   Instant next = kNever;
+  const std::set<std::string> damaged = find_damaged(now, next);
   std::set<std::string> lost;
   for (size_t i = 0; assignments_ && faulty_since_ != kNever && i < assignments_->outgoing.size();
        ++i) {
@@ -41,6 +63,7 @@ Instant NodeVolumes::apply_faults(Instant now, DiskFault fault) {
   }
   for (VolumeSummary& one : *volumes_) {
     const DiskFault own = behind_mirror_.contains(one.name) ? DiskFault::kLostWrites
+                          : damaged.contains(one.name)      ? DiskFault::kDamaged
                           : lost.contains(one.name)         ? fault
                                                             : DiskFault::kNone;
     if (own == one.fault || (one.is_absent && one.fault == DiskFault::kNone)) continue;
@@ -78,6 +101,7 @@ void NodeVolumes::pass_changed(Instant now, VolumeMirrorId mirror,
   passes_.changed(now, mirror, result);
   if (reports() != before) mark_unreported();
   if (!result || result->ok()) return;
+  if (result->error().reason == Reason::kProvenDamage) damaged_since_.emplace(mirror, now);
   for (const wire::MirrorReadings& failure : passes_.failures()) {
     if (failure.id != mirror) continue;
     effects.emplace_back(LogRecord{LogLevel::kWarn,
@@ -115,7 +139,10 @@ void NodeVolumes::set_findings(const wire::FindingsReport& report) {
   if (std::ranges::count(findings_, report) > 0 || !assignments_) return;
   std::erase_if(findings_, [&](const wire::FindingsReport& one) {
     return one.mirror == report.mirror ||
-           std::ranges::count(assignments_->outgoing, one.mirror, &wire::OutgoingMirror::id) == 0;
+           (std::ranges::count(assignments_->outgoing, one.mirror, &wire::OutgoingMirror::id) ==
+                0 &&
+            std::ranges::count(assignments_->volumes, one.mirror,
+                               &wire::AbandonedVolume::demoted_to) == 0);
   });
   findings_.push_back(report);
   mark_unreported();
@@ -165,6 +192,19 @@ bool NodeVolumes::has_mirror(VolumeMirrorId id) const {
   return mirrors_ && std::ranges::count(*mirrors_, id, &MirrorSummary::id) > 0;
 }
 
+const MirrorDamage* NodeVolumes::damage_of(VolumeMirrorId id) const {
+  if (!mirrors_) return nullptr;
+  const auto found = std::ranges::find(*mirrors_, id, &MirrorSummary::id);
+  return found != mirrors_->end() && found->damage ? &*found->damage : nullptr;
+}
+
+bool NodeVolumes::may_fail_over(const MirrorDamage& damage) const {
+  return std::ranges::any_of(assignments_->incoming, [&](const wire::IncomingMirror& member) {
+    const MirrorDamage* const other = damage_of(member.id);
+    return member.armed_epoch != 0 && other != nullptr && other->id == damage.id;
+  });
+}
+
 bool NodeVolumes::was_promoted(VolumeMirrorId id, const std::string& name) const {
   const VolumeSummary* const volume = find_volume(name);
   if (volume == nullptr) return is_in_transit(name);
@@ -188,6 +228,10 @@ std::optional<std::string> NodeVolumes::obstacle_to_open(const std::string& name
            (volume->fault == DiskFault::kNone
                 ? ", which is missing; is its disk connected?"
                 : ", whose disk " + std::string(disk_fault_text(volume->fault)));
+  // Only the first volume of a group has a stamp, so its fault stands for all.
+  if (const VolumeSummary* const lost = lost_in_group(name);
+      lost != nullptr && lost->fault != DiskFault::kNone)
+    return "waiting for volume " + lost->name + ", whose disk " + disk_fault_text(lost->fault);
   if (assignments_ && assignments_->replacements.contains(name))
     return "waiting until volume " + name + " is restored";
   if (unconfirmed_.contains(name))
@@ -215,15 +259,30 @@ bool NodeVolumes::is_in_transit(const std::string& name) const {
          });
 }
 
-void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const {
-  for (const auto& [name, new_name, demoted_to, set_aside] : assignments_->volumes) {
-    if (find_volume(name) == nullptr || find_volume(new_name) != nullptr || is_open(name)) continue;
-    // One that was not handed over may have changes that the new owner lacks.
-    if (demoted_to.empty() || find_volume(name)->handed_over.empty())
+void NodeVolumes::add_abandonments(const IsVolumeOpen& is_open, Requests& requests) const {
+  for (const auto& [name, new_name, demoted_to, set_aside, digest] : assignments_->volumes) {
+    const VolumeSummary* const volume = find_volume(name);
+    if (volume == nullptr || find_volume(new_name) != nullptr || is_open(name)) continue;
+    if (!digest.empty()) {
+      const bool differs =
+          std::ranges::count(findings_, demoted_to, &wire::FindingsReport::mirror) > 0;
+      if (differs || volume->handed_over == verification_mark(demoted_to)) continue;
+      requests[demoted_to.to_string()] = MirrorRequest{Change{.kind = Change::Kind::kVerify,
+                                                              .mirror = demoted_to,
+                                                              .name = name,
+                                                              .created_at = volume->created_at,
+                                                              .digest = digest}};
+    } else if (demoted_to.empty() || volume->handed_over.empty()) {
+      // One that was not handed over may have changes that the new owner lacks.
       requests[new_name] = SetVolumeAside{name, new_name, set_aside};
-    else
+    } else {
       requests[new_name] = MirrorRequest{Change{Change::Kind::kDemote, demoted_to, name}};
+    }
   }
+}
+
+void NodeVolumes::add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const {
+  add_abandonments(is_open, requests);
   // A global task or a user may have created a volume with the name of a mirror just before its promotion.
   for (const wire::IncomingMirror& one : assignments_->incoming) {
     const VolumeSummary* const other = one.promoted_at ? find_volume(one.name) : nullptr;
@@ -257,7 +316,12 @@ void NodeVolumes::add_mirror_changes(Requests& requests) const {
   for (const MirrorSummary& mirror : *mirrors_) {
     const auto assigned = std::ranges::find(incoming, mirror.id, &wire::IncomingMirror::id);
     Change change{Change::Kind::kRemove, mirror.id};
-    if (assigned == incoming.end()) {  // it may be the last copy of the data
+    if (mirror.damage && (assigned == incoming.end() || !assigned->promoted_at)) {
+      if (may_fail_over(*mirror.damage)) continue;
+      // The ID of the mirror stays in use for the next one.
+      change = {Change::Kind::kSetAside, mirror.id, set_aside_name(mirror.name, mirror.damage->id)};
+      change.damage = mirror.damage->what;
+    } else if (assigned == incoming.end()) {  // it may be the last copy of the data
       if (mirror.is_complete)
         change = {Change::Kind::kSetAside, mirror.id, set_aside_name(mirror.name, mirror.id)};
     } else if (assigned->promoted_at) {

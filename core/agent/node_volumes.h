@@ -62,6 +62,8 @@ class NodeVolumes {
   bool is_listed() const { return volumes_.has_value(); }
   const VolumeSummary* find_volume(const std::string& name) const;
   bool has_mirror(VolumeMirrorId id) const;
+  // Null unless the mirror is on this node, and has one.
+  const MirrorDamage* damage_of(VolumeMirrorId id) const;
   // Nothing unless it is complete, and its age is known.
   std::optional<Duration> mirror_age(Instant now, VolumeMirrorId id) const;
   // Returns true if the mirror has become the volume `name` here, or is about to.
@@ -82,6 +84,12 @@ class NodeVolumes {
   bool is_abandoned(const std::string& name) const;
   // It is being handed over, or a mirror is about to become it.
   bool is_in_transit(const std::string& name) const;
+  // Returns the volumes that wait for a failover because of a proven damage. Lowers `next` to the
+  // time at which that ends.
+  std::set<std::string> find_damaged(Instant now, Instant& next);
+  // Returns true if the leader may still promote a mirror with this damage.
+  bool may_fail_over(const MirrorDamage& damage) const;
+  void add_abandonments(const IsVolumeOpen& is_open, Requests& requests) const;
   void add_volume_changes(const IsVolumeOpen& is_open, Requests& requests) const;
   void add_mirror_changes(Requests& requests) const;
   // Adds a line for the log if the request deletes data.
@@ -99,6 +107,8 @@ class NodeVolumes {
   NodePaths paths_;
   std::set<std::string> unconfirmed_;
   std::set<std::string> behind_mirror_;
+  // When a pass has found a proven damage, by its first mirror.
+  std::map<VolumeMirrorId, Instant> damaged_since_;
   Instant faulty_since_ = kNever;
   std::set<std::string> without_lease_;
   std::set<VolumeMirrorId> leased_;

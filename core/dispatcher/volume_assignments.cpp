@@ -38,8 +38,9 @@ wire::VolumeAssignments volume_assignments(const state::Tables& tables, NodeId n
       const bool has_moved =
           std::ranges::count(all.incoming, demoted_id(*copy), &wire::IncomingMirror::id) > 0;
       all.volumes.push_back({copy->name, state::unused_set_aside_name(tables, *copy),
-                             has_moved ? demoted_id(*copy) : VolumeMirrorId(),
-                             copy->set_aside.value_or(SetAside{.original_name = copy->name})});
+                             has_moved || copy->demotion ? demoted_id(*copy) : VolumeMirrorId(),
+                             copy->set_aside.value_or(SetAside{.original_name = copy->name}),
+                             copy->demotion ? copy->demotion->digest : ""});
       continue;
     }
     if (!copy->promoted_from.empty()) {

@@ -80,7 +80,7 @@ std::string obstacle_in_group(const Round& round, const VolumeCopies& group,
     if (mirror != nullptr &&
         (other.group.empty() || beside == nullptr || beside->node_id != mirror->node_id))
       return subject + ", whose mirror is not beside this one yet";
-    // The passes of a move commit one by one.
+    // The volumes of a move are handed over one by one.
     if (mirror != nullptr && other.move && other.stops_tasks() && other.move->to == mirror->node_id)
       return "it is being handed over";
   }

@@ -6,6 +6,7 @@
 
 #include "core/orchestrator/old_copies.h"
 #include "core/orchestrator/owner_check.h"
+#include "core/orchestrator/volume_demotions.h"
 #include "core/orchestrator/volume_disputes.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
@@ -137,6 +138,7 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
       copy.move->phase = MovePhase::kHandedOver;
     if (copy != *known) draft.put(std::move(copy));
   }
+  record_verifications(draft, node, inventory);
   if (!inventory.has_mirrors) return;
   for (const Ref<VolumeCopy>& listed : draft.base().copies_mirrored_on(node)) {
     const Ref<VolumeCopy> known = draft.find<VolumeCopy>(listed->id);
@@ -150,6 +152,9 @@ void record_mirrors(state::Draft& draft, NodeId node, const wire::VolumeInventor
         const auto found = std::ranges::find(inventory.mirrors, mirror.id, &MirrorSummary::id);
         if (mirror.is_discarded && found == inventory.mirrors.end()) continue;
         mirror.is_complete = found != inventory.mirrors.end() && found->is_complete;
+        mirror.damage.reset();
+        if (mirror.is_complete && found->damage)
+          mirror.damage = VolumeDamage{copy.node_id, found->damage->what.description};
         mirror.lacks_room = found != inventory.mirrors.end() && found->lacks_room;
       }
       copy.mirrors.push_back(mirror);

@@ -5,6 +5,7 @@
 
 #include "core/orchestrator/old_copies.h"
 #include "core/orchestrator/slot.h"
+#include "core/orchestrator/volume_demotions.h"
 #include "core/state/reservations.h"
 #include "core/state/volume_bindings.h"
 
@@ -241,7 +242,14 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
       promoted.mirrors.push_back(other);
   }
   if (is_handed_over) promoted.mirrors.push_back({demoted_id(copy), copy.node_id, true});
-  abandon_copy(draft, copy, {SetAsideReason::kFormerOwner, copy.name});
+  // A user may promote a mirror that is older than the copies of earlier owners.
+  if (is_handed_over || promoted.failed_over) redirect_demotions(draft, copy, promoted);
+  VolumeCopy former = copy;
+  const bool is_sound = !copy.is_absent() && !mirror.damage && !mirror.findings.is_of_owner &&
+                        copy.sound_copies.empty();
+  if (!is_handed_over && is_sound && !mirror.digest_at_loss.empty())
+    former.demotion = PendingDemotion{promoted.created_at, mirror.digest_at_loss};
+  abandon_copy(draft, former, {SetAsideReason::kFormerOwner, copy.name, mirror.damage});
   fence_users(draft, promoted);  // these have another volume with its name
   draft.put(std::move(promoted));
   // The tasks may have crashed again and again on a dying card, which says nothing about this one.

@@ -51,7 +51,7 @@ void fence_users(state::Draft& draft, const VolumeCopy& copy);
 // Marks the copy as abandoned, and fences its tasks. Its mirrors are set aside by their nodes.
 void abandon_copy(state::Draft& draft, const VolumeCopy& copy, const SetAside& set_aside);
 // Abandons the copy, and binds the volume to the node of `mirror`, one of its mirrors. If the copy
-// was handed over, it becomes a mirror; otherwise, it may have newer data, and is set aside.
+// was handed over, it becomes a mirror; otherwise, it may have newer data (volume_demotions.h).
 void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMirror& mirror,
                     WallTime wall, Prng& prng, std::optional<PastFailover> failover = {});
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "core/orchestrator/old_copies.h"
+#include "core/orchestrator/volume_demotions.h"
 #include "core/orchestrator/volume_failover.h"
 #include "core/orchestrator/volume_groups.h"
 #include "core/state/image_catalog.h"
@@ -125,6 +126,9 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
       // An owner that shuts down counts as lost before its last pass.
       const Ref<Node> owner = round.draft.node(copy.node_id);
       const Duration age = round.now - *time;
+      if (std::string digest = round.liveness.mirror_digest(mirror.node_id, mirror.id);
+          !digest.empty())
+        mirror.digest_at_loss = std::move(digest);
       if (!mirror.age_at_loss ||
           (owner && owner->is_shut_down && age + seconds(1) < *mirror.age_at_loss))
         mirror.age_at_loss = age;
@@ -133,6 +137,7 @@ void reconcile_mirrors(Round& round, const Ref<VolumeCopy>& known) {
              round.liveness.has_inventory(copy.node_id)) {
     for (VolumeMirror& mirror : copy.mirrors) {
       mirror.age_at_loss.reset();
+      mirror.digest_at_loss.clear();
       const BoardDescription& board = round.draft.node(mirror.node_id)->description.board;
       mirror.has_disk_fault = board.disk_fault != DiskFault::kNone;
     }
@@ -172,7 +177,7 @@ bool lacks_image(const Round& round, const Node& target, ServiceId service) {
 }  // namespace
 
 void VolumeSupervisor::track(const VolumeCopy& copy) {
-  if (needs_supervision(copy)) watched_.insert(copy.id);
+  if (needs_supervision(copy) || copy.demotion) watched_.insert(copy.id);
   is_dirty_ = true;
 }
 
@@ -270,6 +275,10 @@ std::set<NodeId> VolumeSupervisor::run(Round& round) {
   }
   for (const VolumeCopyId id : std::set(watched_)) {
     const Ref<VolumeCopy> copy = round.draft.find<VolumeCopy>(id);
+    if (copy && copy->demotion) {
+      reconcile_demotion(round.draft, *copy);
+      continue;
+    }
     if (!copy || !needs_supervision(*copy)) {
       watched_.erase(id);
       continue;

@@ -42,21 +42,25 @@ class Liveness {
 
   // When the data in a mirror of the node was current, if the node has told this leader.
   std::optional<Instant> mirror_time(NodeId node, VolumeMirrorId mirror) const {
-    const auto all = mirror_times_.find(node);
-    if (all == mirror_times_.end() || !all->second.contains(mirror)) return std::nullopt;
-    return all->second.at(mirror);
+    const MirrorReport* const report = find_mirror(node, mirror);
+    return report != nullptr ? report->time : std::nullopt;
   }
-  // Takes all mirrors of the node. A mirror's first age counts as a change of no node's state. So does
-  // a later pass while a node is down, because it may be the last one of a shutdown.
+  // The MirrorSummary::digest that the node has told this leader; empty: none.
+  std::string mirror_digest(NodeId node, VolumeMirrorId mirror) const {
+    const MirrorReport* const report = find_mirror(node, mirror);
+    return report != nullptr ? report->digest : "";
+  }
+  // Takes all mirrors of the node. A mirror's first report and its first age count as a change of no
+  // node's state.
   void set_mirrors(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
-    const auto known = mirror_times_.extract(node);
-    const auto is_down = [](const auto& one) { return one.second.state == NodeState::kDown; };
+    std::map<VolumeMirrorId, MirrorReport> reports;
     for (const MirrorSummary& one : mirrors) {
-      if (!one.age) continue;
-      mirror_times_[node][one.id] = now - *one.age;
-      const bool is_first = known.empty() || !known.mapped().contains(one.id);
-      if (is_first || std::ranges::any_of(entries_, is_down)) ++changes_;
+      if (!one.age && one.digest.empty()) continue;
+      reports[one.id] = {one.age ? std::optional(now - *one.age) : std::nullopt, one.digest};
+      const MirrorReport* const known = find_mirror(node, one.id);
+      if (known == nullptr || (one.age && !known->time)) ++changes_;
     }
+    mirrors_[node] = std::move(reports);
   }
 
   void set(NodeId node, NodeState state) {
@@ -68,7 +72,7 @@ class Liveness {
   }
   void forget(NodeId node) {
     inventoried_.erase(node);
-    mirror_times_.erase(node);
+    mirrors_.erase(node);
     paths_.erase(node);
     const auto entry = entries_.extract(node);
     if (!entry.empty()) by_change_.erase(entry.mapped().change);
@@ -90,12 +94,22 @@ class Liveness {
     NodeState state = NodeState::kUnknown;
     uint64_t change = 0;  // number of the last change, from 1
   };
+  struct MirrorReport {
+    std::optional<Instant> time;
+    std::string digest;
+  };
+
+  const MirrorReport* find_mirror(NodeId node, VolumeMirrorId mirror) const {
+    const auto all = mirrors_.find(node);
+    return all != mirrors_.end() && all->second.contains(mirror) ? &all->second.at(mirror)
+                                                                 : nullptr;
+  }
 
   std::map<NodeId, Entry> entries_;
   std::map<uint64_t, NodeId> by_change_;
   std::set<NodeId> inventoried_;
   std::map<NodeId, HostPaths> paths_;
-  std::map<NodeId, std::map<VolumeMirrorId, Instant>> mirror_times_;
+  std::map<NodeId, std::map<VolumeMirrorId, MirrorReport>> mirrors_;
   HostPaths no_paths_;
   uint64_t changes_ = 0;
 };

@@ -116,12 +116,15 @@ struct SessionInfo {
 struct AbandonedVolume {
   std::string name;
   std::string new_name;
-  VolumeMirrorId demoted_to = {};  // set after a move: it becomes this mirror instead
+  VolumeMirrorId demoted_to = {};  // if it was handed over, it becomes this mirror instead
   SetAside set_aside = {};         // for its record
+  // Set for a PendingDemotion: the node only compares the volume with it, and waits for the leader.
+  std::string digest = {};
 
   static constexpr auto kFields = field_list(field(1, "Name", &AbandonedVolume::name),
                                              field(2, "NewName", &AbandonedVolume::new_name),
                                              field(3, "DemotedTo", &AbandonedVolume::demoted_to),
+                                             field(4, "Digest", &AbandonedVolume::digest),
                                              field(10, "SetAside", &AbandonedVolume::set_aside));
   bool operator==(const AbandonedVolume&) const = default;
 };

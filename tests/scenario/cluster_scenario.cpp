@@ -302,6 +302,10 @@ Status ClusterScenario::volume(Line& line) {
     board->report_board(state);
   else if (verb == "newer-mirror")
     board->mirrors().set_newer(name);
+  else if (verb == "proven-damage" || verb == "other-damage")
+    board->mirrors().set_owner_damaged(name, verb == "proven-damage");
+  else if (verb == "write")
+    board->mirrors().write(name);
   else if (verb == "create")
     board->runtime().create_volume(created);
   else if (verb == "rm")

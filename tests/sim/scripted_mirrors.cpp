@@ -2,6 +2,14 @@
 
 namespace es::sim {
 
+namespace {
+
+std::string scripted_digest(const Volume& volume) {
+  return "opened " + label_value(volume.labels, kOpenedLabel);
+}
+
+}  // namespace
+
 void ScriptedMirrors::watch(Listener* listener) {
   if (listener == nullptr) return;
   daemon_died();
@@ -27,8 +35,14 @@ void ScriptedMirrors::later(Duration delay, std::function<void()> action) {
 void ScriptedMirrors::report() {
   std::vector<MirrorSummary> all;
   for (const auto& [id, one] : stored_) {
-    all.push_back(
-        {id, one.volume.name, one.taken_at.has_value(), {}, one.volume.created_at, one.is_newer});
+    all.push_back({id,
+                   one.volume.name,
+                   one.taken_at.has_value(),
+                   {},
+                   one.volume.created_at,
+                   one.is_newer,
+                   one.taken_at ? scripted_digest(one.volume) : "",
+                   one.damage});
     all.back().lacks_room = is_full_;
     if (one.taken_at) all.back().age = schedule_.now() - *one.taken_at;
   }
@@ -75,7 +89,31 @@ void ScriptedMirrors::run_later(VolumeMirrorId mirror, Step step) {
 
 void ScriptedMirrors::set_newer(const std::string& volume) {
   for (auto& [id, one] : stored_) one.is_newer = one.volume.name == volume;
+  set_owner_damaged(volume, false);
   report();
+}
+
+void ScriptedMirrors::set_owner_damaged(const std::string& volume, bool is_proven) {
+  for (auto& [id, one] : stored_) {
+    if (one.volume.name == volume && one.taken_at)
+      one.latent_damage = MirrorDamage{{{}, "has lost a file"}, is_proven, {{0, ++damages_}}};
+  }
+}
+
+Status ScriptedMirrors::check_damage(const ports::MirrorPass& pass, NodeId owner) {
+  std::vector<Stored*> group;
+  std::optional<MirrorDamage> found;
+  for (const ports::MirrorPass& member : members_of(pass)) {
+    if (find(member.mirror) == nullptr) continue;
+    const Stored* const stored = group.emplace_back(&stored_.at(member.mirror));
+    if (!found) found = stored->damage ? stored->damage : stored->latent_damage;
+  }
+  if (!found) return {};
+  found->what.node = owner;
+  for (Stored* stored : group) stored->damage = found;
+  later({}, [this] { report(); });
+  return Error{Errc::kConflict, "the mirror is kept",
+               found->is_proven ? Reason::kProvenDamage : Reason::kNone};
 }
 
 Status ScriptedMirrors::run(Pass& pass, Step step) {
@@ -109,12 +147,9 @@ Status ScriptedMirrors::run(Pass& pass, const ports::MirrorPass& order, Step ste
     peer->later({}, [peer] { peer->report(); });
     return Error{Errc::kIo, "no space left on device"};
   }
-  if (peer->stored_.contains(order.mirror) && peer->stored_.at(order.mirror).is_newer) {
-    peer->change({ports::MirrorChange::Kind::kSetAside, order.mirror,
-                  set_aside_name(order.volume, order.mirror)});
-    return Error{Errc::kConflict, "the mirror is set aside"};
-  }
+  ES_CHECK(peer->check_damage(pass.order, self_));
   if (step == Step::kLastRound) {
+    unsent_.erase(order.volume);
     pass.sent[order.mirror] = {std::move(volume), schedule_.now()};
     return {};
   }
@@ -130,10 +165,21 @@ void ScriptedMirrors::change(const ports::MirrorChange& change) {
   later(milliseconds(5), [this, change] { apply(change); });
 }
 
+void ScriptedMirrors::verify(const ports::MirrorChange& change) {
+  const auto found = runtime_.volumes().find(change.name);
+  if (found == runtime_.volumes().end() || unsent_.contains(change.name) ||
+      scripted_digest(found->second) != change.digest)
+    return listener_->pass_found(change.mirror, {.difference = "it has other data"});
+  Volume volume = found->second;
+  volume.labels[kHandedOverLabel] = verification_mark(change.mirror).to_string();
+  runtime_.put_volume(std::move(volume));
+}
+
 void ScriptedMirrors::apply(const ports::MirrorChange& change) {
   using enum ports::MirrorChange::Kind;
   const auto found = runtime_.volumes().find(change.name);
   const bool has_volume = found != runtime_.volumes().end();
+  if (change.kind == kVerify) return verify(change);
   if (change.kind == kDiscard) return runtime_.remove_volume(change.name);
   if (change.kind == kReplace) {
     for (const auto& [name, replacement] : change.replacements) {

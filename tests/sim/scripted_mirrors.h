@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 
 #include "core/ports/mirrors.h"
 #include "tests/sim/scripted_runtime.h"
@@ -40,6 +41,10 @@ class ScriptedMirrors final : public ports::Mirrors {
   void set_full(bool is_full) { is_full_ = is_full; }
   // The present mirror of the volume has writes that its owner's card has lost. The next pass sets it aside.
   void set_newer(const std::string& volume);
+  // The next pass to the present mirror of the volume finds a damage on its owner's card.
+  void set_owner_damaged(const std::string& volume, bool is_proven);
+  // The volume on this board has a write that no pass has sent yet.
+  void write(const std::string& volume) { unsent_.insert(volume); }
   void wipe() { stored_.clear(); }
   // Its driver is destroyed later, when the next one may already be watching.
   void daemon_died();
@@ -50,6 +55,8 @@ class ScriptedMirrors final : public ports::Mirrors {
     Volume volume;
     std::optional<Instant> taken_at = {};  // not set: incomplete
     bool is_newer = false;
+    std::optional<MirrorDamage> latent_damage = {};  // that the next pass finds
+    std::optional<MirrorDamage> damage = {};
   };
   struct Pass {
     ports::MirrorPass order;
@@ -63,6 +70,9 @@ class ScriptedMirrors final : public ports::Mirrors {
   void run_later(VolumeMirrorId mirror, Step step);
   Status run(Pass& pass, Step step);
   Status run(Pass& pass, const ports::MirrorPass& order, Step step);
+  // Runs on the receiving board.
+  Status check_damage(const ports::MirrorPass& pass, NodeId owner);
+  void verify(const ports::MirrorChange& change);
   void apply(const ports::MirrorChange& change);
   void report();
 
@@ -75,6 +85,8 @@ class ScriptedMirrors final : public ports::Mirrors {
   std::map<VolumeMirrorId, NodeId> sources_;
   std::map<VolumeMirrorId, Pass> passes_;
   std::map<VolumeMirrorId, Stored> stored_;
+  std::set<std::string> unsent_;
+  uint64_t damages_ = 0;
   bool is_full_ = false;
 };
 

@@ -65,7 +65,8 @@ void LeaseGranter::receive(Step& step, NodeId from, const wire::OwnershipQuery& 
     // The owner must not write on while the disk here still calls the mirror fresh.
     if (is_stale && writes_.holds_record(kStaleMirrorsRecord)) continue;
     reply.grants.push_back({request.mirror, request.incarnation, request.requested_at_ns,
-                            !is_stale && !is_daemon_stopping});
+                            !is_stale && !is_daemon_stopping &&
+                                agent_.volumes().damage_of(request.mirror) == nullptr});
   }
   for (const VolumeMirrorId mirror : query.lost) {
     if (const wire::IncomingMirror* const one = assignment_of(mirror);
@@ -74,6 +75,25 @@ void LeaseGranter::receive(Step& step, NodeId from, const wire::OwnershipQuery& 
           .first->second.has_lost_disk = true;
   }
   if (!reply.grants.empty()) step.send(from, {}, std::move(reply));
+}
+
+std::set<VolumeMirrorId> LeaseGranter::find_unfit_groups(
+    Instant now, const std::vector<wire::IncomingMirror>& incoming) {
+  std::set<VolumeMirrorId> unfit;
+  auto known = std::exchange(damaged_since_, {});
+  for (const wire::IncomingMirror& mirror : incoming) {
+    const MirrorDamage* const damage = agent_.volumes().damage_of(mirror.id);
+    if (damage == nullptr) continue;
+    const Instant since = damaged_since_[damage->id] = known.emplace(damage->id, now).first->second;
+    const Instant timeout_at = since + kDamageFailoverTimeout;
+    const std::optional<Duration> age = agent_.volumes().mirror_age(now, mirror.id);
+    const bool is_fresh = age && *age <= max_failover_age(mirror.settings.max_age);
+    if (damage->is_proven && mirror.armed_epoch != 0 && is_fresh && now < timeout_at)
+      deadline_ = earlier(deadline_, timeout_at);
+    else
+      unfit.insert(damage->id);
+  }
+  return unfit;
 }
 
 void LeaseGranter::advance(Step& step, bool is_daemon_stopping, std::vector<LeaseReport>& reports) {
@@ -87,12 +107,15 @@ void LeaseGranter::advance(Step& step, bool is_daemon_stopping, std::vector<Leas
     if (step.now < at) deadline_ = earlier(deadline_, at);
     return step.now >= at;
   };
+  const std::set<VolumeMirrorId> unfit = find_unfit_groups(step.now, assignments->incoming);
   std::set<VolumeMirrorId> leased;
   for (const wire::IncomingMirror& one : assignments->incoming) {
     if (one.promoted_at) promoted_.insert(one.id);
     if (one.armed_epoch == 0) continue;
     const auto known = owners_.find(one.id);
-
+    const MirrorDamage* const damage = agent_.volumes().damage_of(one.id);
+    const bool is_unfit =
+        stale_.contains(one.id) || (damage != nullptr && unfit.contains(damage->id));
     const Owner owner = known != owners_.end()
                             ? known->second
                             : Owner{started_at_, max_failover_age(one.settings.max_age), true};
@@ -102,7 +125,7 @@ void LeaseGranter::advance(Step& step, bool is_daemon_stopping, std::vector<Leas
                                           owner.is_leaving ? kOwnerBootTimeout : Duration());
     if (one.promoted_at) {
       if (!has_passed(owner.heard_at + kLeaseGuardTime)) leased.insert(one.id);
-    } else if (stale_.contains(one.id) || (is_daemon_stopping && !agent_.is_shutting_down())) {
+    } else if (is_unfit || (is_daemon_stopping && !agent_.is_shutting_down())) {
       reports.push_back({one.name, one.armed_epoch, LeaseState::kWithdrawn});
     } else if (has_passed(owner.heard_at + delay)) {
       reports.push_back(

@@ -35,6 +35,9 @@ class LeaseGranter {
 
   const wire::IncomingMirror* assignment_of(VolumeMirrorId mirror) const;
   void set_stale(VolumeMirrorId mirror, bool is_stale);
+  // Returns the MirrorDamage::id of each group that must not fail over, or no longer.
+  std::set<VolumeMirrorId> find_unfit_groups(Instant now,
+                                             const std::vector<wire::IncomingMirror>& incoming);
 
   WriteQueue& writes_;
   agent::Agent& agent_;
@@ -44,6 +47,7 @@ class LeaseGranter {
   // can tell after a power cut.
   std::set<VolumeMirrorId> stale_;
   std::set<VolumeMirrorId> promoted_;  // never granted again, whatever a deposed leader says
+  std::map<VolumeMirrorId, Instant> damaged_since_;  // by MirrorDamage::id
   Instant deadline_ = kNever;
 };
 

@@ -154,6 +154,9 @@ void LeaseHolder::advance(Step& step, bool is_daemon_stopping, std::vector<Lease
     else if (lease.is_promised && !writes_.holds_record(kPromisesRecord))
       reports.push_back({name, lease.assigned.epoch, LeaseState::kPromised});
     if (!lease.is_promised) continue;
+    // What the tasks still wrote to damaged data would be lost in the failover.
+    if (lost != nullptr && lost->fault == DiskFault::kDamaged && lease.expires_at)
+      lease.expires_at = earlier(*lease.expires_at, step.now);
     expire(step, lease);
     deadlines[name] = lease.expires_at;
     if (!lease.expires_at || lease.has_expired || is_unchecked) closed.insert(name);

@@ -150,6 +150,12 @@ Status discard_volume(state::Draft& draft, const std::string& name) {
   return {};
 }
 
+// A user may promote a mirror before its owner counts as lost.
+VolumeMirror with_digest(VolumeMirror mirror, const state::Liveness& liveness) {
+  mirror.digest_at_loss = liveness.mirror_digest(mirror.node_id, mirror.id);
+  return mirror;
+}
+
 }  // namespace
 
 Result<CommandResult> move_volume(const MoveVolume& command, state::Draft& draft,
@@ -235,9 +241,10 @@ Result<CommandResult> promote_volume(const PromoteVolume& command, state::Draft&
       continue;
     }
     result.warnings.push_back("volume " + other->name + " is promoted, too: a task mounts both");
-    promote_mirror(draft, *other, *beside, context.wall, context.prng);
+    promote_mirror(draft, *other, with_digest(*beside, context.liveness), context.wall,
+                   context.prng);
   }
-  promote_mirror(draft, *copy, *mirror, context.wall, context.prng);
+  promote_mirror(draft, *copy, with_digest(*mirror, context.liveness), context.wall, context.prng);
   return result;
 }
 
@@ -256,7 +263,15 @@ Result<CommandResult> update_volume(const UpdateVolume& command, state::Draft& d
   const bool is_request =
       command.requests_pass || command.requests_comparison || command.accepts_loss;
   if (command.labels.empty() && !is_request) return invalid("nothing to update: name a label");
-  ES_TRY(const VolumeCopies copies, current_copies(draft, command.name));
+  ES_TRY(VolumeCopies copies, current_copies(draft, command.name));
+  if (command.accepts_loss && command.labels.empty()) {
+    // Only the first volume of a group has the stamp that shows the loss.
+    for (const Ref<VolumeCopy>& named : std::exchange(copies, {})) {
+      for (const Ref<VolumeCopy>& member : mounted_together(draft, named)) {
+        if (member->fault == DiskFault::kLostWrites) copies.push_back(member);
+      }
+    }
+  }
   if (command.accepts_loss && std::ranges::none_of(copies, [](const auto& one) {
         return one->fault == DiskFault::kLostWrites;
       }))

@@ -32,14 +32,17 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
   const std::string writes =
       "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
       *volume.failed_over_from + " was lost" +
-      (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
+      (volume.damage  ? "; " + *volume.damage
+       : volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault)
+                      : "");
   if (volume.set_aside)
     found.warn("failed-over",
                "it is the copy from before a failover, and only it may have " + writes,
                "save what you need; then: edgeswarm volume rm {}");
   else
     found.warn("failed-over", "it has failed over to " + volume.node + ", and may lack " + writes,
-               "when " + *volume.failed_over_from + " returns, it sets its copy aside");
+               "when " + *volume.failed_over_from +
+                   " returns, it sets its copy aside if that has other writes");
 }
 
 // All copies of the group get the same text, so `status` shows it once.
@@ -93,7 +96,9 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
   if (volume.is_absent && volume.fault)
     return found.error("volume-damaged",
                        "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
-                           ", so its tasks wait until you promote its mirror" +
+                           ", so its tasks wait " +
+                           (volume.fault == DiskFault::kDamaged ? "for the failover"
+                                                                : "until you promote its mirror") +
                            (volume.fault == DiskFault::kLostWrites
                                 ? "; to go on with the older data there, run `edgeswarm volume "
                                   "update --accept-data-loss " +
