@@ -265,6 +265,9 @@ Result<int> volume_verify(Call& call) {
     for (const schema::VolumeOverview& copy : copies) {
       if (copy.present_damage && copy.name == names.front())
         return corrupt(*copy.present_damage + "; the mirror is kept; see `edgeswarm status`");
+      if (copy.is_absent && copy.fault && copy.name == names.front())
+        return corrupt("the disk of " + copy.node + " " + disk_fault_text(*copy.fault) +
+                       "; see `edgeswarm status`");
       if (copy.is_absent && copy.name == names.front())
         return unavailable("the volume is lost on " + copy.node + "; see `edgeswarm status`");
     }
