@@ -176,6 +176,31 @@ def test_promotion(lab):
     manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "site")
 
 
+def test_copied_card_and_returning_owner(lab):
+    """A copy of all files raises no alarm. After a promotion, it becomes the mirror, although the new owner has written."""
+    manager, owner = lab["m1"], lab["w1"]
+    files = start_on(lab, "w1", "kept", MIRRORED, program=("--constraint", "node.role==worker", "--stop-signal", "KILL", "busybox", "sleep", "1d"))
+
+    def write(board, name):
+        (files_of(board, "kept") / name).write_text(name)
+        return wait_for(f"{name} in the mirror", lambda: [one for one, path in mirrors_with(lab, name).items() if path.read_text()], 30)
+    write(owner, "first")
+    wait_for_mirror(lab, "kept")
+    owner.power_off()
+    subprocess.run("cp -a volumes copy && rm -r volumes && mv copy volumes", shell=True, check=True, cwd=owner.data_dir)
+    owner.power_on()
+    assert write(owner, "second") == ["w2"]
+    inode = files.stat().st_ino
+    with unplugged(owner):
+        wait_for("the promotion", lambda: manager.call("volume", "promote", "kept").returncode == 0, 60, 1)
+        wait_for("the volume", files_of(lab["w2"], "kept").exists)
+        (files_of(lab["w2"], "kept") / "first").write_text("changed")
+    assert write(lab["w2"], "third") == ["w1"]
+    assert mirrors_with(lab, "third")["w1"].parent.stat().st_ino == inode
+    assert "kept." not in manager.es("volume", "ls", "-q")
+    manager.es("volume", "update", "--label-rm", "edgeswarm.volume.mirror", "kept")
+
+
 def test_label_in_a_deploy(lab):
     """A deploy gives an existing volume a mirror. A new, empty volume with the same name does not overwrite it."""
     manager = lab["m1"]

@@ -1,9 +1,10 @@
-"""The card of a database loses a part of a file at rest. The command that `status` names brings it back."""
+"""The card of a database loses a part of a file at rest. The mirror takes over, or the command that `status` names brings it back."""
 import pathlib
 
 import pytest
 
 from lib.dying_cards import site_fixture  # noqa: F401
+from lib.waiting import wait_for
 
 
 def follow_advice(site, problem):
@@ -11,32 +12,44 @@ def follow_advice(site, problem):
     site.check_data()
 
 
-@pytest.mark.parametrize("fault", ["zeros", "e2fsck"])
-def test_damage_after_a_reboot(site, fault):
+def remove_old_copies(site, mark):
+    def find():
+        names = [name for name in site.third.es("volume", "ls", "-q").split() if "." in name]
+        assert sorted(name.partition("-")[0] for name in names if ".replaced-" not in name) == [f"db.{mark}", f"dumps.{mark}"]
+        return names
+    site.third.es("volume", "rm", *wait_for("the copies of both volumes", find, 60))
+
+
+@pytest.mark.parametrize("fault", ["zeros", "e2fsck", "zeros without a reboot"])
+def test_damage_fails_over(site, fault):
     site.wait_until_armed()
     site.let_file_rest()
-    if fault == "zeros":
+    if fault == "e2fsck":
+        site.lose_file(site.owner)
+    else:
         site.owner.card.fail("zeros", site.place_on(site.owner))
+    if fault == "zeros":
         site.owner.cut_power()
         site.owner.power_on()
-    else:
-        site.lose_file(site.owner)
-    problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
-    site.wait_until_armed()
-    site.third.expect_refusal(f"the disk of {site.owner.name}", "volume", "verify", "db")
-    follow_advice(site, problem)
-    site.third.es("volume", "rm", problem["Name"])
+    elif fault == "zeros without a reboot":
+        site.third.expect_refusal("disk", "volume", "verify", "db", timeout=240)
+    site.wait_for_problem("failed-over", f"the disk of {site.owner.name}", site.resting_file)
+    site.check_data()
+    remove_old_copies(site, "abandoned")
 
 
 def test_move_to_a_third_board(site):
-    """The new owner gets the damaged file, so the old mirror must be kept before it follows that one."""
+    """Without a failover, the new owner gets the damaged file, so the old mirror must be kept before it follows that one."""
     site.wait_until_armed()
+    site.third.es("service", "update", "-d", "--failover", "off", "db")
     site.let_file_rest()
     site.owner.card.fail("zeros", site.place_on(site.owner))
     site.third.es("volume", "move", "db", site.third.name, timeout=600)
-    problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file)
+    problem = site.wait_for_problem("volume-damaged", f"the disk of {site.owner.name}", site.resting_file, "db.mirror-", "dumps.mirror-")
+    site.third.expect_refusal(f"the disk of {site.owner.name}", "volume", "verify", "db")
     follow_advice(site, problem)
-    site.third.es("volume", "rm", problem["Name"])
+    remove_old_copies(site, "mirror")
+    site.third.es("service", "update", "-d", "--failover", "30s", "db")
 
 
 @pytest.mark.parametrize("occasion", ["verify", "restart"])

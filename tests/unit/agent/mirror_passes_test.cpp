@@ -111,5 +111,22 @@ TEST_CASE("a shutdown waits for one pass that begins after it, and for a limited
   CHECK(rig.passes.failures().size() == failures);
 }
 
+TEST_CASE("the volumes of a move share one pass, which is repeated until all are handed over") {
+  const wire::OutgoingMirror first = PassRig::mirror('a', true);
+  wire::OutgoingMirror second = PassRig::mirror('b', false);
+  second.move = first.move;
+  for (size_t handed_over = 0; handed_over <= 2; ++handed_over) {
+    std::vector<VolumeSummary> volumes{{"a", WallTime{1}}, {"b", WallTime{1}}};
+    for (size_t i = 0; i < handed_over; ++i) volumes[i].handed_over = first.move->id;
+    MirrorPasses passes;
+    passes.assign({first, second});
+    std::vector<Effect> effects;
+    passes.tick({}, volumes, [](const std::string&) { return false; }, effects);
+    CHECK(effects.size() == (handed_over < 2 ? 1 : 0));
+    passes.changed({}, first.id, std::nullopt);
+    CHECK(passes.move_reports().size() == 2 * effects.size());
+  }
+}
+
 }  // namespace
 }  // namespace es::agent
