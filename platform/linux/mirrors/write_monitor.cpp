@@ -19,7 +19,7 @@ namespace {
 
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kTrackedBlockBytes = 4'096;
-// For 2,000 requests, which take a card seconds.
+// For 1,800 requests, which take a card seconds.
 constexpr size_t kRingBytes = 128 << 10;
 constexpr size_t kMaxEventBytes = 256;
 // 2 MiB for each set, and enough for writes all over a card of 64 GB.
@@ -91,7 +91,7 @@ Status WriteMonitor::open_rings(uint64_t id, uint32_t disk) {
   settings.size = sizeof settings;
   settings.config = id;
   settings.sample_period = 1;
-  settings.sample_type = PERF_SAMPLE_RAW;
+  settings.sample_type = PERF_SAMPLE_READ | PERF_SAMPLE_RAW;
   settings.watermark = 1;
   settings.wakeup_watermark = kRingBytes / 8;
   // A discard hits only free blocks, and fstrim would fill the sets.
@@ -123,20 +123,35 @@ void WriteMonitor::run() {
   for (const Ring& ring : rings_) files.push_back({ring.event.get(), POLLIN, 0});
   while (files[0].revents == 0 && (poll(files.data(), files.size(), -1) > 0 || errno == EINTR)) {
     const std::lock_guard lock(mutex_);
-    for (const Ring& ring : rings_) drain_ring(ring);
+    for (Ring& ring : rings_) drain_ring(ring);
   }
 }
 
 uint64_t WriteMonitor::drain() {
   const bool has_all_processors = sysconf(_SC_NPROCESSORS_ONLN) == std::ssize(rings_);
   const std::lock_guard lock(mutex_);
-  for (const Ring& ring : rings_) drain_ring(ring);
+  for (Ring& ring : rings_) drain_counted_events(ring);
   if (!has_all_processors) lose_track();
   return epoch_;
 }
 
+// A kernel may count an event, and write neither a sample nor a report of its loss. The next sample
+// would show the gap, but there may be none.
+void WriteMonitor::drain_counted_events(Ring& ring) {
+  constexpr int kSampleDelayMs = 1;
+  uint64_t counted = 0;
+  if (read(ring.event.get(), &counted, sizeof counted) <= 0) lose_track();
+  drain_ring(ring);
+  if (ring.event_count >= counted) return;
+  poll(nullptr, 0, kSampleDelayMs);  // another processor may be writing the sample
+  drain_ring(ring);
+  if (ring.event_count >= counted) return;
+  ring.event_count = counted;
+  lose_track();
+}
+
 // The kernel reports a loss only with the next event, so a ring that is nearly full counts as one.
-void WriteMonitor::drain_ring(const Ring& ring) {
+void WriteMonitor::drain_ring(Ring& ring) {
   auto* const page = static_cast<perf_event_mmap_page*>(ring.memory);
   const char* const data = static_cast<const char*>(ring.memory) + mapped_bytes_ - kRingBytes;
   const uint64_t head = __atomic_load_n(&page->data_head, __ATOMIC_ACQUIRE);
@@ -153,7 +168,11 @@ void WriteMonitor::drain_ring(const Ring& ring) {
       lose_track();
       break;
     }
-    const char* const raw = event + sizeof header + sizeof(uint32_t);
+    uint64_t counted = 0;
+    std::memcpy(&counted, event + sizeof header, sizeof counted);
+    if (counted > ring.event_count + 1) lose_track();
+    ring.event_count = std::max(ring.event_count, counted);
+    const char* const raw = event + sizeof header + sizeof counted + sizeof(uint32_t);
     uint64_t sector = 0;
     uint32_t count = 0;
     std::memcpy(&sector, raw + sector_offset_, sizeof sector);

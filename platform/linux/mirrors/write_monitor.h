@@ -39,12 +39,14 @@ class WriteMonitor {
   struct Ring {
     os::FileHandle event;
     void* memory = nullptr;
+    uint64_t event_count = 0;  // that were taken in, or are known to be lost
   };
 
   WriteMonitor() = default;
   Status open_rings(uint64_t id, uint32_t disk);
   void run();
-  void drain_ring(const Ring& ring);
+  void drain_counted_events(Ring& ring);
+  void drain_ring(Ring& ring);
   void add(uint64_t sector, uint32_t count);
   void move_blocks(BlockSet& from, BlockSet& to);
   void lose_track();

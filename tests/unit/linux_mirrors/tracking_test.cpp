@@ -3,6 +3,7 @@
 #include <atomic>
 #include <mutex>
 
+#include "platform/linux/mirrors/change_tracker.h"
 #include "tests/unit/linux_mirrors/trees.h"
 #include "tests/unit/skip.h"
 
@@ -123,6 +124,35 @@ void compare_passes(int count) {
 TEST_CASE("tracked passes miss no kind of write") { compare_passes(30); }
 
 TEST_CASE("slow: a thousand tracked passes miss no kind of write") { compare_passes(1'000); }
+
+// On a kernel that drops samples, about one of 15,000 was missing (docs/decisions/0066).
+TEST_CASE("slow: each write is tracked, or the tracker knows that it has lost track") {
+  const layers::TempDir directory;
+  const std::string path = directory.path() + "/table";
+  write_at(path, 0, std::string(kMinTrackedFileBytes, 'x'));
+  const os::FileHandle file(open(path.c_str(), O_RDWR | O_DIRECT));
+  alignas(4'096) const char page[4'096] = {};
+  ChangeTracker tracker;
+  Entry entry;
+  entry.size = kMinTrackedFileBytes;
+  int writes = 0;
+  int tracked = 0;
+  for (const Instant end = os::steady_now() + seconds(15); os::steady_now() < end; ++writes) {
+    const auto changes = tracker.examine(file.get(), entry.size, entry);
+    if (skipped_unless(changes && changes->epoch != 0,
+                       "writes cannot be tracked: " + tracker.end_pass(true)))
+      return;
+    REQUIRE_FALSE(changes->ranges.empty());
+    tracked += changes->is_tracked;
+    entry.epoch = changes->epoch;
+    entry.content = std::make_shared<const Content>(Content{{}, changes->mappings});
+    for (int i = 0; i < 2; ++i) tracker.begin_round({});  // these calls forget the last write
+    tracker.end_round();
+    tracker.end_pass(true);
+    REQUIRE(pwrite(file.get(), page, sizeof page, 0) > 0);
+  }
+  CHECK(tracked > writes * 9 / 10);
+}
 
 TEST_CASE("a file that was still in memory at the first copy is not read again") {
   MirroredTree tree;
