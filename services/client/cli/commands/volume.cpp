@@ -247,6 +247,8 @@ Result<int> volume_export(Call& call) {
 
 Result<int> volume_verify(Call& call) {
   constexpr int kPollIntervalMs = 500;
+  // A busy board may miss a request for its readings, and a pass that has failed is tried again.
+  constexpr Duration kObstacleTimeout = seconds(15);
   bool detaches = false;
   Syntax syntax(call, {"volume verify shop_db"});
   syntax.flag(detaches, "d,detach", "Do not wait; `edgeswarm status` reports a difference");
@@ -259,7 +261,7 @@ Result<int> volume_verify(Call& call) {
   if (detaches) return kExitSuccess;
   call.console.err(
       "Comparing all data, at a pace that spares the tasks. It goes on after Ctrl-C.\n");
-  for (;; poll(nullptr, 0, kPollIntervalMs)) {
+  for (Instant unhindered_at = os::steady_now();; poll(nullptr, 0, kPollIntervalMs)) {
     ES_TRY(auto copies,
            read_as<std::vector<schema::VolumeOverview>>(engine.get(path + "/copies?prefix=1")));
     for (const schema::VolumeOverview& copy : copies) {
@@ -275,13 +277,14 @@ Result<int> volume_verify(Call& call) {
     const auto readings =
         read_as<status::Readings>(engine.get("/edgeswarm/v1/readings")).value_or({});
     std::vector<std::string> equal;
+    std::string obstacle;
     bool is_done = true;
     for (schema::VolumeOverview& copy : copies) {
       status::add_mirror_state(copy, readings);
       if (!copy.mirrors.empty() && !readings.contains(copy.node_id.to_string()))
-        return unavailable(copy.node + " does not answer; the comparison goes on when it is back");
+        obstacle = copy.node + " does not answer; the comparison goes on when it is back";
       if (!copy.mirror_error->empty())
-        return unavailable("the comparison waits for a pass that succeeds: " + *copy.mirror_error);
+        obstacle = "the comparison waits for a pass that succeeds: " + *copy.mirror_error;
       for (const schema::MirrorOverview& mirror : copy.mirrors) {
         const bool has_ended = mirror.comparison >= copy.requested_comparisons;
         if (has_ended && mirror.difference && mirror.is_of_owner)
@@ -293,7 +296,11 @@ Result<int> volume_verify(Call& call) {
       }
     }
     if (equal.empty()) return not_found("volume " + names.front() + " no longer has a mirror");
-    if (!is_done) continue;
+    if (obstacle.empty())
+      unhindered_at = os::steady_now();
+    else if (os::steady_now() - unhindered_at > kObstacleTimeout)
+      return unavailable(obstacle);
+    if (!is_done || !obstacle.empty()) continue;
     call.console.out(one_line("The mirror on " + joined_with(equal, ", ") + " is equal.") + "\n");
     return kExitSuccess;
   }
