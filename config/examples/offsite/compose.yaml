@@ -6,7 +6,8 @@ jobs:
     image: rclone/rclone:1
     # Not `sync`: without its disk the directory is empty, and sync would delete the copies, too.
     entrypoint: [rclone, copy, --config, /run/secrets/rclone.conf, --include, "/edgeswarm-*.backup", --immutable, --verbose]
-    command: [/backups, "offsite:${REMOTE_DIR:-edgeswarm}"]
+    # The oldest file goes first, so that a base arrives before the files that need it.
+    command: [--check-first, --order-by, name, --transfers, "1", /backups, "offsite:${REMOTE_DIR:-edgeswarm}"]
     secrets: [rclone.conf]
     volumes: ["${BACKUP_DIR:?set it to the directory of the backups}:/backups:ro"]
     triggers:
