@@ -2,6 +2,7 @@
 import os
 import shutil
 import subprocess
+import tarfile
 
 PASSPHRASE = "correct horse battery staple"
 STATE_ONLY = ("--no-images", "--no-volumes")
@@ -19,10 +20,24 @@ def back_up(board, *flags, name="site.backup"):
     return path
 
 
+def read(lab, command, *words, **options):
+    """Runs `backup inspect` or `backup extract`, which need no board, and returns its CompletedProcess."""
+    return subprocess.run([lab.binary, "backup", command, *key_flags(lab), *words], capture_output=True, text=True, check=False, **options)
+
+
+def extract(lab, path, volume):
+    """Returns the open archive of the volume."""
+    archive = f"{lab.directory}/{volume}.tar"
+    result = read(lab, "extract", path, volume, archive)
+    assert result.returncode == 0, result.stderr
+    return tarfile.open(archive)
+
+
 def inspect(lab, path):
     """The lines of `backup inspect` for a backup that is intact and complete."""
-    return subprocess.run([lab.binary, "backup", "inspect", *key_flags(lab), path], capture_output=True, text=True,
-                          check=True).stdout.splitlines()
+    result = read(lab, "inspect", path)
+    assert result.returncode == 0, result.stderr
+    return result.stdout.splitlines()
 
 
 def destroy(*boards):

@@ -17,7 +17,7 @@ POSTGRES_VERSION = max((path.rpartition("/")[2] for path in glob.glob(f"{CACHE}/
 POSTGRES = f"/usr/lib/postgresql/{POSTGRES_VERSION}"
 START_POSTGRES = """
 [ -f $PGDATA/PG_VERSION ] || {
-  initdb --no-sync -U postgres --pwfile $POSTGRES_PASSWORD_FILE --auth-host scram-sha-256
+  initdb --no-sync -U postgres --pwfile $POSTGRES_PASSWORD_FILE --auth-host scram-sha-256 $POSTGRES_INITDB_ARGS
   echo host all all all scram-sha-256 >>$PGDATA/pg_hba.conf
 }
 exec postgres -h '*' -k /tmp -c jit=off
@@ -35,7 +35,7 @@ IMAGES = {
         [*(f"{POSTGRES}/{name}" for name in ("bin/postgres", "bin/initdb", "bin/pg_isready", "bin/pg_dump", "bin/psql",
                                              "lib/plpgsql.so", "lib/dict_snowball.so", "lib/amcheck.so")),
          f"/usr/share/postgresql/{POSTGRES_VERSION}"],
-        ["/var/lib/postgresql/data", "/dumps", "/usr/share/zoneinfo"],
+        ["/var/lib/postgresql/data", "/dumps", "/wal", "/usr/share/zoneinfo"],
         {"Cmd": ["sh", "-ec", START_POSTGRES], "User": "nobody", "StopSignal": "SIGINT",
          "Env": [f"PATH=/bin:{POSTGRES}/bin", "PGDATA=/var/lib/postgresql/data"]}),
     "library/haproxy:lts-alpine": (["/usr/sbin/haproxy"], [], {

@@ -95,6 +95,8 @@ set(tier release.series)
 es_e2e_test(series.postgresql outages.postgresql dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e)
 es_e2e_test(series.power_cuts storage.sound_cards dev -k power_cuts -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e
   ENVIRONMENT ES_POWER_CUTS=50)
+es_e2e_test(series.backups lifecycle.backup_series dev -o faulthandler_timeout=4500 FIRST TIMEOUT 4800 NEEDS tools.e2e
+  ENVIRONMENT ES_BACKUPS=32)
 es_fixture(build.previous USES builds COMMAND tests/tools/build_previous.sh)
 set_tests_properties(build.previous PROPERTIES DEPENDS build.dev)
 es_e2e_test(products.upgrade_from_previous board.upgrade dev -k under_traffic NEEDS build.previous

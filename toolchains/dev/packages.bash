@@ -196,6 +196,9 @@ fetch_e2e_tools() {
   fetch_chrony || warn "cannot fetch chrony"
   # shellcheck disable=SC2046 # the name of a package
   fetch_packages "$EDGESWARM_CACHE/bindfs" bindfs $(apt-cache depends bindfs | awk '/Depends: libfuse/ { print $2 }') || warn "cannot fetch bindfs"
+  # shellcheck disable=SC2046 # the name of a package
+  fetch_packages "$EDGESWARM_CACHE/exfat" exfatprogs exfat-fuse $(apt-cache depends exfat-fuse | awk '/Depends: libfuse/ { print $2 }') ||
+    warn "cannot fetch the programs for exFAT"
   fetch_podman || warn "cannot fetch Podman"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from lib.backup_disk import BackupDisk, backup_process, outcome, stop_in_the_middle
+from lib.backup_disk import YEARLY, BackupDisk, backup_process, base_of, number_of, outcome, stop_in_the_middle
 from lib.backups import COMMAND_TIMEOUT_S, PASSPHRASE, destroy, inspect, restore
 from lib.debian_images import libraries_of
 from lib.lab import CACHE, ROOT
@@ -22,7 +22,6 @@ pytestmark = pytest.mark.story
 RCLONE = f"{CACHE}/bin/rclone"
 SECRET = "a secret that no task has"
 DATA = "words-in-the-volume"
-YEARLY = f"0 0 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"  # months from now
 
 
 @pytest.fixture(scope="module")
@@ -32,6 +31,7 @@ def lab(lab):
     lab["w2"].es("volume", "create", "db")
     lab.volume = pathlib.Path(lab["w2"].data_dir, "volumes/db/_data")
     (lab.volume / "log").write_text(DATA)
+    (lab.volume / "resting").write_bytes(os.urandom(1 << 20))  # so that the first file stays the base
     wait_for("the volume's record", lambda: manager.get("/edgeswarm/v1/volumes/db/copies"))
     lab.disk = BackupDisk(lab["w1"])
     return lab
@@ -105,7 +105,7 @@ def test_only_ciphertext_leaves_the_manager(lab):
     assert backup_process(manager) is None
 
 
-def test_keeps_a_number(lab):
+def test_keeps_a_number_and_their_base(lab):
     (first,) = lab.disk.files()
     others = [lab.disk.path / name for name in ("notes.txt", "edgeswarm-anothersite1-000001-20200101T000000Z.backup.kept",
                                                 first.name.replace("Z.backup", "Z-before-upgrade.backup"))]
@@ -114,7 +114,9 @@ def test_keeps_a_number(lab):
     run(lab)
     assert lab.disk.numbers() == [1, 2]
     run(lab)
-    assert lab.disk.numbers() == [2, 3]
+    run(lab)
+    assert [base_of(file) for file in lab.disk.files("*-base-*")] == [1, 1]
+    assert lab.disk.numbers() == [1, 3, 4]
     for file in others:
         file.unlink()  # fails if it was removed
 
@@ -125,16 +127,13 @@ def test_damaged_file_replaces_nothing(lab):
     os.kill(pid, signal.SIGCONT)
     assert "could not be verified" in outcome(lab["m1"])["Error"]
     wait_for("the removal of the damaged file", lambda: not lab.disk.files("*-partial"))
-    assert lab.disk.numbers() == [2, 3]
+    assert lab.disk.numbers() == [1, 3, 4]
 
 
 def test_full_disk(lab):
     (lab.volume / "large").write_bytes(os.urandom(8 << 20))
-    usage = shutil.disk_usage(lab.disk.path)
-    with open(lab.disk.path / "filler", "wb") as filler:
-        os.posix_fallocate(filler.fileno(), 0, usage.free - usage.total // 10 - (2 << 20))
-    expect_failure(lab, "the disk is almost full")
-    (lab.disk.path / "filler").unlink()
+    with lab.disk.full(room_bytes=2 << 20):
+        expect_failure(lab, "the disk is almost full")
     (lab.volume / "large").unlink()
 
 
@@ -142,15 +141,14 @@ def test_incomplete_backup_replaces_nothing(lab):
     lab["w2"].power_off()
     wait_problem(lab["m1"], "node-down", "w2")
     expect_failure(lab, "lacks volume db of w2")
-    assert len(lab.disk.files("*-incomplete")) == 1
-    lab["w2"].power_on()
-    lab.wait_ready(lab.boards, 1)
-    run(lab)
-    assert len(lab.disk.files()) == 2 and not backup_problems(lab["m1"])
+    assert [number_of(file) for file in lab.disk.files("*-incomplete.backup")] == [5]
+    for _ in range(2):
+        expect_failure(lab, "lacks volume db of w2")
+    assert [number_of(file) for file in lab.disk.files("*-incomplete.backup")] == [6, 7]
 
 
 def test_copy_off_the_site(lab, monkeypatch):
-    """config/examples/offsite, with Debian's rclone and a directory as the remote."""
+    """config/examples/offsite, with Debian's rclone and a directory as the remote. A board is still down."""
     if not os.path.exists(RCLONE):
         pytest.skip("no rclone here (./dev tools e2e)")
     manager, remote = lab["m1"], pathlib.Path(lab.directory, "remote")
@@ -171,6 +169,16 @@ def test_copy_off_the_site(lab, monkeypatch):
     lab.disk.mount()
     assert {file.name: file.read_bytes() for file in (remote / "edgeswarm").iterdir()} == wanted
     manager.es("stack", "rm", "offsite")
+    inspect(lab, *remote.glob("edgeswarm/*-000004-*"))
+
+
+def test_incomplete_backups_expire(lab):
+    lab["w2"].power_on()
+    lab.wait_ready(lab.boards, 1)
+    run(lab)
+    assert not backup_problems(lab["m1"])
+    run(lab)
+    assert len(lab.disk.files()) == len(lab.disk.numbers()) == 3
 
 
 def test_unset_clock_and_missed_times(lab):
@@ -186,15 +194,17 @@ def test_unset_clock_and_missed_times(lab):
     restart_with_clock(manager, 5 * 86400)
     wait_for("the backup that was missed", lambda: last + 2 in lab.disk.numbers() and not backup_problems(manager), 240, 1)
     expect_unchanged("one backup for two times", lambda: backup_process(manager), 3)
-    assert lab.disk.numbers() == [last + 1, last + 2]
+    assert lab.disk.numbers() == [1, last + 1, last + 2]
 
     # The last backup is now in the future. That must neither stop the schedule, nor keep that file for ever.
     restart_with_clock(manager, 0)
-    wait_for("a backup by the new clock", lambda: lab.disk.numbers() == [last + 2, last + 3], 240, 1)
+    wait_for("a backup by the new clock", lambda: lab.disk.numbers() == [1, last + 2, last + 3], 240, 1)
 
 
 def test_restore(lab):
-    path = shutil.copy(lab.disk.files("*.backup")[-1], lab.directory)
+    base, _, newest = lab.disk.files()
+    shutil.copy(base, lab.directory)
+    path = shutil.copy(newest, lab.directory)
     destroy(*lab.boards.values())
     manager = lab.board("n1")
     assert "Restored volume db" in restore(manager, path, wait_s=0)
