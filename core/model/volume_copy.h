@@ -172,6 +172,9 @@ struct VolumeCopy {
   // For the copy of a former owner: a later promotion has a higher number, and the volumes of a
   // group have the same. The leader sets it, so no node can make its own copy the newest. 0: unknown.
   uint64_t promotion_number = 0;
+  // The first copy from which this one descends by moves and promotions; empty: it is that one. Each
+  // replica has its own, so its old copies do not give way to those of another.
+  VolumeCopyId ancestor = {};
   DiscardReason discard_reason = DiscardReason::kNone;
 
   bool is_discarded() const { return discard_reason != DiscardReason::kNone; }
@@ -224,8 +227,9 @@ struct VolumeCopy {
       field(31, "ServiceMirror", &VolumeCopy::service_mirror),
       field(32, "Replacement", &VolumeCopy::replacement),
       field(19, "DiscardReason", &VolumeCopy::discard_reason),
-      field(40, "Demotion", &VolumeCopy::demotion),
-      field(50, "PromotionNumber", &VolumeCopy::promotion_number));
+      field(34, "Demotion", &VolumeCopy::demotion),
+      field(35, "PromotionNumber", &VolumeCopy::promotion_number),
+      field(36, "Ancestor", &VolumeCopy::ancestor));
   bool operator==(const VolumeCopy&) const = default;
 };
 

@@ -34,6 +34,7 @@ void inherit_promotion(state::Draft& draft, VolumeCopy copy) {
   for (const Ref<VolumeCopy>& former : draft.base().copies_named(copy.set_aside->original_name)) {
     if (former->node_id != copy.node_id || former->state != CopyState::kAbandoned) continue;
     copy.promotion_number = former->promotion_number;
+    copy.ancestor = former->ancestor;
     copy.group = former->group;
     return draft.put(std::move(copy));
   }
@@ -59,8 +60,9 @@ DiscardReason reason_to_discard(const state::Draft& draft, const VolumeCopy& cop
   if (present && present->replacement == copy.name) return kNone;
   const auto any_other = [&](auto is_so) { return std::ranges::any_of(others, is_so); };
   if (copy.set_aside->reason == SetAsideReason::kFormerOwner) {
-    const bool has_later_owner = any_other(
-        [&](const auto& other) { return other->promotion_number > copy.promotion_number; });
+    const bool has_later_owner = any_other([&](const auto& other) {
+      return other->ancestor == copy.ancestor && other->promotion_number > copy.promotion_number;
+    });
     if (copy.promotion_number == 0 || !has_later_owner) return kNone;
     if (is_for_mirror) return kRoomForMirror;
   }

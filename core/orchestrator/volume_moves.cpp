@@ -229,6 +229,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   promoted.service_mirror = copy.service_mirror;
   promoted.sound_copies = copy.sound_copies;  // a later mirror has the damage, too
   promoted.promoted_from = mirror.id;
+  promoted.ancestor = copy.ancestor.empty() ? copy.id : copy.ancestor;
   const bool is_handed_over =
       copy.move && copy.move->phase == MovePhase::kHandedOver && copy.move->to == mirror.node_id;
   promoted.failed_over = std::move(failover);
@@ -245,6 +246,7 @@ void promote_mirror(state::Draft& draft, const VolumeCopy& copy, const VolumeMir
   // A user may promote a mirror that is older than the copies of earlier owners.
   if (is_handed_over || promoted.failed_over) redirect_demotions(draft, copy, promoted);
   VolumeCopy former = copy;
+  former.ancestor = promoted.ancestor;
   const bool is_sound = !copy.is_absent() && !mirror.damage && !mirror.findings.is_of_owner &&
                         copy.sound_copies.empty();
   if (!is_handed_over && is_sound && !mirror.digest_at_loss.empty())

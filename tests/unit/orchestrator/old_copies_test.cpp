@@ -55,12 +55,14 @@ struct OldCopyRow {
   const char* name;
   uint64_t promotion_number;
   SetAside set_aside;
+  uint64_t replica = 1;
 };
 
 // Returns the names of those that are discarded. They were reported in this order.
 std::string discarded_of(SiteWithMirror& site, const std::vector<OldCopyRow>& rows) {
   for (const OldCopyRow& row : rows) {
     VolumeCopy copy = site.copy_of(row.name, SiteWithMirror::kHolder);
+    copy.ancestor = VolumeCopyId{{5, row.replica}};
     copy.set_aside = row.set_aside;
     copy.promotion_number = row.promotion_number;
     if (row.promotion_number != 0) copy.group = "db";
@@ -88,6 +90,7 @@ TEST_CASE("which old copies give way") {
   } cases[] = {
       {"the only one", {{"a", 1, db}}, "", ""},
       {"three owners", {{"a", 1, db}, {"b", 2, db}, {"c", 3, db}}, "a b", "b"},
+      {"another replica", {{"a", 1, db}, {"b", 2, db, 2}}, "", ""},
       {"a late return", {{"a", 1, db}, {"b", 3, db}, {"c", 2, db}}, "a c", ""},
       {"damage", {{"a", 1, db}, {"b", 2, damaged}, {"c", 3, db}}, "a", ""},
       {"a copy that no promotion has made", {{"a", 1, db}, {"b", 0, db}}, "", ""},
