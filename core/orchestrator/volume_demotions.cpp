@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "core/state/volume_bindings.h"
+
 namespace es::orchestrator {
 namespace {
 
@@ -34,6 +36,7 @@ Ref<VolumeCopy> volume_to_mirror(const state::Draft& draft, const VolumeCopy& co
   for (const Ref<VolumeCopy>& volume : draft.copies_named(copy.name)) {
     if (volume->state != CopyState::kBound || volume->created_at != copy.demotion->successor)
       continue;
+    if (state::sound_copy_of(draft, *volume)) return nullptr;  // a pass would bring the damage
     const bool takes_mirror = volume->is_mirrored() && volume->mirrors.size() < kMaxMirrorsPerCopy;
     return takes_mirror && MirrorCheck(draft, *volume).allows(*node) ? volume : nullptr;
   }

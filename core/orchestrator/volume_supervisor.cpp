@@ -96,13 +96,15 @@ void place_mirrors(Round& round, const Ref<VolumeCopy>& known, VolumeCopy& copy)
         (best.id.empty() || (mirror.is_complete && !best.is_complete)))
       best = mirror;
   }
+  // The copy of a former owner is complete, but may be weeks old until its first pass.
+  const bool is_replaced = best.is_complete && round.liveness.mirror_time(best.node_id, best.id);
   // A failing one stays until then, too, so that its node is not chosen again.
   size_t failing = 0;
   for (VolumeMirror& mirror : copy.mirrors) {
     const bool is_failing = mirror.is_failing && is_useful(round, copy, mirror);
     const bool is_kept = mirror.id == best.id || is_target(mirror) ||
                          awaits_comparison(round, copy, mirror) ||
-                         (is_wanted && (mirror.is_complete || is_failing) && !best.is_complete);
+                         (is_wanted && (mirror.is_complete || is_failing) && !is_replaced);
     mirror.is_discarded = mirror.is_discarded || !is_kept;
     failing += is_failing;
   }

@@ -50,15 +50,15 @@ class Liveness {
     const MirrorReport* const report = find_mirror(node, mirror);
     return report != nullptr ? report->digest : "";
   }
-  // Takes all mirrors of the node. A mirror's first report and its first age count as a change of no
-  // node's state.
+  // Takes all mirrors of the node. A mirror's first report, its first age and a new digest count as a
+  // change of no node's state. The last pass of a shutdown comes when its owner is already lost.
   void set_mirrors(Instant now, NodeId node, const std::vector<MirrorSummary>& mirrors) {
     std::map<VolumeMirrorId, MirrorReport> reports;
     for (const MirrorSummary& one : mirrors) {
       if (!one.age && one.digest.empty()) continue;
       reports[one.id] = {one.age ? std::optional(now - *one.age) : std::nullopt, one.digest};
       const MirrorReport* const known = find_mirror(node, one.id);
-      if (known == nullptr || (one.age && !known->time)) ++changes_;
+      if (known == nullptr || (one.age && !known->time) || known->digest != one.digest) ++changes_;
     }
     mirrors_[node] = std::move(reports);
   }
