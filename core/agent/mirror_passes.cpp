@@ -47,6 +47,7 @@ Duration delay_after_failure(Duration max_age, Duration took, Duration backoff, 
 // A shutdown lets a running pass end, because the next one then has little to do. After this time,
 // it cancels the pass, which may be in a long comparison.
 constexpr Duration kMaxEarlierPassTime = seconds(10);
+constexpr Duration kLastPassRetryInterval = seconds(1);
 
 ports::MirrorPass without_comparison(ports::MirrorPass pass) {
   pass.comparison_time = {};
@@ -111,6 +112,12 @@ void MirrorPasses::changed(Instant now, VolumeMirrorId id, const std::optional<S
   const auto assigned = mirrors_.find(id);
   if (assigned == mirrors_.end() || !assigned->second.needs(ended)) return;
   Mirror& mirror = assigned->second;
+  const bool is_refused = !result->ok() && result->error().code == Errc::kConflict;
+  if (ended.is_last && is_refused && shutdown_->retries.contains(id)) {
+    shutdown_->retries[id] = now + kLastPassRetryInterval;
+    return;
+  }
+  if (ended.is_last) shutdown_->retries.erase(id);
   if (ended.is_last && (result->ok() || !ended.is_cancelled)) shutdown_->ended.insert(id);
   const Duration max_age = mirror.assigned.settings.max_age;
   const Duration took = now - ended.started_at;
@@ -175,25 +182,30 @@ void MirrorPasses::set_shut_down(Instant now, bool is_shut_down) {
 Instant MirrorPasses::advance_shutdown(Instant now, std::vector<Effect>& effects) {
   if (!shutdown_) return kNever;
   if (now >= shutdown_->deadline) shutdown_->deadline = kNever;
+  if (shutdown_->deadline == kNever) shutdown_->retries.clear();
   for (auto& [id, mirror] : mirrors_) {
-    if (lacks_last_pass(id) && !mirror.assigned.move) mirror.due = {};
+    if (lacks_last_pass(id) && !mirror.assigned.move)
+      mirror.due = shutdown_->retries.contains(id) ? shutdown_->retries.at(id) : Instant();
   }
   Instant next = shutdown_->deadline;
   for (auto& [id, running] : running_) {
     if (running.is_last || running.is_cancelled || !running.pass.move.empty()) continue;
     const Instant cancel_at = running.started_at + kMaxEarlierPassTime;
     running.is_cancelled = now >= cancel_at;
-    if (running.is_cancelled)
+    if (running.is_cancelled) {
+      shutdown_->retries[id] = now;
       effects.emplace_back(MirrorRequest{MirrorRequest::Cancel{id}});
-    else
+    } else {
       next = earlier(next, cancel_at);
+    }
   }
   return next;
 }
 
 std::set<NodeId> MirrorPasses::awaited_nodes() const {
+  if (!shutdown_ || shutdown_->deadline == kNever) return {};
   // While no pass runs, a mirror that lacks one cannot get it, as with a missing disk.
-  if (!shutdown_ || shutdown_->deadline == kNever || running_.empty()) return {};
+  if (running_.empty() && shutdown_->retries.empty()) return {};
   std::set<NodeId> nodes;
   for (const auto& [id, mirror] : mirrors_) {
     if (lacks_last_pass(id) && !mirror.assigned.move) nodes.insert(mirror.assigned.to);

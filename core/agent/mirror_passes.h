@@ -96,6 +96,9 @@ class MirrorPasses {
   struct Shutdown {
     Instant deadline;                     // kNever after it has passed
     std::set<VolumeMirrorId> ended = {};  // their last pass has succeeded or failed
+    // The mirrors whose earlier pass was cancelled, and when to try next. Their nodes refuse a pass until
+    // they have ended that one.
+    std::map<VolumeMirrorId, Instant> retries = {};
   };
 
   bool lacks_last_pass(VolumeMirrorId id) const {

@@ -101,6 +101,15 @@ TEST_CASE("a shutdown waits for one pass that begins after it, and for a limited
     rig.end('a', seconds(1));
     failures = 0;
   }
+  SUBCASE("the other node is still busy with the earlier pass") {
+    rig.end('a', milliseconds(5), conflict("busy"));
+    CHECK(rig.tick() == "");
+    CHECK(rig.passes.awaited_nodes().size() == 1);
+    rig.now = rig.next;
+    CHECK(rig.tick() == "mirror a;");
+    rig.end('a', seconds(1));
+    failures = 0;
+  }
   SUBCASE("the board stays on") {
     rig.passes.set_shut_down(rig.now, false);
     rig.end('a', seconds(1));
