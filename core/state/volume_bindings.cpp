@@ -152,6 +152,15 @@ Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node
   return nullptr;
 }
 
+Status check_not_replacement(const Draft& draft, const std::string& name, NodeId node) {
+  for (const Ref<VolumeCopy>& copy : draft.copies_on(node)) {
+    if (copy->replacement == name)
+      return conflict("volume " + copy->name + " is being restored from " + name +
+                      "; wait for that");
+  }
+  return {};
+}
+
 std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
   for (const Ref<VolumeCopy>& copy : affinity_copies(draft, *task.spec)) {
     if (copy->move && copy->node_id == task.node_id) return copy->move->phase;

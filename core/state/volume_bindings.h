@@ -35,6 +35,10 @@ void bind_volumes(Draft& draft, const Service& service, const Task& task,
 // The copy with this name on the node; null: there is none.
 Ref<VolumeCopy> copy_on(const Draft& draft, const std::string& name, NodeId node);
 
+// Errors: kConflict if a restore is about to give another volume of the node the data of this one.
+// Without it, only a part of a group would be restored.
+Status check_not_replacement(const Draft& draft, const std::string& name, NodeId node);
+
 // The phase of the move that takes one of the task's volumes from its node; nothing: there is none.
 std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task);
 

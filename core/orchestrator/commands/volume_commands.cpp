@@ -144,6 +144,7 @@ Status discard_volume(state::Draft& draft, const std::string& name) {
   ES_TRY(const Ref<VolumeCopy> known, one_copy(draft, name, "", "-H"));
   if (!known->is_old_copy())
     return precondition("volume " + name + " is in use; remove it on " + known->hostname);
+  ES_CHECK(state::check_not_replacement(draft, name, known->node_id));
   VolumeCopy copy = *known;
   copy.discard_reason = DiscardReason::kRequested;
   draft.put(std::move(copy));

@@ -58,9 +58,12 @@ Result<std::optional<schema::VolumeOverview>> copy_to_replace(const std::string&
       return precondition("volume " + name + " is bound to no node, but " + where +
                           " has one of this name; to restore it there, add --node " + where);
   }
-  if (copies[0].is_absent || copies[0].moving_to || copies[0].is_being_restored)
-    return precondition("volume " + name +
-                        " is lost, or is being moved or restored; see `edgeswarm status`");
+  if (copies[0].is_absent)
+    return precondition("volume " + name + " is lost with its disk on " + copies[0].node +
+                        "; stop its services, and run `edgeswarm volume abandon " + name +
+                        "` first");
+  if (copies[0].moving_to || copies[0].is_being_restored)
+    return precondition("volume " + name + " is being moved or restored; see `edgeswarm status`");
   const auto owner = EngineClient(endpoint).get("/nodes/" + copies[0].node_id.to_string());
   if (owner.ok() ? text_at(*owner, "/Status/State") == "down"
                  : owner.error().code == Errc::kNotFound)
@@ -111,7 +114,9 @@ Result<std::vector<RestoreImport>> plan_imports(const std::string& endpoint,
     else
       missing.push_back(&source);
   }
-  for (const RestoreSource* source : missing) imports.push_back({source, source->name, node});
+  // A task needs all of its volumes on one node.
+  const std::string target = node.empty() && !imports.empty() ? imports.front().node : node;
+  for (const RestoreSource* source : missing) imports.push_back({source, source->name, target});
   return imports;
 }
 
@@ -174,10 +179,12 @@ Status restore_volumes(const Console& console, const std::string& endpoint,
             EngineClient(endpoint).remove("/volumes/" + path_escape(replacement)).ok());
       return imported;
     }
+    std::string place = planned.node.empty() ? "the node that was asked" : "the node of the others";
+    if (!node.empty()) place = node;
     if (planned.creates())
-      console.err(one_line("No node had volume " + planned.name + ", so it was created on " +
-                           (node.empty() ? "the node that was asked" : node)) +
-                  ".\n");
+      console.err(
+          one_line("No node had volume " + planned.name + ", so it was created on " + place) +
+          ".\n");
     else
       replacements[planned.source->name] = planned.name;
   }

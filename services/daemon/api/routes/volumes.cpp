@@ -10,6 +10,7 @@
 #include "core/agent/container.h"
 #include "core/base/text.h"
 #include "core/model/label_registry.h"
+#include "core/state/volume_bindings.h"
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
 #include "services/daemon/api/filters.h"
@@ -219,6 +220,10 @@ void remove_volume(const CallPtr& call, ports::Volumes& volumes) {
         user && !is_missing)
       return call->fail(
           {Errc::kConflict, "remove " + name + ": volume is in use - [" + user->to_string() + "]"});
+    if (const state::Tables* const tables = call->cluster.tables()) {
+      ES_REPLY_CHECK(call, state::check_not_replacement(state::Draft(*tables), name,
+                                                        call->membership.status().node));
+    }
     call->log.info("deleting volume", {{"volume", name}, {"reason", "requested by a client"}});
     call->storage.volumes()->remove({name}, Call::then<uint64_t>(call, [call](uint64_t) {
                                       publish_volume_event(*call, "destroy", call->argument(0));
