@@ -93,6 +93,15 @@ void check_volume(const VolumeOverview& volume, std::vector<Problem>& all) {
              "edgeswarm volume move {} NODE; to leave it there, name " + volume.node);
   const bool is_former_mirror = volume.set_aside == SetAsideReason::kFormerMirror;
   if (!volume.sound_copies.empty()) return report_damaged_group(volume, found);
+  // A mirror that was made since has the damage, too, so it must not be promoted.
+  if (volume.is_absent && volume.fault && volume.present_damage)
+    return found.error(
+        "volume-damaged",
+        "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +
+            "; stop its services, give up the damaged data with `edgeswarm volume abandon " +
+            volume.name +
+            "`, and use `edgeswarm volume restore --from-volume` with the mirror that was kept",
+        "edgeswarm volume ls");
   if (volume.is_absent && volume.fault)
     return found.error("volume-damaged",
                        "the disk of " + volume.node + " " + disk_fault_text(*volume.fault) +

@@ -32,12 +32,20 @@ void add_failover(const state::Tables& tables, const VolumeCopy& copy,
   }
 }
 
+bool is_sound_copy(const state::Draft& draft, const VolumeCopy& old) {
+  return std::ranges::any_of(
+      draft.copies_named(old.set_aside->original_name),
+      [&](const auto& volume) { return std::ranges::count(volume->sound_copies, old.id) > 0; });
+}
+
+// The advice for a damaged volume names its sound copies, together with what their removal means.
 std::vector<std::string> copies_in_the_way(const state::Draft& draft, const VolumeMirror& mirror) {
   constexpr size_t kMaxNames = 2 * kMaxVolumesPerMove;
   std::vector<std::string> names;
   if (!orchestrator::needs_room(draft, mirror)) return names;
   for (const auto& copy : draft.copies_on(mirror.node_id)) {
-    if (copy->is_old_copy() && !copy->is_discarded()) names.push_back(copy->name);
+    if (copy->is_old_copy() && !copy->is_discarded() && !is_sound_copy(draft, *copy))
+      names.push_back(copy->name);
   }
   std::ranges::sort(names);
   names.resize(std::min(names.size(), kMaxNames));
