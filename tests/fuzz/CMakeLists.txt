@@ -65,7 +65,8 @@ es_fuzz(settings
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
 es_fuzz(bundle SOURCES services/shared/bundle/manifest.cpp LIBS es_json es_linux_layers)
-set(backup_sources backup_reader backup_writer image_writer saved_tree saved_volumes sealed_stream snapshot_replay snapshot_writer)
+set(backup_sources backup_reader backup_writer image_writer saved_tree saved_volumes sealed_stream snapshot_replay snapshot_writer
+    stream_check)
 list(TRANSFORM backup_sources REPLACE ".+" "services/client/backup/\\0.cpp")
 es_fuzz(backup SOURCES ${backup_sources} LIBS es_wire es_linux_mirrors)
 es_fuzz(ssh_url SOURCES services/client/engine/ssh_url.cpp LIBS es_base)

@@ -65,7 +65,21 @@ class ChangeReader {
     for (const auto& [name, value] : entry.xattrs)
       change.attributes.xattrs[replace_each(replace_each(name, "%3D", "="), "%25", "%")] = value;
     if (change.type != S_IFDIR) return apply_(change);
-    return budget_.take(IndexBudget::bytes_of(directories_[path] = wire::encode(change), {}));
+    const size_t bytes = IndexBudget::bytes_of(directories_[path] = wire::encode(change), {});
+    return budget_.take(bytes).ok() ? Status() : finish_directories_before(path);
+  }
+
+  // An archive in any usual order does not return to a directory that is no prefix of `path`.
+  Status finish_directories_before(const std::string& path) {
+    budget_ = {};
+    for (auto& [directory, attributes] : std::exchange(directories_, {})) {
+      if (path.starts_with(directory))
+        ES_CHECK(budget_.take(
+            IndexBudget::bytes_of(directories_[directory] = std::move(attributes), {})));
+      else
+        ES_CHECK(apply_(wire::decode<Record>(attributes).value()));
+    }
+    return {};
   }
 
   Status fill(const std::string& path, uint64_t size) {

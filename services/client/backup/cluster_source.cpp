@@ -79,7 +79,7 @@ Result<std::string> ClusterImages::copy_archive(NodeId source, const std::string
     return std::string();
   }
   ES_TRY(os::SocketPair pipe, os::socket_pair(os::Blocking::kYes));
-  ImageCheck check(std::move(digests), std::move(pipe));
+  StreamCheck check(image_check(std::move(digests)), std::move(pipe));
   ImageWriter archive(out_, base_parts_);
   bool has_begun = false;
   Status written;

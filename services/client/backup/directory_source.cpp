@@ -12,6 +12,7 @@
 #include "core/state/image_catalog.h"
 #include "platform/linux/crypto/vault.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
+#include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/store/directory_disk.h"
 #include "platform/linux/store/edge_db.h"
@@ -126,16 +127,26 @@ Status DirectoryCopy::copy_images() {
   return {};
 }
 
+// Unlike mirrors::scan_tree(), this takes any number of files. The snapshot reports what cannot be read.
+void hash_change_times(int parent, const char* name, size_t depth, crypto::Sha256& hash) {
+  struct stat info{};
+  if (depth > layers::RootedDir::kMaxDepth ||
+      fstatat(parent, name, &info, AT_SYMLINK_NOFOLLOW) != 0)
+    return;
+  hash.add(name + ("/" + std::to_string(mirrors::to_wall_time(info.st_ctim).ns)) + "/");
+  if (!S_ISDIR(info.st_mode)) return;
+  os::DirectoryReader names(
+      os::FileHandle(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)));
+  while (const dirent* entry = names ? names.next() : nullptr)
+    hash_change_times(names.descriptor(), entry->d_name, depth + 1, hash);
+}
+
 // Returns a digest of the names and ctimes of all files in the volumes.
-Result<std::string> change_times_of(const volumes::VolumeStore& store, const Part& part) {
+crypto::Digest change_times_of(const volumes::VolumeStore& store, const Part& part) {
   crypto::Sha256 hash;
-  for (const SavedVolume& volume : part.volumes) {
-    ES_TRY(const layers::RootedDir root, layers::RootedDir::open(store.data_path(volume.name)));
-    ES_TRY(const mirrors::Entries entries, mirrors::scan_tree(root, {}, os::Cancellation()));
-    for (const auto& [path, entry] : entries)
-      hash.add(path + '\0' + std::to_string(entry.changed_at.ns) + '\0');
-  }
-  return crypto::to_hex(hash.finish());
+  for (const SavedVolume& volume : part.volumes)
+    hash_change_times(AT_FDCWD, (store.data_path(volume.name) + "/.").c_str(), 0, hash);
+  return hash.finish();
 }
 
 // Tasks outlive their daemon, and nothing can freeze them now. So a group that changes meanwhile
@@ -148,12 +159,11 @@ Status DirectoryCopy::copy_group(const volumes::VolumeStore& store, const Part& 
   const os::Cancellation never;
   mirrors::SnapshotSender sender(sink, {}, never);
   const auto send = [&]() -> Status {
-    ES_TRY(const std::string before, change_times_of(store, part));
+    const crypto::Digest before = change_times_of(store, part);
     for (const SavedVolume& volume : part.volumes)
       ES_CHECK(sender.add_volume(volume.name, store.data_path(volume.name)));
     ES_TRY(const bool is_whole, sender.send_unused());
-    ES_TRY(const std::string after, change_times_of(store, part));
-    if (is_whole && before == after) return {};
+    if (is_whole && before == change_times_of(store, part)) return {};
     return conflict("it has changed meanwhile; stop the task that uses it");
   };
   return snapshot.finish(sender.finish(send()), {});

@@ -1,7 +1,5 @@
 #include "services/client/backup/image_check.h"
 
-#include <sys/socket.h>
-
 #include <cerrno>
 #include <set>
 
@@ -49,31 +47,10 @@ Status check_images(layers::ByteSource& archive, const std::vector<std::string>&
 
 }  // namespace
 
-ImageCheck::ImageCheck(std::vector<std::string> digests, os::SocketPair pipe)
-    : pipe_(std::move(pipe)),
-      // There is no loop to post the job's end to. From then on, add() must not wait for a reader.
-      reader_([this](const std::function<void()>&) { shutdown(pipe_.near.get(), SHUT_WR); }, 1) {
-  reader_.start(
-      [this, digests = std::move(digests)](const loop::Job&) {
-        layers::FilePart archive(std::move(pipe_.far));
-        result_ = check_images(archive, digests);
-        return Status();
-      },
-      [](const Status&) {});
-}
-
-void ImageCheck::add(std::string_view bytes) const {
-  while (!bytes.empty()) {
-    const ssize_t sent = send(pipe_.near.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno != EINTR) return;
-    if (sent > 0) bytes.remove_prefix(static_cast<size_t>(sent));
-  }
-}
-
-Status ImageCheck::finish() {
-  shutdown(pipe_.near.get(), SHUT_WR);
-  reader_.wait_until_idle();
-  return result_;
+StreamCheck::Check image_check(std::vector<std::string> digests) {
+  return [digests = std::move(digests)](layers::ByteSource& archive) {
+    return check_images(archive, digests);
+  };
 }
 
 }  // namespace es::client::backup

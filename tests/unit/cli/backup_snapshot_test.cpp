@@ -161,6 +161,7 @@ TEST_CASE("a snapshot that could not be restored is an error of its part") {
     for (const Record& record : records) snapshot.write(mirrors::frame(record));
     REQUIRE((snapshot.finish({}, {}).ok() && out.finish().ok()));
     const std::string error = verified(file).value()->parts()[1].end.error;
+    CHECK(error == out.parts()[1].end.error);  // a later run sees only what the file says
     CHECK_MESSAGE((*fault == 0 ? error.empty() : error.find(fault) != error.npos), error);
   }
 }

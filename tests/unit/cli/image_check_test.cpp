@@ -10,7 +10,8 @@ namespace es::client::backup {
 TEST_CASE("a backup accepts only the images that it has asked for, with their layers") {
   const std::string config = R"({"rootfs":{"diff_ids":[")" + layers::digest_of("layer") + "\"]}}";
   const auto accepts = [&](const std::string& asked, const std::string& layer) {
-    ImageCheck check({layers::digest_of(asked)}, os::socket_pair(os::Blocking::kYes).value());
+    StreamCheck check(image_check({layers::digest_of(asked)}),
+                      os::socket_pair(os::Blocking::kYes).value());
     check.add(layers::TarBuilder().file("config", config).file("layer", layer).finish());
     return check.finish().ok();
   };
