@@ -9,9 +9,7 @@ namespace es::client::backup {
 
 namespace {
 
-// The largest volume that has an index fits, even if each of its blocks was written alone.
-constexpr size_t kFragmentBytes = 4 * sizeof(mirrors::Block);
-constexpr size_t kMaxTreeBytes = 5 * mirrors::kMaxIndexBytes;
+constexpr size_t kFragmentBytes = 80;
 
 Error misfit(const std::string& path) {
   return mirrors::about_file(path, invalid("a change does not fit the files"));
@@ -67,7 +65,6 @@ size_t SavedTree::memory_of(const std::string& path, const File& file) {
 
 Status SavedTree::apply(mirrors::Record change, std::optional<WriteLocation> location) {
   ES_CHECK(mirrors::unpack_change(change));
-  if (memory_bytes_ > kMaxTreeBytes) return over_limit("it has too many files");
   if (change.kind == mirrors::Record::kRename) return rename(change.target, change.path);
   if (change.kind != mirrors::Record::kRemove && change.kind != mirrors::Record::kCreate)
     return change_file(change, location);

@@ -17,7 +17,7 @@ struct WriteLocation {
 // Returns the write, unpacked. It is valid until the next call.
 using ReadWrite = std::function<Result<const mirrors::Record*>(const WriteLocation&)>;
 
-// No function trusts a record. Errors of all: kInvalid if it does not fit the tree; kLimit.
+// No function trusts a record. Errors of all: kInvalid if it does not fit the tree.
 class SavedTree {
  public:
   SavedTree() { files_[""].type = S_IFDIR; }
@@ -28,6 +28,8 @@ class SavedTree {
   Status add_indexed(const mirrors::Record& entry);
   // Returns true if the tree has the file that such a record describes.
   bool has_indexed(const mirrors::Record& entry) const;
+  // The caller must bound this.
+  size_t memory_bytes() const { return memory_bytes_; }
   size_t file_count() const { return files_.size(); }
 
   // Returns the tar archive, as `volume export` writes it. Its errors: kInvalid; those of `read`.
