@@ -10,15 +10,22 @@ namespace es::state {
 
 namespace {
 
-// Returns the slots that use the copy. The slot 0 stands for all tasks of a service.
+// Returns the slots that may write to the copy. The slot 0 stands for all tasks of a service.
 std::vector<VolumeClaim> users_of_copy(const Draft& draft, const VolumeCopy& copy) {
   std::vector<VolumeClaim> users = copy.claims;
   for (const Ref<Task>& task : tasks_using(draft, copy))
     users.push_back({task->service_name, task->slot});
   for (const Ref<Service>& service : draft.services()) {
+    bool reads = false;
+    bool writes = false;
     for (const Mount& mount : service->spec.task->container.mounts) {
-      if (mount.is_volume() && mount.source == copy.name) users.push_back({service->spec.name, 0});
+      if (mount.is_volume() && mount.source == copy.name) (mount.read_only ? reads : writes) = true;
     }
+    if (writes)
+      users.push_back({service->spec.name, 0});
+    else if (reads)
+      std::erase_if(users,
+                    [&](const VolumeClaim& user) { return user.service == service->spec.name; });
   }
   return users;
 }
