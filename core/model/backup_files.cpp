@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::string_view kBackupTimeExample = "20270131T030000Z";
 constexpr std::string_view kBaseMark = "-base-";
+constexpr std::string_view kGapsMark = "-incomplete-";
 
 // Six digits make the names sort by age.
 std::string backup_number_text(uint32_t number) {
@@ -23,7 +24,7 @@ std::string backup_number_text(uint32_t number) {
 std::string BackupFile::name() const {
   return backup_number_text(number) + "-" + time +
          (base == 0 ? "" : std::string(kBaseMark) + backup_number_text(base)) +
-         (is_complete ? "" : "-incomplete") + ".backup";
+         (gaps == 0 ? "" : std::string(kGapsMark) + backup_number_text(gaps)) + ".backup";
 }
 
 std::optional<BackupFile> BackupFile::parse(std::string_view name) {
@@ -31,30 +32,41 @@ std::optional<BackupFile> BackupFile::parse(std::string_view name) {
   file.time = cut_at(name, '-').second.substr(0, kBackupTimeExample.size());
   if (const size_t at = name.find(kBaseMark); at != name.npos)
     file.base = leading_number<uint32_t>(name.substr(at + kBaseMark.size()));
-  file.is_complete = file.name() == name;
+  if (const size_t at = name.find(kGapsMark); at != name.npos)
+    file.gaps = leading_number<uint32_t>(name.substr(at + kGapsMark.size()));
   if (file.number == 0 || file.name() != name) return std::nullopt;
   return file;
 }
 
-std::optional<BackupFile> next_base(const std::vector<BackupFile>& files) {
+std::optional<BackupFile> current_base(const std::vector<BackupFile>& files) {
   if (files.empty()) return std::nullopt;
   const BackupFile& last = files.back();
   if (last.base == 0) return last;
   const auto base = std::ranges::find(files, last.base, &BackupFile::number);
   if (base == files.end()) return std::nullopt;
-  if (last.number + 1 - base->number >= kRunsPerBase) return std::nullopt;
-  if (last.size_bytes > base->size_bytes / 2) return std::nullopt;
   return *base;
+}
+
+bool is_full_file_due(const std::vector<BackupFile>& files) {
+  const std::optional<BackupFile> base = current_base(files);
+  if (!base) return true;
+  const BackupFile& last = files.back();
+  if (last.number + 1 - base->number >= kRunsPerBase) return true;
+  return last.base != 0 && last.size_bytes > base->size_bytes / 2;
 }
 
 std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint32_t keep,
                                       uint32_t keep_incomplete) {
   std::vector<BackupFile> expired;
   std::set<uint32_t> needed_bases;
+  std::set<uint32_t> newer_gaps;
   uint32_t newer = 0;
   uint32_t newer_complete = 0;
   for (auto file = files.rbegin(); file != files.rend(); ++file) {
-    const bool is_kept = file->is_complete ? newer_complete++ < keep : newer < keep_incomplete;
+    const bool is_last_of_its_kind = newer_complete == 0 && newer_gaps.size() < kMaxKindsOfGaps &&
+                                     newer_gaps.insert(file->gaps).second;
+    const bool is_kept =
+        file->gaps == 0 ? newer_complete++ < keep : newer < keep_incomplete || is_last_of_its_kind;
     ++newer;
     if (is_kept)
       needed_bases.insert(file->base);

@@ -14,11 +14,15 @@ namespace es {
 // A full file serves for this many runs, with its own.
 constexpr uint32_t kRunsPerBase = 30;
 
+// Beyond those that are counted, at most this many incomplete files stay for what later ones lack.
+constexpr size_t kMaxKindsOfGaps = 8;
+
 struct BackupFile {
   uint32_t number = 0;    // from 1; it orders the files, because a clock may be wrong
   std::string time = {};  // such as 20270131T030000Z
   uint32_t base = 0;      // the number of its base; 0: it is a full file
-  bool is_complete = true;
+  // A number that is equal for files that lack the same parts; 0: the file is complete.
+  uint32_t gaps = 0;
   uint64_t size_bytes = 0;
 
   // Returns what follows "edgeswarm-CLUSTER-" in its name.
@@ -27,14 +31,16 @@ struct BackupFile {
   static std::optional<BackupFile> parse(std::string_view name);
 };
 
-// For both functions, `files` are in the order of their numbers.
+// For all functions, `files` are in the order of their numbers.
 
-// Returns the base for the next run; nothing if a full file is due.
-std::optional<BackupFile> next_base(const std::vector<BackupFile>& files);
+// Returns the last file, or its base; nothing if that is gone.
+std::optional<BackupFile> current_base(const std::vector<BackupFile>& files);
+bool is_full_file_due(const std::vector<BackupFile>& files);
 
 // A complete file expires when `keep` newer ones are complete, and an incomplete one when there are
-// `keep_incomplete` newer ones of any kind. A base lasts as long as a file needs it. The result has the
-// newest first, so that an interrupted removal leaves no file without its base.
+// `keep_incomplete` newer ones of any kind, of which one is complete or lacks the same parts. So a board
+// that dies does not push its last backup off the disk. A base lasts as long as a file needs it.
+// The result has the newest first, so that an interrupted removal leaves no file without its base.
 std::vector<BackupFile> expired_files(const std::vector<BackupFile>& files, uint32_t keep,
                                       uint32_t keep_incomplete);
 

@@ -29,7 +29,7 @@ struct BackupOffer {
   bool is_checking = false;  // the node still reads the base, and another offer follows
   std::string base = {};  // the name of the full file on which the new one can build; empty: none
   uint64_t base_bytes = 0;
-  std::string warning = {};  // about a base that is missing or damaged
+  std::string warning = {};  // about a base that is missing or damaged, or a lack of room
 
   static constexpr auto kFields = field_list(
       field(1, "Checking", &BackupOffer::is_checking), field(2, "Base", &BackupOffer::base),
@@ -56,12 +56,11 @@ struct BackupRead {
 
 // The last request, after the new file was verified. The node responds with its name.
 struct BackupKeep {
-  bool is_complete = false;
+  uint32_t gaps = 0;  // as in BackupFile
   bool is_differential = false;
 
-  static constexpr auto kFields =
-      field_list(field(1, "Complete", &BackupKeep::is_complete),
-                 field(2, "Differential", &BackupKeep::is_differential));
+  static constexpr auto kFields = field_list(
+      field(1, "Gaps", &BackupKeep::gaps), field(2, "Differential", &BackupKeep::is_differential));
 };
 
 using BackupRequest = std::variant<BackupAppend, BackupRead, BackupKeep>;

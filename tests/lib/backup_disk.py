@@ -28,7 +28,7 @@ def base_of(file):
 
 
 def is_complete(file):
-    return not file.name.endswith("-incomplete.backup")
+    return "-incomplete-" not in file.name
 
 
 class BackupDisk:

@@ -59,6 +59,18 @@ class StoredFileReader {
   std::string bytes_;
 };
 
+// Returns BackupFile::gaps, with at most six digits.
+uint32_t gaps_number(const std::vector<ListedPart>& parts) {
+  std::set<std::string> titles;
+  for (const ListedPart& listed : parts) {
+    if (!listed.end.is_sound())
+      titles.insert(listed.part.title() + (listed.end.error.empty() ? ", damaged" : ""));
+  }
+  layers::Checksum checksum;
+  for (const std::string& title : titles) checksum.add(title + "\n");
+  return titles.empty() ? 0 : static_cast<uint32_t>(1 + checksum.value() % 999'999);
+}
+
 class ScheduledRun {
  public:
   ScheduledRun(const Console& console, const wire::BackupOrder& order, int socket)
@@ -73,7 +85,7 @@ class ScheduledRun {
     for (const ListedPart& listed : *parts) {
       if (!listed.end.is_sound()) gaps += "; " + incomplete_text(listed);
     }
-    ES_CHECK(send(wire::BackupKeep{gaps.empty(), base_ != nullptr}));
+    ES_CHECK(send(wire::BackupKeep{gaps_number(*parts), base_ != nullptr}));
     ES_TRY(run.file, node_.receive());
     return gaps.empty() ? Status() : unavailable("wrote " + run.file + gaps);
   }
@@ -100,8 +112,11 @@ class ScheduledRun {
       ES_TRY(const std::string message, node_.receive());
       ES_TRY(offer, wire::decode<wire::BackupOffer>(message));
     }
-    if (!offer.warning.empty()) warn_of_base(offer.warning);
-    if (offer.base.empty()) return {};
+    if (offer.base.empty()) {
+      if (!offer.warning.empty()) warn_of_base(offer.warning);
+      return {};
+    }
+    if (!offer.warning.empty()) console_.err("WARNING: " + one_line(offer.warning) + "\n");
     const auto base = open_stored(true);
     if (const Status listed = base.ok() ? (*base)->list(offer.base_bytes) : base.error();
         !listed.ok()) {

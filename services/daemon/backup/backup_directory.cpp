@@ -104,12 +104,16 @@ Status BackupDirectory::create(const std::string& data_dir) {
 
 Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status()>& on_progress) {
   ES_TRY(const std::vector<BackupFile> files, list());
-  const std::optional<BackupFile> base = next_base(files);
+  const std::optional<BackupFile> base = current_base(files);
   const uint32_t last_base = files.empty() ? 0 : files.back().base;
   if (last_base != 0 && std::ranges::count(files, last_base, &BackupFile::number) == 0)
     return wire::BackupOffer{.warning =
                                  "the base of " + prefix_ + files.back().name() + " is missing"};
   if (!base) return wire::BackupOffer();
+  // Until somebody comes, a further difference is better than a full file that fails each night.
+  const bool has_room =
+      os::check_room(os::disk_space(file_.get()), base->size_bytes, 0, Room::kLow).ok();
+  if (has_room && is_full_file_due(files)) return wire::BackupOffer();
   const std::string name = prefix_ + base->name();
   os::FileHandle file(openat(directory_.get(), name.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
   ES_TRY(const bool is_sound, has_valid_checksum(file.get(), base->size_bytes, on_progress));
@@ -119,7 +123,11 @@ Result<wire::BackupOffer> BackupDirectory::check_base(const std::function<Status
                                  " is damaged, and the files that need it cannot be restored"};
   base_ = std::move(file);
   base_number_ = base->number;
-  return wire::BackupOffer{.base = name, .base_bytes = base->size_bytes};
+  return wire::BackupOffer{.base = name,
+                           .base_bytes = base->size_bytes,
+                           .warning = has_room ? ""
+                                               : "the disk has no room for another full file, so "
+                                                 "the differences keep growing; use a larger one"};
 }
 
 Status BackupDirectory::append(std::string_view bytes) {
@@ -130,7 +138,7 @@ Status BackupDirectory::append(std::string_view bytes) {
   };
   if (!check_room().ok()) {
     // Otherwise, the files of failed runs could take the room of the next complete one for ever.
-    ES_CHECK(remove_expired(UINT32_MAX, 1));
+    ES_CHECK(remove_expired(destination_.spec.keep, 1));
     if (const Status room = check_room(); !room.ok())
       return over_limit(room.error().message + ", and lower --keep");
   }
@@ -201,10 +209,10 @@ Result<std::string> BackupDirectory::keep(const wire::BackupKeep& request) {
   base_ = {};  // a file system in user space would only hide a file that is still open
   const BackupFile file{files.empty() ? 1 : files.back().number + 1,
                         compact_time(destination_.started_at),
-                        request.is_differential ? base_number_ : 0, request.is_complete};
+                        request.is_differential ? base_number_ : 0, request.gaps};
   ES_CHECK(rename_to(prefix_ + file.name()));
   const uint32_t count = destination_.spec.keep;
-  ES_CHECK(remove_expired(request.is_complete ? count : UINT32_MAX, count));
+  ES_CHECK(remove_expired(request.gaps == 0 ? count : UINT32_MAX, count));
   return prefix_ + file.name();
 }
 

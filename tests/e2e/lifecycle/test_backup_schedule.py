@@ -141,10 +141,10 @@ def test_incomplete_backup_replaces_nothing(lab):
     lab["w2"].power_off()
     wait_problem(lab["m1"], "node-down", "w2")
     expect_failure(lab, "lacks volume db of w2")
-    assert [number_of(file) for file in lab.disk.files("*-incomplete.backup")] == [5]
+    assert [number_of(file) for file in lab.disk.files("*-incomplete-*.backup")] == [5]
     for _ in range(2):
         expect_failure(lab, "lacks volume db of w2")
-    assert [number_of(file) for file in lab.disk.files("*-incomplete.backup")] == [6, 7]
+    assert [number_of(file) for file in lab.disk.files("*-incomplete-*.backup")] == [6, 7]
 
 
 def test_copy_off_the_site(lab, monkeypatch):

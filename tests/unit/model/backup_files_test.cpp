@@ -2,18 +2,21 @@
 
 #include <doctest.h>
 
+#include <algorithm>
+
 #include "core/base/text.h"
 
 namespace es {
 namespace {
 
 // "1 2/1 3/1!" is a full file and two differential ones, of which the last is incomplete. A full file has
-// 100 bytes, and a differential one 50, or with "+" 51.
+// 100 bytes, and a differential one 50, or with "+" 51. A file with "!!" lacks other parts.
 std::vector<BackupFile> backup_files(std::string_view text) {
   std::vector<BackupFile> files;
   for (const std::string_view word : split_nonempty(text, ' ')) {
     const auto base = leading_number<uint32_t>(cut_at(word, '/').second);
-    files.push_back({leading_number<uint32_t>(word), "", base, !word.ends_with('!'),
+    files.push_back({leading_number<uint32_t>(word), "", base,
+                     static_cast<uint32_t>(std::ranges::count(word, '!')),
                      base == 0 ? 100u : 50u + word.ends_with('+')});
   }
   return files;
@@ -22,8 +25,8 @@ std::vector<BackupFile> backup_files(std::string_view text) {
 TEST_CASE("the name of a backup shows its base, and any other name is the user's") {
   for (const char* name :
        {"000007-20270131T030000Z.backup", "000008-20270131T030000Z-base-000007.backup",
-        "000007-20270131T030000Z-incomplete.backup",
-        "1000008-19700101T000001Z-base-000007-incomplete.backup"})
+        "000007-20270131T030000Z-incomplete-004711.backup",
+        "1000008-19700101T000001Z-base-000007-incomplete-004711.backup"})
     CHECK(BackupFile::parse(name).value_or(BackupFile()).name() == name);
   for (const char* name :
        {"", "partial", "000007-keep.backup", "000007-20270131T030000Z-keep.backup",
@@ -36,12 +39,16 @@ TEST_CASE("a full file follows after 30 runs, after a large difference, and with
       {"", 0},       {"1", 1},      {"1!", 1},         {"1 2/1", 1},  {"1 2/1+", 0},
       {"1 29/1", 1}, {"1 30/1", 0}, {"1 30/1 31", 31}, {"1 32/31", 0}};
   for (const auto& [files, base] : cases)
-    CHECK_MESSAGE(next_base(backup_files(files)).value_or(BackupFile()).number == base,
-                  std::string(files));
+    CHECK_MESSAGE(
+        (is_full_file_due(backup_files(files)) ? 0 : current_base(backup_files(files))->number) ==
+            base,
+        std::string(files));
 }
 
 TEST_CASE("with --keep 2, a needed base and the last complete backups stay") {
   const std::pair<const char*, const char*> cases[] = {{"1 2 3", "1 "},
+                                                       {"1! 2/1! 3/1! 4/1!! 5!! 6/5!!", "4 2 "},
+                                                       {"1! 3/1! 5!! 6/5", "3 1 "},
                                                        {"1 2/1 3/1 4/1", "2 "},
                                                        {"1 3/1 4/1 5", "3 "},
                                                        {"1 4/1 5 6/5", "4 1 "},
