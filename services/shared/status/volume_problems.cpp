@@ -32,10 +32,12 @@ void check_failover(const VolumeOverview& volume, const Findings& found) {
   const std::string writes =
       "the writes of up to " + age_text(seconds(volume.lost_span_s.value_or(0))) + " before " +
       *volume.failed_over_from + " was lost" +
-      (volume.damage  ? "; " + *volume.damage
-       : volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault)
-                      : "");
-  if (volume.set_aside)
+      (volume.fault ? std::string("; its disk ") + disk_fault_text(*volume.fault) : "");
+  if (volume.damage)
+    found.warn("failed-over",
+               *volume.damage + ", so the mirror has taken over; this copy may have later writes",
+               "save what you need; then: edgeswarm volume rm {}");
+  else if (volume.set_aside)
     found.warn("failed-over",
                "it is the copy from before a failover, and only it may have " + writes,
                "save what you need; then: edgeswarm volume rm {}");
