@@ -37,4 +37,5 @@ def wait_for_pending(manager, service, *words):
 
 
 def reason_while_down(volume, node):
-    return f"volume {volume} is on {node}, which is down; bring {node} back; as a last resort, `edgeswarm volume abandon {volume}` starts empty, and loses all its data"
+    return (f"volume {volume} is on {node}, which is down; bring {node} back; "
+            f"as a last resort, `edgeswarm volume abandon {volume}` starts empty, and loses all its data")

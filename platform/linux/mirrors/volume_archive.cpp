@@ -112,7 +112,8 @@ Status VolumeArchive::reserve_path(const std::string& path) {
   path_bytes_ += path.size();
   const size_t count = pending_.size() + first_names_.size();
   if (path_bytes_ + count * kPathOverheadBytes <= kMaxIndexBytes) return {};
-  return over_limit("the limit is about 500,000 hard links, or files in one directory");
+  return over_limit(
+      "the limit is about 500,000 hard links, or files in one directory; fewer with long paths");
 }
 
 Status unpack_volume(layers::ByteSource& archive, const layers::RootedDir& root) {

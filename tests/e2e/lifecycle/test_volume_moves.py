@@ -179,7 +179,8 @@ def test_promotion(lab):
 def test_copied_card_and_returning_owner(lab):
     """A copy of all files raises no alarm. After a promotion, it becomes the mirror, although the new owner has written."""
     manager, owner = lab["m1"], lab["w1"]
-    files = start_on(lab, "w1", "kept", MIRRORED, program=("--constraint", "node.role==worker", "--stop-signal", "KILL", "busybox", "sleep", "1d"))
+    files = start_on(lab, "w1", "kept", MIRRORED,
+                     program=("--constraint", "node.role==worker", "--stop-signal", "KILL", "busybox", "sleep", "1d"))
 
     def write(board, name):
         (files_of(board, "kept") / name).write_text(name)
