@@ -2,6 +2,8 @@
 // SavedTree: a volume as the changes in a backup leave it. It has the files and where their data lies,
 // but not the data, so it needs no disk (docs/decisions/0083).
 
+#include <sys/stat.h>
+
 #include <map>
 #include <memory>
 
