@@ -2,6 +2,8 @@
 
 #include <doctest.h>
 
+#include "core/state/backup_groups.h"
+#include "platform/linux/mirrors/archive_changes.h"
 #include "platform/linux/mirrors/snapshot_sender.h"
 #include "platform/linux/mirrors/volume_archive.h"
 #include "services/client/backup/saved_volumes.h"
@@ -163,6 +165,59 @@ TEST_CASE("a snapshot that could not be restored is an error of its part") {
     const std::string error = verified(file).value()->parts()[1].end.error;
     CHECK(error == out.parts()[1].end.error);  // a later run sees only what the file says
     CHECK_MESSAGE((*fault == 0 ? error.empty() : error.find(fault) != error.npos), error);
+  }
+}
+
+TEST_CASE("slow: an import takes more directories than it can keep in memory") {
+  constexpr size_t kNameBytes = 4'000;
+  constexpr size_t kCount = mirrors::kMaxIndexBytes / kNameBytes + 1;
+  SavedTree tree;
+  for (size_t number = 0; number < kCount; ++number) {
+    const std::string name = std::to_string(number) + std::string(kNameBytes, 'd');
+    REQUIRE(tree.apply({mirrors::Record::kCreate, name, "", S_IFDIR}, std::nullopt).ok());
+  }
+  size_t finished = 0;
+  const auto count = [&](const mirrors::Record&) { return ++finished, Status(); };
+  CHECK(mirrors::read_changes(*std::move(tree).into_archive({}, nullptr), nullptr, count).ok());
+  CHECK(finished == kCount + 1);
+}
+
+TEST_CASE("the groups of a backup are the volumes of one node that services write together") {
+  // Each letter is a volume that the service mounts; a capital one is read-only. Another node has "d".
+  const std::pair<std::vector<std::string>, const char*> cases[] = {{{}, "a b c d "},
+                                                                    {{"ac"}, "ac b d "},
+                                                                    {{"ac", "bc"}, "abc d "},
+                                                                    {{"aC", "bC"}, "a b c d "},
+                                                                    {{"ad"}, "a b c d "}};
+  for (const auto& [services, expected] : cases) {
+    state::Tables tables;
+    for (const std::string& letters : services) {
+      TaskSpec task;
+      for (const char letter : letters) {
+        Mount& mount = task.container.mounts.emplace_back();
+        mount.type = MountType::kVolume;
+        mount.source = static_cast<char>(std::tolower(letter));
+        mount.read_only = mount.source[0] != letter;
+      }
+      Service service;
+      service.id = ServiceId{{1, tables.index() + 1}};
+      service.spec.name = letters;
+      service.spec.task = std::move(task);
+      REQUIRE_FALSE(tables.apply(tables.index() + 1, {{}, WallTime{5}, {service}}).refused);
+    }
+    std::vector<state::Ref<VolumeCopy>> copies;
+    for (const std::string name : {"a", "b", "c", "d"}) {
+      VolumeCopy copy;
+      copy.name = name;
+      copy.node_id = NodeId{{1, name == "d" ? 2u : 1u}};
+      copies.push_back(std::make_shared<const VolumeCopy>(copy));
+    }
+    std::string groups;
+    for (const auto& group : state::backup_groups(tables, copies)) {
+      for (const auto& copy : group) groups += copy->name;
+      groups += " ";
+    }
+    CHECK(groups == expected);
   }
 }
 
