@@ -49,6 +49,12 @@ Duration delay_after_failure(Duration max_age, Duration took, Duration backoff, 
 constexpr Duration kMaxEarlierPassTime = seconds(10);
 constexpr Duration kLastPassRetryInterval = seconds(1);
 
+ports::MirrorPass without_requests(ports::MirrorPass pass) {
+  pass.request = pass.comparison = 0;
+  for (ports::MirrorPass& member : pass.companions) member = without_requests(std::move(member));
+  return pass;
+}
+
 ports::MirrorPass without_comparison(ports::MirrorPass pass) {
   pass.comparison_time = {};
   for (ports::MirrorPass& one : pass.companions) one.comparison_time = {};
@@ -218,6 +224,11 @@ Instant MirrorPasses::tick(Instant now, const std::vector<VolumeSummary>& volume
   for (auto& [id, running] : running_) {
     if (running.is_cancelled) continue;
     const auto mirror = mirrors_.find(id);
+    // A client's request waits for the next pass. If this one were cancelled within its commit, the owner
+    // would lose the hashes against which that request is to check the mirror.
+    if (mirror != mirrors_.end() && running.pass.move.empty() &&
+        without_requests(running.pass) == without_requests(mirror->second.pass()))
+      continue;
     if (mirror == mirrors_.end() || !mirror->second.needs(running)) {
       running.is_cancelled = true;
       effects.emplace_back(MirrorRequest{MirrorRequest::Cancel{id}});

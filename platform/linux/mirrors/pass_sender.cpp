@@ -242,9 +242,14 @@ class VolumeSender {
     const ComparedMirror mirror{
         [this](const Record& record) { return send(record); },
         [this] { return stream_.ask(addressed({.kind = Record::kCompare})); }};
-    ES_TRY(const std::string damage,
-           compare_part(*root_, index_, mirror, now + source_.comparison_time, cancellation_));
-    if (!damage.empty()) return report_damage(damage);
+    const ComparisonCursor begun_at = *state.cursor;
+    const Result<std::string> damage =
+        compare_part(*root_, index_, mirror, now + source_.comparison_time, cancellation_);
+    if (!damage.ok()) {
+      state.cursor = begun_at;  // the mirror has not answered for all that the cursor has passed
+      return damage.error();
+    }
+    if (!damage->empty()) return report_damage(*damage);
     state.has_ended = !state.cursor;
     if (state.cursor || index_.mirror_fault.empty()) return {};
     return receive_index({});

@@ -80,6 +80,21 @@ TEST_CASE("a mirror is updated while the move to its node waits for another move
   CHECK(rig.tick() == "move b;");
 }
 
+TEST_CASE("a requested pass or comparison follows the running pass, and does not cancel it") {
+  for (const auto counter :
+       {&MirrorSettings::requested_passes, &MirrorSettings::requested_comparisons}) {
+    PassRig rig;
+    wire::OutgoingMirror mirror = PassRig::mirror('a', false);
+    rig.passes.assign({mirror});
+    REQUIRE(rig.tick() == "mirror a;");
+    ++(mirror.settings.*counter);
+    rig.passes.assign({mirror});
+    CHECK(rig.tick() == "");
+    rig.end('a', seconds(1));
+    CHECK(rig.tick() == "mirror a;");
+  }
+}
+
 TEST_CASE("a shutdown waits for one pass that begins after it, and for a limited time") {
   PassRig rig;
   rig.passes.assign({PassRig::mirror('a', false)});
