@@ -190,6 +190,8 @@ void Dispatcher::track(const state::Altered<VolumeCopy>& copy) {
     if (one->state == CopyState::kAbandoned || !one->mirrors.empty() ||
         !one->promoted_from.empty() || one->is_discarded() || !one->replacement.empty())
       dirty_.insert(one->node_id);
+    // After a restore, a new epoch frees an owner whose mirror the tables do not have.
+    if (one->failover.epoch != 0) dirty_.insert(one->node_id);
     for (const VolumeMirror& mirror : one->mirrors) dirty_.insert(mirror.node_id);
   }
 }
