@@ -215,7 +215,7 @@ struct VolumeCopy {
       field(12, "Move", &VolumeCopy::move), field(13, "MoveError", &VolumeCopy::move_error),
       field(14, "PromotedFrom", &VolumeCopy::promoted_from),
       field(15, "HasOptions", &VolumeCopy::has_options),
-      field(16, "Presence", &VolumeCopy::presence), field(17, "SetAside", &VolumeCopy::set_aside),
+      field(8, "Presence", &VolumeCopy::presence), field(17, "SetAside", &VolumeCopy::set_aside),
       field(18, "SoundCopies", &VolumeCopy::sound_copies),
       field(21, "Disputed", &VolumeCopy::is_disputed),
       field(22, "Replaced", &VolumeCopy::replaced_created_at),
