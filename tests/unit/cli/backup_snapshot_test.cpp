@@ -169,12 +169,15 @@ TEST_CASE("a snapshot that could not be restored is an error of its part") {
 }
 
 TEST_CASE("slow: an import takes more directories than it can keep in memory") {
-  constexpr size_t kNameBytes = 4'000;
-  constexpr size_t kCount = mirrors::kMaxIndexBytes / kNameBytes + 1;
+  constexpr size_t kParentBytes = 4'000;
+  constexpr size_t kCount = mirrors::kMaxIndexBytes / kParentBytes + 100;
   SavedTree tree;
+  std::string parent;
   for (size_t number = 0; number < kCount; ++number) {
-    const std::string name = std::to_string(number) + std::string(kNameBytes, 'd');
-    REQUIRE(tree.apply({mirrors::Record::kCreate, name, "", S_IFDIR}, std::nullopt).ok());
+    const bool is_parent = parent.size() < kParentBytes;
+    const std::string path = parent + (is_parent ? std::string(249, 'd') : std::to_string(number));
+    REQUIRE(tree.apply({mirrors::Record::kCreate, path, "", S_IFDIR}, std::nullopt).ok());
+    if (is_parent) parent = path + "/";
   }
   size_t finished = 0;
   const auto count = [&](const mirrors::Record&) { return ++finished, Status(); };
