@@ -13,7 +13,8 @@ namespace es::client {
 struct ClusterPin {
   std::string cluster;                       // its ID; empty: no manager has answered yet
   std::map<std::string, std::string> nodes;  // by endpoint: the ID that it had at the first contact
-  std::vector<std::string> managers;         // their IDs, according to the last one that answered
+  // The IDs of the managers and the candidates, according to the last manager that answered.
+  std::vector<std::string> managers;
   // The context is from `site create`. Its boards make their host keys at their first boot, so ssh
   // takes the key of each at the first contact.
   bool has_new_boards = false;

@@ -157,7 +157,9 @@ Status NodeAddition::add_to_context() const {
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ClusterPin& pin = contexts.pins[context_];
   if (manager_.empty()) pin = {};  // the board is the whole cluster
-  pin.nodes[board_] = text_at(info, "/Swarm/NodeID");
+  const std::string id = text_at(info, "/Swarm/NodeID");
+  // A new card at the address of a manager must give its own proof.
+  if (std::exchange(pin.nodes[board_], id) != id) std::erase(pin.proven, board_);
   if (std::ranges::count(endpoints, board_) > 0) return contexts.save();
   const bool is_new = endpoints.empty();
   // Managers come first, so that a command seldom has to ask a worker.

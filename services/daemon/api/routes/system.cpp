@@ -1,6 +1,9 @@
 // /_ping, /version, /info
 
+#include <algorithm>
+
 #include "core/base/text.h"
+#include "core/model/manager_policy.h"
 #include "platform/linux/crypto/ca.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/routes/routes.h"
@@ -17,12 +20,24 @@ std::string swarm_header(const LocalStatus& status) {
   return status.is_manager ? "active/manager" : "active/worker";
 }
 
-// The last three headers are for the contexts of our client.
+// Returns the IDs of the managers and the candidates. A context must know a candidate before its
+// promotion, because no manager that it knows may be left afterwards.
+std::vector<std::string> possible_managers(const LocalStatus& status, const state::Tables* tables) {
+  std::vector<std::string> ids;
+  for (const auto& manager : status.managers) ids.push_back(manager.node.to_string());
+  if (tables == nullptr) return ids;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (node->spec.role != NodeRole::kManager && !is_manager_candidate(node->spec.labels)) continue;
+    if (std::ranges::count(ids, id.to_string()) == 0) ids.push_back(id.to_string());
+  }
+  return ids;
+}
+
+// The last four headers are for the contexts of our client.
 void ping(const CallPtr& call) {
   const LocalStatus status = call->membership.status();
   const bool is_member = !status.node.empty();
-  std::vector<std::string> managers;
-  for (const auto& manager : status.managers) managers.push_back(manager.node.to_string());
+  const std::vector<std::string> managers = possible_managers(status, call->cluster.tables());
   const auto cluster = call->cluster.cluster_row();
   call->responder.send(
       {200,
