@@ -21,6 +21,10 @@ struct ManagerPolicy {
   // A manager that is down for this long is replaced. Above a reboot with a check of the file
   // system, because a new manager must write all of the state to its card.
   Duration replace_delay = minutes(10);
+
+  // Returns true if a new board should be a candidate, in a cluster that has this many managers and
+  // candidates together. Those that are down count, because they may return.
+  bool needs_candidate(size_t present_count) const { return present_count < count; }
 };
 
 // Checks the value of one of the three labels. Errors: kInvalid, with the valid values.

@@ -1,4 +1,4 @@
-// `edgeswarm node add`: see decision 0050. Each step first looks at what is there, so that the
+// `edgeswarm node add`: see decisions 0050 and 0089. Each step first looks at what is there, so that the
 // command can be repeated after any failure.
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/remote/board_selection.h"
 #include "services/client/cli/remote/installation.h"
+#include "services/client/cli/remote/manager_count.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/change.h"
 #include "services/client/engine/contexts.h"
@@ -16,6 +17,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/published_release.h"
 #include "services/client/engine/signing_key.h"
+#include "services/client/progress/wait.h"
 #include "services/shared/json/write.h"
 #include "services/shared/schema/join.h"
 #include "services/shared/version/version.h"
@@ -25,9 +27,13 @@ namespace es::client::cli {
 namespace {
 
 constexpr const char* kFirstContext = "cluster";
+constexpr const char* kManagersOfNewCluster = "3";
+// A new manager must write all of the state to its card.
+constexpr Duration kPromotionWaitTimeout = seconds(30);
 
 struct NodeAddOptions {
   bool is_manager = false;
+  bool is_worker = false;
   bool skips_key = false;
   std::string package;
   std::string advertise_address;
@@ -46,17 +52,21 @@ class NodeAddition {
   Status find_cluster();
   Status find_local_cluster(const Contexts& contexts);
   Result<Membership> check_membership(const Json& info) const;
-  Status enter_cluster(Membership membership, const std::string& node_id);
-  Status add_to_context() const;
+  // These three return what the board is afterwards.
+  Result<Membership> create_cluster() const;
+  Result<Membership> join_cluster() const;
+  Result<Membership> change_role(Membership membership, const std::string& node_id) const;
+  Status add_to_context(Membership membership) const;
+  void await_promotion() const;
   void say(const std::string& text) const { call_.console.out(url_.host + " " + text + ".\n"); }
 
   Call& call_;
   const SshUrl url_;
   const std::string board_;  // its endpoint
   const NodeAddOptions options_;
-  std::string manager_;       // an endpoint; empty: the board is the first
-  std::string context_;       // that gets the board; empty: none
-  size_t manager_count_ = 0;  // of the cluster before this command
+  std::string manager_;    // an endpoint; empty: the board is the first
+  std::string context_;    // that gets the board; empty: none
+  ManagerCount managers_;  // of the cluster before this command
 };
 
 // Without a context, the command may be running on a node of the cluster.
@@ -114,42 +124,81 @@ Result<NodeAddition::Membership> NodeAddition::check_membership(const Json& info
                   " leave` first");
 }
 
-// The token travels in the bodies of requests, so it is in no process list and no file.
-Status NodeAddition::enter_cluster(Membership membership, const std::string& node_id) {
-  const std::string role = options_.is_manager ? "manager" : "worker";
+Result<NodeAddition::Membership> NodeAddition::create_cluster() const {
   Json body;
-  if (membership == Membership::kWorker && options_.is_manager) {
-    EngineClient manager(manager_);
-    ES_CHECK(update_object(manager, "/nodes/" + path_escape(node_id), [&](Json& node) {
-      node["Spec"]["Role"] = role;
-      return Status();
-    }));
-    say("was a worker, and is now a manager");
-  } else if (membership == Membership::kCandidate) {
-    say("is already a candidate");
-  } else if (membership != Membership::kNone) {
-    say(membership == Membership::kManager ? "is already a manager" : "is already a worker");
-  } else if (manager_.empty()) {
-    body["AdvertiseAddr"] = options_.advertise_address;
-    ES_CHECK(EngineClient(board_).post("/swarm/init", body));
-    say("is the first manager of a new cluster");
-  } else {
-    ES_TRY(const Json cluster, EngineClient(manager_).get("/swarm"));
-    schema::JoinRequest request;
-    request.token =
-        text_at(cluster, options_.is_manager ? "/JoinTokens/Manager" : "/JoinTokens/Worker");
-    request.advertise_address = options_.advertise_address;
-    ES_TRY(const auto joined, read_as<schema::JoinResponse>(EngineClient(board_).post(
-                                  "/edgeswarm/v1/join", json::write(request))));
-    if (options_.is_manager && !joined.is_manager)
-      say("joined as a candidate: the cluster promotes it when it needs a manager");
-    else
-      say("joined the cluster as a " + role);
-  }
-  return {};
+  body["AdvertiseAddr"] = options_.advertise_address;
+  body["Spec"]["Labels"][kManagersLabel] = kManagersOfNewCluster;
+  ES_CHECK(EngineClient(board_).post("/swarm/init", body));
+  say("is the first manager of a new cluster");
+  return Membership::kManager;
 }
 
-Status NodeAddition::add_to_context() const {
+// The token travels in the bodies of requests, so it is in no process list and no file.
+Result<NodeAddition::Membership> NodeAddition::join_cluster() const {
+  const bool is_needed =
+      managers_.is_automatic() && managers_.policy.needs_candidate(managers_.present);
+  const bool may_manage = options_.is_manager || (is_needed && !options_.is_worker);
+  ES_TRY(const Json cluster, EngineClient(manager_).get("/swarm"));
+  schema::JoinRequest request;
+  request.token = text_at(cluster, may_manage ? "/JoinTokens/Manager" : "/JoinTokens/Worker");
+  request.advertise_address = options_.advertise_address;
+  ES_TRY(const auto joined, read_as<schema::JoinResponse>(EngineClient(board_).post(
+                                "/edgeswarm/v1/join", json::write(request))));
+  if (joined.is_manager) {
+    say("joined the cluster as a manager");
+    return Membership::kManager;
+  }
+  say(may_manage ? "joined the cluster as a candidate for manager"
+                 : "joined the cluster as a worker");
+  return may_manage ? Membership::kCandidate : Membership::kWorker;
+}
+
+// A member keeps its role, unless a flag names another.
+Result<NodeAddition::Membership> NodeAddition::change_role(Membership membership,
+                                                           const std::string& node_id) const {
+  const auto name_of = [](Membership one) -> std::string {
+    return one == Membership::kManager     ? "manager"
+           : one == Membership::kCandidate ? "candidate"
+                                           : "worker";
+  };
+  Membership wanted = options_.is_worker ? Membership::kWorker : membership;
+  if (membership == Membership::kWorker && options_.is_manager)
+    wanted = managers_.is_automatic() ? Membership::kCandidate : Membership::kManager;
+  if (wanted == membership) {
+    say("is already a " + name_of(membership));
+    return membership;
+  }
+  if (membership == Membership::kManager)
+    return invalid(url_.host + " is a manager; `edgeswarm node demote` makes it a worker");
+  EngineClient manager(manager_);
+  ES_CHECK(update_object(manager, "/nodes/" + path_escape(node_id), [&](Json& node) {
+    if (wanted == Membership::kManager)
+      node["Spec"]["Role"] = "manager";
+    else
+      node["Spec"]["Labels"][kManagerCandidateLabel] =
+          wanted == Membership::kCandidate ? "true" : "false";
+    return Status();
+  }));
+  say("was a " + name_of(membership) + ", and is now a " + name_of(wanted));
+  return wanted;
+}
+
+// The leader promotes with or without this command, which only tells the user what has happened.
+void NodeAddition::await_promotion() const {
+  const size_t kept = managers_.policy.count;
+  if (!managers_.is_automatic()) return;
+  for (Polling poll(kPromotionWaitTimeout); poll.next();) {
+    const Result<ManagerCount> now = fetch_manager_count(manager_);
+    if (!now.ok()) continue;
+    if (now->reachable >= kept)
+      return call_.console.out("The cluster has its " + std::to_string(kept) + " managers.\n");
+    if (now->down > 0 || now->policy.needs_candidate(now->present)) break;
+  }
+  call_.console.out("The cluster promotes candidates when enough are ready; it keeps " +
+                    std::to_string(kept) + " managers.\n");
+}
+
+Status NodeAddition::add_to_context(Membership membership) const {
   if (context_.empty()) return {};
   // Again, because the installation takes long, and others may have added boards meanwhile.
   ES_TRY(Contexts contexts, Contexts::load());
@@ -162,9 +211,10 @@ Status NodeAddition::add_to_context() const {
   if (std::exchange(pin.nodes[board_], id) != id) std::erase(pin.proven, board_);
   if (std::ranges::count(endpoints, board_) > 0) return contexts.save();
   const bool is_new = endpoints.empty();
-  // Managers come first, so that a command seldom has to ask a worker.
-  const size_t position =
-      options_.is_manager ? std::min(manager_count_, endpoints.size()) : endpoints.size();
+  // Managers and candidates come first, so that a command seldom has to ask a worker.
+  const size_t position = membership != Membership::kWorker
+                              ? std::min(managers_.present, endpoints.size())
+                              : endpoints.size();
   endpoints.insert(endpoints.begin() + static_cast<ptrdiff_t>(position), board_);
   if (is_new) contexts.current = context_;
   ES_CHECK(contexts.save());
@@ -176,11 +226,11 @@ Status NodeAddition::run() {
   // Before anything changes on the board: the cluster can take it, and it belongs to no other.
   ES_CHECK(find_cluster());
   Installation wanted{options_.package, version::kVersion, {}};
+  if (manager_.empty() && options_.is_worker)
+    return invalid("the first board of a cluster is a manager; omit --worker");
   if (!manager_.empty()) {
-    EngineClient manager(manager_);
-    ES_CHECK(manager.get("/swarm"));
-    ES_TRY(const Json info, manager.get("/info"));
-    manager_count_ = static_cast<size_t>(number_at(info, "/Swarm/Managers"));
+    ES_TRY(managers_, fetch_manager_count(manager_));
+    ES_TRY(const Json info, EngineClient(manager_).get("/info"));
     // After an upgrade, the cluster may refuse a board with the version of this client.
     wanted.version = std::max(wanted.version, text_at(info, "/ServerVersion"), is_older_version);
   }
@@ -195,8 +245,12 @@ Status NodeAddition::run() {
   ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ES_TRY(const Membership membership, check_membership(info));
-  ES_CHECK(enter_cluster(membership, text_at(info, "/Swarm/NodeID")));
-  ES_CHECK(add_to_context());
+  ES_TRY(const Membership after, membership != Membership::kNone
+                                     ? change_role(membership, text_at(info, "/Swarm/NodeID"))
+                                 : manager_.empty() ? create_cluster()
+                                                    : join_cluster());
+  ES_CHECK(add_to_context(after));
+  if (after == Membership::kCandidate) await_promotion();
   if (!context_.empty()) static_cast<void>(find_manager(context_).ok());  // learns the board's role
   if (!is_healthy)
     call_.console.err("WARNING: " + url_.host + " still has the problems marked WRONG above\n");
@@ -207,9 +261,11 @@ Status NodeAddition::run() {
 
 Result<int> node_add(Call& call) {
   NodeAddOptions options;
-  Syntax syntax(call, {"node add pi@pi-1", "node add --manager pi@pi-2",
+  Syntax syntax(call, {"node add pi@pi-1", "node add --worker pi@pi-2",
                        "node add --package ~/Downloads root@192.168.1.14:2222"});
-  syntax.flag(options.is_manager, "manager", "Add it as a manager; the first board is always one");
+  syntax.flag(options.is_manager, "manager",
+              "Let it become a manager (default: the first three boards)");
+  syntax.flag(options.is_worker, "worker", "Do not let it become a manager");
   syntax.text(options.package, "package", "PATH",
               "Debian package to install or upgrade to, or a directory with one for each "
               "architecture (default: download that of the release)");
@@ -218,6 +274,8 @@ Result<int> node_add(Call& call) {
               "Address at which other nodes reach the board (default: detected)");
   auto& boards = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
+  if (options.is_manager && options.is_worker)
+    return syntax.usage_error("give only one of --manager and --worker");
   auto url = SshUrl::parse((is_ssh_endpoint(boards[0]) ? "" : std::string(kSshScheme)) + boards[0]);
   if (!url.ok()) return syntax.usage_error("\"" + boards[0] + "\": " + url.error().message);
 
