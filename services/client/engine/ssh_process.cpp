@@ -4,10 +4,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <mutex>
 #include <vector>
 
+#include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "services/client/engine/local_program.h"
@@ -63,6 +65,47 @@ void reap_ssh_later(int pid) {
   std::erase_if(running, [](int one) { return waitpid(one, nullptr, WNOHANG) != 0; });
 }
 
+// Returns the rest of the first line of `text` that begins with `prefix`; empty if there is none.
+std::string_view ssh_line_after(std::string_view text, std::string_view prefix) {
+  for (const std::string_view line : split_nonempty(text, '\n')) {
+    if (line.starts_with(prefix)) return trimmed(line.substr(prefix.size()));
+  }
+  return {};
+}
+
+// Returns the command that forgets a changed host key; empty if `errors` reports none. Only ssh knows
+// the name and the file, which depend on the user's configuration.
+std::string host_key_removal(std::string_view errors) {
+  const auto [host, rest] = cut_at(ssh_line_after(errors, "Host key for "), ' ');
+  if (!rest.starts_with("has changed")) return {};
+  const bool is_plain =
+      std::ranges::all_of(host, [](char c) { return is_alphanumeric(c) || c == '.' || c == '-'; });
+  const std::string command =
+      "ssh-keygen -R " + (is_plain ? std::string(host) : shell_quoted(host));
+  std::string_view file = ssh_line_after(errors, "Offending ");  // "ED25519 key in FILE:LINE"
+  file = file.substr(0, file.rfind(':'));
+  if (file.find('/') == file.npos || file.ends_with("/.ssh/known_hosts")) return command;
+  return command + " -f " + shell_quoted(file.substr(file.find('/')));
+}
+
+// ssh ends with the same status for each cause, so only its words tell them apart. `line` is the
+// last one of `errors`.
+std::string explain_failed_login(const SshUrl& url, std::string_view errors,
+                                 const std::string& line, bool needs_key) {
+  if (const std::string removal = host_key_removal(errors); !removal.empty())
+    return "its host key has changed; if you have written its card anew, run `" + removal +
+           "`; otherwise, another machine answers at its address";
+  if (needs_key && line.find("Permission denied") != line.npos)
+    return line + "; with several boards, ssh cannot ask for a password: run `ssh-copy-id " +
+           (url.port.empty() ? "" : "-p " + url.port + " ") +
+           (url.user.empty() ? "" : url.user + "@") + url.host +
+           "`, and `ssh-add` if your key has a passphrase";
+  // See PerSourcePenalties in sshd_config(5).
+  if (line.starts_with("Connection closed by") || line.starts_with("Connection reset by"))
+    return line + "; after failed logins, sshd may refuse all for a while: try again in a minute";
+  return line;
+}
+
 }  // namespace
 
 Result<SshProcess> SshProcess::start(const SshUrl& url, const std::string& command,
@@ -76,10 +119,13 @@ Result<SshProcess> SshProcess::start(const SshUrl& url, const std::string& comma
       "-oPermitLocalCommand=no"};
   if (!options.may_prompt) words.emplace_back("-oBatchMode=yes");
   if (options.accepts_new_host) words.emplace_back("-oStrictHostKeyChecking=accept-new");
+  // The last -S counts. The number also limits the questions for the passphrase of a key.
+  if (options.tests_login) words.insert(words.end(), {"-S", "none", "-oNumberOfPasswordPrompts=0"});
   words = ssh_arguments(url, std::move(words));
   words.push_back(command);
 
   SshProcess process(url);
+  process.needs_key_ = !options.may_prompt || options.tests_login;
   // Not a pipe: nobody reads it while the command runs.
   if (!options.shows_errors) process.errors_ = os::open_memory_file();
   ES_TRY(process.pid_, spawn_ssh(words, options.input, options.output,
@@ -111,7 +157,8 @@ Error SshProcess::failure(int exit_code) const {
   if (exit_code == kExitSshFailed && line.empty())
     return unavailable("lost the connection to " + url);
   if (exit_code == kExitSshFailed)
-    return unavailable("cannot log in to " + url + ": " + std::string(line));
+    return unavailable("cannot log in to " + url + ": " +
+                       explain_failed_login(url_, errors, std::string(line), needs_key_));
   if (exit_code == kExitCommandMissing)
     return unavailable("edgeswarm is not installed at " + url + "; `edgeswarm node add` does that");
   if (errors.find("unknown command \"system dial-stdio\"") != errors.npos)
@@ -125,6 +172,12 @@ Error SshProcess::failure(int exit_code) const {
   return unavailable(url + ": " +
                      (line.empty() ? "the command ended with status " + std::to_string(exit_code)
                                    : std::string(line)));
+}
+
+Status check_login(const SshUrl& url) {
+  ES_TRY(SshProcess ssh, SshProcess::start(url, "true", {.tests_login = true}));
+  const int exit_code = ssh.wait();
+  return exit_code == 0 ? Status() : ssh.failure(exit_code);
 }
 
 void end_shared_login(const SshUrl& url) {

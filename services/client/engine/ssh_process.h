@@ -23,6 +23,8 @@ struct SshOptions {
   bool may_prompt = true;     // ssh may ask at the terminal for a password, or about a host key
   bool accepts_new_host =
       false;  // ssh stores the key of an unknown host; a changed one still fails
+  // ssh logs in anew, not through the shared login, and may ask only about the key of a new host.
+  bool tests_login = false;
 };
 
 class SshProcess {
@@ -32,6 +34,7 @@ class SshProcess {
                                   const SshOptions& options);
   SshProcess(SshProcess&& other) noexcept
       : url_(std::move(other.url_)),
+        needs_key_(other.needs_key_),
         pid_(std::exchange(other.pid_, 0)),
         errors_(std::move(other.errors_)) {}
   // Does not end the process. It ends with its command, which ends with its input.
@@ -47,9 +50,14 @@ class SshProcess {
   explicit SshProcess(SshUrl url) : url_(std::move(url)) {}
 
   SshUrl url_;
-  int pid_ = 0;  // 0: it has ended
+  bool needs_key_ = false;  // ssh could not ask for a password
+  int pid_ = 0;             // 0: it has ended
   os::FileHandle errors_;
 };
+
+// Succeeds if later commands can log in without a question. Makes only one attempt, because sshd
+// refuses a client after a few failed ones. Errors: those of SshProcess.
+Status check_login(const SshUrl& url);
 
 // Makes the next command log in again, as it must after a change of the user's groups. Commands
 // that run are not affected.

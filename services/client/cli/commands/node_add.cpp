@@ -50,6 +50,7 @@ class NodeAddition {
   enum class Membership { kNone, kWorker, kCandidate, kManager };
 
   Status find_cluster();
+  Status check_logins(const std::vector<std::string>& endpoints) const;
   Status find_local_cluster(const Contexts& contexts);
   Result<Membership> check_membership(const Json& info) const;
   // These three return what the board is afterwards.
@@ -83,6 +84,15 @@ Status NodeAddition::find_local_cluster(const Contexts& contexts) {
       "or with a new name to create another cluster");
 }
 
+// A context with several boards asks for no password, so its second board also changes how commands
+// log in to the first. `endpoints` are those that the context has now.
+Status NodeAddition::check_logins(const std::vector<std::string>& endpoints) const {
+  ES_CHECK(check_login(url_));
+  if (endpoints.size() > 1 || !is_ssh_endpoint(endpoints.front())) return {};
+  ES_TRY(const SshUrl first, SshUrl::parse(endpoints.front()));
+  return check_login(first);
+}
+
 Status NodeAddition::find_cluster() {
   if (!call_.context) {
     if (call_.endpoint != board_) manager_ = call_.endpoint;
@@ -97,6 +107,8 @@ Status NodeAddition::find_cluster() {
   ES_CHECK(check_context_name(context_));
   const std::vector<std::string> endpoints = contexts.endpoints_of(context_).value_or({});
   if (endpoints.empty() || endpoints == std::vector{board_}) return {};
+  if (const Status checked = check_logins(endpoints); !checked.ok())
+    return unavailable(checked.error().message + "; nothing was changed");
   ES_TRY(const SelectedBoard found, find_manager(context_));
   if (!found.refusal.empty()) return unavailable(found.refusal + "; nothing was changed");
   manager_ = found.endpoint;
