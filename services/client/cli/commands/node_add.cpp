@@ -254,6 +254,10 @@ Status NodeAddition::run() {
     ES_TRY(wanted.key_setting, bundles::key_setting(call_.console, default_key_file()));
   }
   wanted.is_member = before != Membership::kNone;
+  // Without another manager, only the board knows about autolock.
+  if (before == Membership::kManager && manager_.empty())
+    managers_ = fetch_manager_count(board_).value_or({});
+  wanted.locks_at_restart = before == Membership::kManager && managers_.has_autolock;
   ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ES_TRY(const Membership membership, check_membership(info));

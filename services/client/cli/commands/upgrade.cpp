@@ -135,6 +135,11 @@ Result<int> upgrade_cluster(Call& call) {
                      (reboots ? "while one reboots.\n" : "briefly when one restarts.\n"));
   if (!detaches) ES_CHECK(follow_upgrade(call.console, engine, id));
   if (!detaches && is_rollback) ES_CHECK(check_one_version(engine));
+  const auto lacks_card_image = [](const schema::UpgradeNode& node) { return node.system.empty(); };
+  if (!is_rollback && std::ranges::any_of(before.nodes, lacks_card_image))
+    call.console.out(
+        "A board with the Debian package keeps its old systemd units. When you need no\n"
+        "rollback, `edgeswarm node add USER@BOARD` installs the matching package.\n");
   return kExitSuccess;
 }
 
