@@ -14,6 +14,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/os/wall_clock.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/client/console/document.h"
 #include "services/client/doctor/report.h"
 #include "services/shared/json/time_text.h"
 #include "services/shared/version/version.h"
@@ -22,13 +23,18 @@ namespace es::client {
 
 namespace {
 
+std::string reboot_advice(const Report& report) {
+  const std::string name = text_at(report.info, "/Name");
+  return "reboot with `edgeswarm node reboot " + (name.empty() ? "NODE" : name) + "`";
+}
+
 // A wrong kernel command line can stop a board from booting, so the old file is kept.
-Result<std::string> fix_cmdline(const std::string& path) {
+Result<std::string> fix_cmdline(const std::string& path, const std::string& reboot) {
   ES_TRY(const std::string before, os::read_file(path, os::kSmallFileBytes));
   ES_CHECK(os::write_file_atomically(path + ".old", before, 0755));
   ES_CHECK(os::write_file_atomically(
       path, with_kernel_option(before, "cgroup_enable=memory", "cgroup_disable=memory"), 0755));
-  return "added cgroup_enable=memory to " + path + "; reboot to use it";
+  return "added cgroup_enable=memory to " + path + "; to use it, " + reboot;
 }
 
 void check_cmdline(Report& report) {
@@ -39,16 +45,17 @@ void check_cmdline(Report& report) {
                     "the memory controller is on");
   Finding& finding = report.findings.back();
   if (is_fixed)
-    finding.message = "the memory controller is off, but " + path + " enables it; reboot";
+    finding.message =
+        "the memory controller is off, but " + path + " enables it; " + reboot_advice(report);
   else if (!path.empty())
-    finding.fix = [path] { return fix_cmdline(path); };
+    finding.fix = [path, reboot = reboot_advice(report)] { return fix_cmdline(path, reboot); };
 }
 
-Result<std::string> enable_pressure(const std::string& path) {
+Result<std::string> enable_pressure(const std::string& path, const std::string& reboot) {
   ES_TRY(const std::string before, os::read_file(path, os::kSmallFileBytes));
   if (!os::exists(path + ".old")) ES_CHECK(os::write_file_atomically(path + ".old", before, 0755));
   ES_CHECK(os::write_file_atomically(path, with_kernel_option(before, "psi=1", "psi=0"), 0755));
-  return "added psi=1 to " + path + "; reboot to use it";
+  return "added psi=1 to " + path + "; to use it, " + reboot;
 }
 
 void check_pressure(Report& report) {
@@ -62,9 +69,12 @@ void check_pressure(Report& report) {
     return report.add_note("pressure",
                            fault + "it needs CONFIG_PSI, and psi=1 on the kernel command line");
   if (board::cmdline_has(os::read_small_file(path).value_or(""), "psi=1"))
-    return report.add_result("pressure", fault + path + " enables it; reboot", {});
+    return report.add_result("pressure", fault + path + " enables it; " + reboot_advice(report),
+                             {});
   report.add_result("pressure", fault + "add psi=1 to the line in " + path + " and reboot", {});
-  report.findings.back().fix = [path] { return enable_pressure(path); };
+  report.findings.back().fix = [path, reboot = reboot_advice(report)] {
+    return enable_pressure(path, reboot);
+  };
 }
 
 void check_cgroups(Report& report) {
@@ -87,8 +97,9 @@ void check_kernel(Report& report) {
     errors.emplace_back("no task can run, because the kernel has no overlay file system");
   const bool was_updated = os::exists("/lib/modules") && !os::exists("/lib/modules/" + release);
   for (std::string& error : errors) {
-    error += was_updated ? "; an update has removed this kernel's modules, so reboot"
-                         : "; install the modules of this kernel";
+    error += was_updated
+                 ? "; an update has removed this kernel's modules, so " + reboot_advice(report)
+                 : "; install the modules of this kernel";
   }
   if (!os::open_process(getpid()))
     errors.push_back("Linux " + release + " is too old; install 5.3 or later");

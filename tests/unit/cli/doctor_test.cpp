@@ -38,7 +38,7 @@ TEST_CASE("doctor enables the memory controller in cmdline.txt once, and keeps a
 
   const Finding again = find_finding(host_info, {}, "cmdline");
   CHECK(again.severity == Severity::kError);
-  CHECK(again.message.ends_with("enables it; reboot"));
+  CHECK(again.message.ends_with("enables it; reboot with `edgeswarm node reboot NODE`"));
   CHECK_FALSE(again.fix);
 }
 
