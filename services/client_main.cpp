@@ -56,7 +56,7 @@ Result<int> client::check_this_board(const Console&, const std::string&, const s
   return needs_ssh("doctor");
 }
 
-Result<int> client::cli::shut_down_this_board(Call&, const std::string&, bool) {
+Result<int> client::cli::shut_down_this_board(Call&, const std::string&, ShutdownMode) {
   return needs_ssh("shutdown");
 }
 

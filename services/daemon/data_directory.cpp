@@ -16,6 +16,7 @@
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process_usage.h"
 #include "platform/linux/os/remove_tree.h"
+#include "platform/linux/runtime/host_cleanup.h"
 #include "platform/linux/volumes/copy_tree.h"
 
 namespace es::daemon {
@@ -32,7 +33,7 @@ Status make_directory(const std::string& path, mode_t mode) {
 
 // Returns the open lock file. Errors: kConflict if another daemon uses the directory, kIo.
 Result<os::FileHandle> lock_directory(const std::string& directory) {
-  const std::string path = directory + "/daemon.lock";
+  const std::string path = directory + runtime::kDaemonLockFile;
   os::FileHandle lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (!lock && errno == EROFS) lock = os::FileHandle(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!lock) return os::os_error("cannot open " + path);

@@ -72,7 +72,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
       shim_(std::move(shim)),
       context_(make_bundle_context(options_, cgroups_, oci_runtime_)),
       network_(
-          loop, options_.run_directory + "/networks",
+          loop, networks_directory(options_),
           [this](TaskId task) {
             const std::string own = TaskDirectory(options_, task).path() + "/" + kNameServersFile;
             return os::read_small_file(own).value_or("");

@@ -33,6 +33,10 @@ std::string runtime_state_directory(const RuntimeOptions& options) {
 std::string tasks_directory(const RuntimeOptions& options) {
   return options.run_directory + "/tasks";
 }
+std::string networks_directory(const RuntimeOptions& options) {
+  return options.run_directory + "/networks";
+}
+
 std::string logs_directory(const RuntimeOptions& options) {
   return options.run_directory + "/logs";
 }

@@ -76,6 +76,7 @@ class TaskDirectory {
 std::string runtime_state_directory(const RuntimeOptions& options);
 std::string tasks_directory(const RuntimeOptions& options);
 std::string logs_directory(const RuntimeOptions& options);
+std::string networks_directory(const RuntimeOptions& options);
 
 // The tasks that have a directory in `directory`, sorted by id; at most 4096.
 std::vector<TaskId> tasks_in(const std::string& directory);

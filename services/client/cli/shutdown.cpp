@@ -7,6 +7,7 @@
 #include "core/base/printable.h"
 #include "core/model/volume_mirror.h"
 #include "platform/linux/os/directory.h"
+#include "platform/linux/runtime/host_cleanup.h"
 #include "platform/linux/runtime/shutdown.h"
 #include "platform/linux/runtime/task_directory.h"
 #include "services/client/cli/args/settings_flags.h"
@@ -52,7 +53,7 @@ Status await_shutdown(const Console& console, EngineClient& engine, Duration tim
 
 }  // namespace
 
-Result<int> shut_down_this_board(Call& call, const std::string& config_path, bool cancels) {
+Result<int> shut_down_this_board(Call& call, const std::string& config_path, ShutdownMode mode) {
   // A mistake in the file must not keep tasks from their stop signal.
   config::Settings settings;
   if (!config_path.empty()) {
@@ -61,7 +62,7 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, boo
   }
   call.endpoint = configured_endpoint(call.endpoint, settings);
   EngineClient engine(call.endpoint);
-  if (cancels) {
+  if (mode == ShutdownMode::kCancel) {
     ES_CHECK(request_shutdown(call.console, engine, "DELETE"));
     call.console.out("This node stays on, and runs its tasks.\n");
     return kExitSuccess;
@@ -69,6 +70,12 @@ Result<int> shut_down_this_board(Call& call, const std::string& config_path, boo
 
   runtime::RuntimeOptions options;
   options.run_directory = call.endpoint.substr(0, call.endpoint.rfind('/'));
+  if (mode == ShutdownMode::kCleanUp) {
+    ES_CHECK(runtime::clean_up_host(options, settings.data_dir));
+    call.console.out(
+        "The tasks of this node have stopped, and their rules and mounts are removed.\n");
+    return kExitSuccess;
+  }
   const Status by_daemon = await_shutdown(
       call.console, engine, runtime::longest_grace_period(options) + kShutdownTimeout);
   if (!by_daemon.ok() && !os::DirectoryReader(runtime::tasks_directory(options)))

@@ -7,7 +7,9 @@
 
 namespace es::client::cli {
 
+enum class ShutdownMode { kStop, kCancel, kCleanUp };
+
 // `config_path` is the value from declare_config(). Returns the exit code.
-Result<int> shut_down_this_board(Call& call, const std::string& config_path, bool cancels);
+Result<int> shut_down_this_board(Call& call, const std::string& config_path, ShutdownMode mode);
 
 }  // namespace es::client::cli

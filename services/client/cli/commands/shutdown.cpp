@@ -12,14 +12,20 @@ namespace es::client::cli {
 
 Result<int> shutdown_node(Call& call) {
   bool cancels = false;
+  bool cleans_up = false;
   std::string config_path;
   Syntax syntax(call, {"shutdown", "shutdown --cancel"});
   syntax.flag(cancels, "cancel", "The node stays on: start its tasks again");
+  syntax.flag(cleans_up, "clean-up", "Without a daemon: also remove rules, devices and mounts");
   declare_config(syntax, config_path);
   if (const auto code = syntax.parse()) return *code;
+  if (cancels && cleans_up) return syntax.usage_error("give only one of --cancel and --clean-up");
   if (is_ssh_endpoint(call.endpoint))
-    return run_on_board(call, cancels ? "--cancel" : "", config_path);
-  return shut_down_this_board(call, config_path, cancels);
+    return run_on_board(call, cancels ? "--cancel" : cleans_up ? "--clean-up" : "", config_path);
+  return shut_down_this_board(call, config_path,
+                              cancels     ? ShutdownMode::kCancel
+                              : cleans_up ? ShutdownMode::kCleanUp
+                                          : ShutdownMode::kStop);
 }
 
 }  // namespace es::client::cli
