@@ -173,6 +173,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(agent::StopContainer& effect) { ports_.runtime.stop(effect.task); }
   void execute(agent::KillContainer& effect) { ports_.runtime.kill(effect.task); }
   void execute(agent::WatchDevices& effect) { ports_.host.watch_devices(std::move(effect.names)); }
+  void execute(node::RebootBoard& effect) { ports_.host.reboot_board(effect.reboot); }
   void execute(agent::ScanPaths& effect) { ports_.host.scan_paths(std::move(effect.paths)); }
   void execute(agent::RemoveContainer& effect) { ports_.runtime.remove(effect.task); }
   void execute(agent::ProbeContainer& effect);

@@ -30,6 +30,8 @@ class Host {
   virtual void watch_devices(std::vector<std::string> /*names*/) {}
   // See agent::ScanPaths. The host responds with node::PathsScanned.
   virtual void scan_paths(std::vector<std::string> /*paths*/) {}
+  // See node::RebootBoard.
+  virtual void reboot_board(uint64_t /*reboot*/) {}
   // The membership has ended. Called once. The driver is destroyed in a later turn.
   virtual void ended(std::string reason) = 0;
 

@@ -78,6 +78,7 @@ constexpr Rule kRules[] = {
     // A reply counts only from a manager, or from the node of that mirror.
     {K::kOwnershipQuery, "OwnershipQuery", kFromMembers, kToAll, 64 * kKiB, kSmall, 8},
     {K::kOwnershipReply, "OwnershipReply", kFromMembers, kToAll, 64 * kKiB, kSmall, 4},
+    {K::kRebootOrder, "RebootOrder", kFromLeader, kToAll, kShort, kSmall, 4},
     {K::kImageSearch, "ImageSearch", kFromMembers, kToManagers, kShort, kSmall, 4},
     {K::kImagePoll, "ImagePoll", kFromManagers, kToAll, kShort, kSmall, 4},
     // These two replies count only from the node that was asked.

@@ -48,6 +48,7 @@ enum class MessageKind : uint8_t {
   kDiskBusy = 27,
   kOwnershipQuery = 28,
   kOwnershipReply = 29,
+  kRebootOrder = 30,
   // Messages for images, relays, streams and readings, which the core does not process
   // (core/driver/envelope.h): the position there, plus 64.
   kImageSearch = 66,

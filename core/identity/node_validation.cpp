@@ -124,6 +124,7 @@ Status check_description(const NodeDescription& description) {
   if (upgrade.state > UpgradeState::kFailed || !is_line(upgrade.error) ||
       !is_line(upgrade.apply_error) || !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
     return invalid("the node reports an invalid upgrade");
+  if (!is_line(description.boot.error)) return invalid("the node reports an invalid reboot");
   const BoardDescription& board = description.board;
   for (const auto* text : {&board.model, &board.serial, &board.core, &board.card.kind,
                            &board.card.name, &board.card.made}) {

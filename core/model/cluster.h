@@ -18,6 +18,7 @@
 #include "core/model/meta.h"
 #include "core/model/network.h"
 #include "core/model/platform.h"
+#include "core/model/reboot.h"
 #include "core/model/upgrade.h"
 
 namespace es {
@@ -142,6 +143,7 @@ struct Cluster {
   std::string restored_from = {};
   bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
   Upgrade upgrade = {};
+  RollingReboot reboot = {};
   AlertSettings alerts = {};
   std::optional<BackupSchedule> backup = {};
   std::vector<FormerImage> former_images = {};  // at most kMaxFormerImages; the newest last
@@ -166,7 +168,7 @@ struct Cluster {
       field(24, "NetworkPlan", &Cluster::network_plan),
       field(25, "UnlockKey", &Cluster::unlock_key), field(26, "OtherCA", &Cluster::other_ca),
       field(27, "IsRotatingCA", &Cluster::is_rotating_ca), field(30, "Upgrade", &Cluster::upgrade),
-      field(40, "RestoredAt", &Cluster::restored_at),
+      field(31, "Reboot", &Cluster::reboot), field(40, "RestoredAt", &Cluster::restored_at),
       field(41, "IsRestoring", &Cluster::is_restoring),
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
       field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images));

@@ -17,6 +17,7 @@
 #include "core/model/network.h"
 #include "core/model/node_device.h"
 #include "core/model/platform.h"
+#include "core/model/reboot.h"
 #include "core/model/resources.h"
 #include "core/model/stored_image.h"
 #include "core/model/upgrade.h"
@@ -88,6 +89,7 @@ struct NodeDescription {
   UpgradeReport upgrade = {};
   WallTime commit_time = {};  // of the program; it tells builds of one version apart
   SystemDescription system = {};
+  BootReport boot = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Hostname", &NodeDescription::hostname),
@@ -110,7 +112,7 @@ struct NodeDescription {
       field(18, "Board", &NodeDescription::board), field(19, "DataPaths", &NodeDescription::paths),
       field(20, "Upgrade", &NodeDescription::upgrade),
       field(21, "CommitTime", &NodeDescription::commit_time),
-      field(22, "System", &NodeDescription::system));
+      field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot));
   bool operator==(const NodeDescription&) const = default;
 };
 

@@ -129,6 +129,11 @@ struct FenceVolumes {
   ports::VolumeDeadlines deadlines;
 };
 
+// Reboot the board in order. It may come again meanwhile. A failure goes into the node's BootReport.
+struct RebootBoard {
+  uint64_t reboot = 0;  // RollingReboot::id
+};
+
 // Close all connections and accept no new ones.
 struct CloseTransport {};
 
@@ -142,7 +147,7 @@ using Effect =
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
                  agent::CopyImage, WatchArp, BroadcastArp, AssignAddress, agent::WatchDevices,
                  agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts,
-                 agent::ScanPaths, FenceVolumes>;
+                 agent::ScanPaths, FenceVolumes, RebootBoard>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

@@ -107,7 +107,8 @@ void LocalNode::describe(Step& step, NodeDescription description) {
   // A registration with the old report may be on its way to any manager, and would open the next
   // session. A roll-out would then wait for the new report for good.
   const bool must_correct =
-      !session_.is_open() && options_.description.upgrade != description.upgrade;
+      !session_.is_open() && (options_.description.upgrade != description.upgrade ||
+                              options_.description.boot != description.boot);
   options_.description = std::move(description);
   agent_.set_description(options_.description);
   session_.reopen(step, "the description of this node changed");

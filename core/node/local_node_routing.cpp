@@ -61,6 +61,10 @@ void answer_challenge(Step& step, NodeId from, const IdentityChallenge& challeng
   step.send_on_all_connections(from, {}, IdentityReply{challenge.nonce, step.incarnation, {}, 0});
 }
 
+void receive_reboot(Step& step, const BootReport& boot, const RebootOrder& order) {
+  if (order.boot_id == boot.id) step.out.add(RebootBoard{order.reboot});
+}
+
 }  // namespace
 
 void LocalNode::route(Step& step, const EventBody& body) {
@@ -263,6 +267,7 @@ void LocalNode::receive(Step& step, const PeerIdentity& from, const SocketAddres
           [&](const wire::OwnershipReply& body) {
             fencing_.receive(step, sender, body, is_trusted_manager(step, from));
           },
+          [&](const RebootOrder& body) { receive_reboot(step, options_.description.boot, body); },
           [&](const Removed&) { end_membership(step, "it was removed from the cluster"); },
           [&](const IdentityChallenge& body) { answer_challenge(step, sender, body); },
           [&](const IdentityReply& body) { arbiter_.receive(step, sender, body); },

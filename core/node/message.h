@@ -145,6 +145,15 @@ struct DiskBusy {
   static constexpr auto kFields = field_list();
 };
 
+// From the leader, again and again while it is the node's turn in a rolling reboot.
+struct RebootOrder {
+  uint64_t reboot = 0;   // RollingReboot::id
+  uint64_t boot_id = 0;  // the order is void in any other boot
+
+  static constexpr auto kFields = field_list(field(1, "Reboot", &RebootOrder::reboot),
+                                             field(2, "BootID", &RebootOrder::boot_id));
+};
+
 // Add alternatives only at the end, because their numbers are their positions.
 using Body =
     std::variant<raft::Message, wire::JoinRequest, wire::JoinReply, wire::CertificateRequest,
@@ -153,7 +162,7 @@ using Body =
                  NotLeader, Removed, Leaving, wire::SessionCheck, wire::SessionState,
                  IdentityChallenge, IdentityReply, FenceClone, StateHashCheck, IdentityConflict,
                  wire::AssignmentsAck, wire::ClusterRestored, wire::SurvivorReport, DiskBusy,
-                 wire::OwnershipQuery, wire::OwnershipReply>;
+                 wire::OwnershipQuery, wire::OwnershipReply, RebootOrder>;
 
 struct Message {
   Body body;
@@ -164,8 +173,7 @@ struct Message {
   bool operator==(const Message&) const = default;
 };
 
-static_assert(std::variant_size_v<Body> ==
-                  static_cast<size_t>(identity::MessageKind::kOwnershipReply),
+static_assert(std::variant_size_v<Body> == static_cast<size_t>(identity::MessageKind::kRebootOrder),
               "a new message needs its rule in core/identity/authorization.cpp");
 
 constexpr identity::MessageKind kind_of(const Body& body) {

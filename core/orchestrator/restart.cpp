@@ -6,6 +6,7 @@
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/device_rules.h"
 #include "core/orchestrator/dirty.h"
+#include "core/orchestrator/reboot.h"
 #include "core/orchestrator/releases/handover.h"
 #include "core/state/prefetch.h"
 
@@ -68,9 +69,8 @@ Instant blocks_until(const Round& round, const Task& old, Instant since) {
   // It may still write to its data, and its node may only be rebooting.
   const bool has_data = old.connectivity != Connectivity::kFenced && is_stateful(old);
   if (state == NodeState::kDown) {
-    const bool is_rebooting = round.draft.node(old.node_id)->description.upgrade.is_rebooting;
-    const Duration delay =
-        std::max(round.policy.stateful_delay, is_rebooting ? kMaxSystemTrialTime : Duration());
+    const Duration delay = std::max(round.policy.stateful_delay,
+                                    planned_downtime(round.draft, *round.draft.node(old.node_id)));
     return has_data ? round.down_since(old.node_id) + delay : since;
   }
   if (state != NodeState::kReady && old.may_resume()) return has_data ? kNever : since;

@@ -79,6 +79,7 @@ Upgrade advanced(Upgrade upgrade, const state::Draft& draft, const state::Livene
     return fail("node " + node->description.hostname + ": " + report.error);
   }
   if (!has_sender(draft, order)) return fail("no manager has the bundle any more");
+  if (draft.cluster()->reboot.is_running()) return upgrade;
   if (report.state != UpgradeState::kRunning && may_restart(draft, liveness, *node))
     upgrade.source = choose_source(draft, liveness, order, source);
   return upgrade;

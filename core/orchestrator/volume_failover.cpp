@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/orchestrator/reboot.h"
 #include "core/orchestrator/volume_moves.h"
 #include "core/state/image_catalog.h"
 
@@ -112,12 +113,13 @@ std::string obstacle_of(const Round& round, const VolumeCopies& group, const Vol
 bool is_owner_gone(Round& round, const VolumeCopy& copy) {
   const Ref<Node> owner = round.draft.node(copy.node_id);
   if (!owner) return true;
-  // A system on trial may lack the disk or the network, and then the old one returns.
-  const bool is_rebooting = owner->description.upgrade.is_rebooting;
-  if (copy.is_absent() && !is_rebooting) return true;
+  // After a reboot, a disk may appear late. A system on trial may lack it, and then the old one returns.
+  const Duration downtime = planned_downtime(round.draft, *owner);
+  if (copy.is_absent() && downtime == Duration()) return true;
+  // The end of a rolling reboot changes neither the node nor the volume.
+  if (downtime != Duration()) round.wake_at(round.now + kMinOwnerDownTime);
   if (round.liveness.of(copy.node_id) != NodeState::kDown) return false;
-  const Instant due =
-      round.down_since(copy.node_id) + (is_rebooting ? kMaxSystemTrialTime : kMinOwnerDownTime);
+  const Instant due = round.down_since(copy.node_id) + std::max(downtime, kMinOwnerDownTime);
   if (round.now < due) round.wake_at(due);
   return round.now >= due;
 }

@@ -137,6 +137,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"answers", &ClusterScenario::expect_answers},
       Handler{"board", &ClusterScenario::expect_board},
       Handler{"floating", &ClusterScenario::expect_floating},
+      Handler{"reboot", &ClusterScenario::expect_reboot},
       Handler{"upgrade", &ClusterScenario::expect_upgrade},
   };
   ES_TRY(const std::string what, line.word("what to look at"));
@@ -455,11 +456,20 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_number(line, "mirrors", board->mirrors().count()));
   ES_CHECK(expect_number(line, "backends", board->runtime().count_backends()));
   ES_CHECK(expect_name(line, "tunnel", board->runtime().network_state().empty() ? "no" : "yes"));
+  ES_CHECK(expect_number(line, "boots", board->description().boot.id));
   ES_CHECK(expect_number(line, "signed", board->signer().signed_count()));
   ES_CHECK(expect_number(line, "alive", node == nullptr ? 0 : node->gossip().live_members()));
   ES_CHECK(expect_name(line, "keys", list_text(world_.gossip_keys(*board))));
   ES_CHECK(expect_name(line, "services", list_text(service_names(node))));
   ES_CHECK(expect_name(line, "version", world_.cluster().upgrades().program_of(*board).version));
+  return line.finish();
+}
+
+Status ClusterScenario::expect_reboot(Line& line) {
+  ES_TRY(const state::Tables* known, world_.tables());
+  const RollingReboot& rolling = known->cluster()->reboot;
+  ES_CHECK(expect_name(line, "phase", std::string(to_string(rolling.phase))));
+  ES_CHECK(expect_sentence(line, "error", rolling.error));
   return line.finish();
 }
 

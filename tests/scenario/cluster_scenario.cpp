@@ -3,6 +3,7 @@
 #include <array>
 #include <memory>
 
+#include "core/base/text.h"
 #include "tests/scenario/cluster_spec.h"
 #include "tests/scenario/cluster_values.h"
 
@@ -73,6 +74,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"force-new-cluster", &ClusterScenario::force_new_cluster},
       Handler{"upgrade", &ClusterScenario::upgrade},
       Handler{"announce-reboot", &ClusterScenario::announce_reboot},
+      Handler{"node-reboot", &ClusterScenario::node_reboot},
       Handler{"backup", &ClusterScenario::backup},
       Handler{"restore", &ClusterScenario::restore},
       Handler{"kill", &ClusterScenario::kill},

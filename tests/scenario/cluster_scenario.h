@@ -68,6 +68,7 @@ class ClusterScenario {
   Status copy(Line& line);
   Status force_new_cluster(Line& line);
   Status upgrade(Line& line);
+  Status node_reboot(Line& line);
   Status announce_reboot(Line& line);
   Status backup(Line& line);
   Status restore(Line& line);
@@ -93,6 +94,7 @@ class ClusterScenario {
   Status expect_answers(Line& line);
   Status expect_board(Line& line);
   Status expect_floating(Line& line);
+  Status expect_reboot(Line& line);
   Status expect_upgrade(Line& line);
   Status expect_release(Line& line);
 

@@ -49,6 +49,20 @@ Status ClusterScenario::announce_reboot(Line& line) {
   return {};
 }
 
+Status ClusterScenario::node_reboot(Line& line) {
+  using enum sim::Board::RebootConduct;
+  ES_TRY(const auto stays_off, line.option("stays-off"));
+  ES_TRY(const auto fails, line.option("fails"));
+  ES_CHECK(world_.tables());
+  orchestrator::RebootNodes command;
+  while (const auto name = line.optional_word()) {
+    ES_TRY(sim::Board * board, world_.board(*name));
+    board->set_reboot_conduct(name == stays_off ? kStaysOff : name == fails ? kFails : kReturns);
+    command.nodes.push_back(board->id());
+  }
+  return submit_command(line, [&] { return orchestrator::Command(command); });
+}
+
 Status ClusterScenario::backup(Line& line) {
   ES_CHECK(line.finish());
   ES_CHECK(world_.tables());

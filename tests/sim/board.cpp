@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration kJoinRetryInterval = seconds(2);
 constexpr Duration kShutdownPollInterval = milliseconds(100);
+constexpr Duration kSimulatedBootTime = seconds(20);
 // Must exceed the daemon's own timeout for a request (15 s), so that it only fires if the daemon
 // died.
 constexpr Duration kCommandTimeout = seconds(20);
@@ -36,6 +37,7 @@ Board::Board(World& world, size_t index, std::string name, NodeDescription descr
       signer_(world.schedule, index),
       runtime_(world.schedule, world.script),
       images_(runtime_) {
+  description_.boot.id = 1;  // it counts the boots
   world_.board_by_ip[address_.ip] = index_;
 }
 
@@ -164,7 +166,7 @@ void Board::on_join_reply(std::string_view bytes) {
 }
 
 void Board::start() {
-  powered_ = true;
+  if (!std::exchange(powered_, true)) description_.boot = {description_.boot.id + 1};
   world_.network.power_on(index_);
   if (!driver_) boot();
 }
@@ -563,21 +565,34 @@ void Board::set_link(bool has_link) {
   handle(node::LinkChanged{has_link});
 }
 
-void Board::shut_down() {
+void Board::shut_down(bool reboots) {
   changed_at_ = world_.schedule.now();
   handle(node::ShutdownChanged{true});
-  await_shutdown();
+  await_shutdown(reboots);
 }
 
-void Board::await_shutdown() {
-  world_.schedule.after(kShutdownPollInterval, while_alive([this] {
-                          if (!node()->agent().is_shutting_down()) return;
-                          changed_at_ = world_.schedule.now();
-                          if (node()->is_shut_down() && disk_.waiting() == 0)
-                            power_off();
-                          else
-                            await_shutdown();
-                        }));
+void Board::await_shutdown(bool reboots) {
+  const auto poll = [this, reboots] {
+    if (!node()->agent().is_shutting_down()) return;
+    changed_at_ = world_.schedule.now();
+    if (!node()->is_shut_down() || disk_.waiting() > 0) return await_shutdown(reboots);
+    power_off();
+    if (!reboots) return;
+    world_.schedule.after(kSimulatedBootTime, [this, generation = generation_] {
+      if (generation == generation_) start();
+    });
+  };
+  world_.schedule.after(kShutdownPollInterval, while_alive(poll));
+}
+
+void Board::reboot_board(uint64_t reboot) {
+  const auto carry_out = [this, reboot] {
+    if (reboot_conduct_ != RebootConduct::kFails)
+      return shut_down(reboot_conduct_ == RebootConduct::kReturns);
+    description_.boot = {description_.boot.id, reboot, "it has no systemd"};
+    driver_->describe(description_);
+  };
+  world_.schedule.after({}, while_alive(carry_out));
 }
 
 void Board::wipe() {

@@ -129,7 +129,10 @@ class Board : private ports::Transport,
   // Tells the daemon, also after its next start, whether the cable is in. Cuts no connection.
   void set_link(bool has_link);
   // Begins an orderly shutdown, and powers the board off when its daemon is done. Pre: is_up().
-  void shut_down();
+  void shut_down(bool reboots = false);
+  // What the board does when the leader orders a reboot.
+  enum class RebootConduct : uint8_t { kReturns, kStaysOff, kFails };
+  void set_reboot_conduct(RebootConduct conduct) { reboot_conduct_ = conduct; }
   // The board's clock differs from the true time of day by `error`.
   void set_wall_error(Duration error) { wall_error_ = error; }
   // Installs another version of edgeswarm. It runs from the next start on.
@@ -178,6 +181,7 @@ class Board : private ports::Transport,
   void bulk_lost(NodeId peer) override;
   void watch_devices(std::vector<std::string> names) override;
   void scan_paths(std::vector<std::string> paths) override;
+  void reboot_board(uint64_t reboot) override;
   void ended(std::string reason) override;
   void before_event(const node::Event& event) override;
   void before_effect(const node::Effect& effect) override;
@@ -199,7 +203,7 @@ class Board : private ports::Transport,
   bool start_member();
   void stop_member();
 
-  void await_shutdown();
+  void await_shutdown(bool reboots);
   ScriptedMirrors* mirrors_of(NodeId node);
   void scan_devices(Duration delay);
   void touch();
@@ -236,6 +240,7 @@ class Board : private ports::Transport,
   uint64_t generation_ = 0;               // starts and deaths of the daemon
   Instant wake_at_ = kNever;
   bool powered_ = true;
+  RebootConduct reboot_conduct_ = RebootConduct::kReturns;
   bool has_link_ = true;
   Instant link_changed_at_ = Instant{0} - hours(1);
   bool membership_lost_ = false;  // the leave marker

@@ -31,6 +31,7 @@ bool is_quiet(uint64_t seed) { return seed % 8 == 5; }
 bool fetches_images(uint64_t seed) { return seed % 4 == 2; }
 
 bool runs_releases(const SimulationPlan& plan) { return plan.has_only_stack || plan.seed % 8 == 7; }
+bool runs_reboots(uint64_t seed) { return seed % 8 == 3 || seed % 16 == 9; }
 bool runs_upgrades(uint64_t seed) { return seed % 8 == 1; }
 
 // All managers are lost at the end of the run, and a backup from the fault phase is restored.
@@ -60,6 +61,8 @@ class Simulation {
   void stop_background_faults();
   void power_cycle_one();
   void start_upgrade();
+  void start_reboot();
+  bool await_reboot();
   void settle_a_dispute();
   std::string converge();
   std::string restore_after_disaster();
@@ -165,6 +168,7 @@ void Simulation::run_faults() {
       images_.step();
     if (runs_releases(plan_)) releases_.step();
     if (runs_upgrades(plan_.seed) && operator_prng_.chance(1, 8)) start_upgrade();
+    if (runs_reboots(plan_.seed) && operator_prng_.chance(1, 16)) start_reboot();
     if (loses_managers(plan_.seed) && (!backup_ || operator_prng_.chance(1, 20))) {
       if (auto taken = take_backup(cluster_); taken.ok()) backup_ = std::move(taken).value();
     }
@@ -191,6 +195,28 @@ void Simulation::start_upgrade() {
       milliseconds(500), [manager, command] { manager->command(command, [](const auto&) {}); });
 }
 
+void Simulation::start_reboot() {
+  Board* const manager = cluster_.leader();
+  if (manager == nullptr) return;
+  orchestrator::RebootNodes command;
+  for (int i = 0; i < 2; ++i)
+    command.nodes.push_back(
+        cluster_.board(static_cast<size_t>(operator_prng_.next() % cluster_.size())).id());
+  manager->command(command, [](const auto&) {});
+}
+
+// The time for convergence begins after the last reboot. Each of its phases has a timeout.
+bool Simulation::await_reboot() {
+  const Instant deadline = cluster_.world().schedule.now() + kRebootTimeout * 2;
+  while (cluster_.violation().empty()) {
+    if (cluster_.leader() != nullptr && !cluster_.tables()->cluster()->reboot.is_running()) break;
+    if (cluster_.world().schedule.now() > deadline) return false;
+    cluster_.run(seconds(1));
+    cluster_.readmit();
+  }
+  return true;
+}
+
 // After a restore, two boards may claim a volume. The operator follows the advice of the pending task.
 void Simulation::settle_a_dispute() {
   Board* const manager = cluster_.leader();
@@ -209,6 +235,7 @@ void Simulation::settle_a_dispute() {
 
 // Returns the violation; empty: the cluster is in the requested state.
 std::string Simulation::converge() {
+  if (runs_reboots(plan_.seed) && !await_reboot()) return "no convergence: a reboot goes on";
   const auto is_upgrading = [this] {
     return cluster_.upgrades().is_busy() ||
            cluster_.tables()->cluster()->upgrade.state == UpgradeState::kRunning;

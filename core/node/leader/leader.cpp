@@ -86,6 +86,7 @@ void Leader::advance(Step& step) {
   announcer_.send_state_hash(step);
   if (roles_.observe(step.now)) reconciler_.mark_dirty();
   reconciler_.observe_clock(step);
+  reboots_.observe(step);
   proposer_.tick(step.now);
   if (proposer_.can_begin() && has_work(step.now)) begin_batch(step);
   if (proposer_.advance(step, certificates_.last_issued())) reconciler_.resync();
@@ -124,7 +125,8 @@ void Leader::update_liveness(Step& step) {
 bool Leader::has_work(Instant now) const {
   return reconciler_.has_work(now) || commands_.has_work() || now >= sessions_.next_deadline() ||
          registrar_.has_work(now) || certificates_.has_work() || managers_.has_work(now) ||
-         upgrades_.has_work(now) || now >= gossip_keys_.next_deadline();
+         upgrades_.has_work(now) || now >= reboots_.next_deadline() ||
+         now >= gossip_keys_.next_deadline();
 }
 
 void Leader::begin_batch(Step& step) {
@@ -143,6 +145,7 @@ void Leader::begin_batch(Step& step) {
   advance_rotation(draft);
   const auto role_reasons = managers_.process(step.now, draft, completions);
   roles_.appoint_managers(draft);
+  reboots_.process(step, draft);
   upgrades_.process(step.now, draft, liveness_.states(), liveness_.self(), completions);
   raise_feature_level(draft, replica_.feature_level());
   const auto restarts = reconciler_.run(step, draft, liveness_.states());
@@ -161,7 +164,7 @@ Instant Leader::next_deadline() const {
   if (!proposer_.can_begin()) return next;
   return std::min({next, reconciler_.next_deadline(), registrar_.next_deadline(),
                    sessions_.next_deadline(), gossip_keys_.next_deadline(),
-                   managers_.next_deadline(), upgrades_.next_deadline()});
+                   managers_.next_deadline(), upgrades_.next_deadline(), reboots_.next_deadline()});
 }
 
 }  // namespace es::node

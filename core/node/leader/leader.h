@@ -25,6 +25,7 @@
 #include "core/node/leader/node_liveness.h"
 #include "core/node/leader/node_registrar.h"
 #include "core/node/leader/proposer.h"
+#include "core/node/leader/reboot_controller.h"
 #include "core/node/leader/reconciler.h"
 #include "core/node/leader/role_manager.h"
 #include "core/node/leader/session_server.h"
@@ -115,6 +116,7 @@ class Leader {
   ManagerReconciler managers_;
   UpgradeController upgrades_;
   RoleManager roles_{replica_};
+  RebootController reboots_{replica_, liveness_, roles_};
   CommandQueue commands_{replica_, liveness_.states(), roles_};
   WriteLimit write_limit_;
   SessionServer sessions_{replica_, liveness_, write_limit_};

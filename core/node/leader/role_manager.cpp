@@ -16,8 +16,10 @@ bool should_be_member(const Node& node) {
          node.certificate_role == NodeRole::kManager;
 }
 
-// Returns the Raft ID of the manager that an upgrade may restart at any moment; 0: there is none.
+// Returns the Raft ID of the manager that an upgrade or a reboot may restart at any moment; 0: there is none.
 raft::PeerId restarting_manager(const state::Tables& tables) {
+  if (const auto rebooting = tables.node(tables.cluster()->reboot.rebooting_node()))
+    return rebooting->manager ? rebooting->manager->raft_id : 0;
   const Upgrade& upgrade = tables.cluster()->upgrade;
   const auto node = tables.node(upgrade.node);
   if (!node || !node->manager) return 0;

@@ -24,6 +24,7 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
   cluster.is_restoring = true;
   cluster.feature_level = kFeatureLevel;
   cluster.upgrade = {};  // the boards may have carried out later orders
+  cluster.reboot = {};
   const bool keeps_managers = manager_policy_of(cluster.spec.labels).count > 0;
   cluster.next_raft_id += kSkippedRaftIds;
   self.manager = ManagerInfo{cluster.next_raft_id++};

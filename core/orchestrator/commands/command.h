@@ -240,6 +240,14 @@ struct StartUpgrade {
   bool operator==(const StartUpgrade&) const = default;
 };
 
+// Begins to reboot the nodes, one at a time and in this order (core/orchestrator/reboot.h).
+struct RebootNodes {
+  std::vector<NodeId> nodes;
+
+  static constexpr auto kFields = field_list(field(1, "Nodes", &RebootNodes::nodes));
+  bool operator==(const RebootNodes&) const = default;
+};
+
 // Begins a release of each of the stacks, or of none. Of a StackRelease, the client sets the stack,
 // the services, their plans and the origin. The result's `id` is the request ID to watch: that of
 // the last release if nothing changes.
@@ -308,14 +316,14 @@ using LaterCommands =
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, CreateSample>;
+                 RunOneOff, RebootNodes, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff>;
+                 RunOneOff, RebootNodes>;
 #endif
 
 using Command =

@@ -23,6 +23,7 @@
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/commands/volume_commands.h"
 #include "core/orchestrator/one_off.h"
+#include "core/orchestrator/reboot.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
@@ -97,6 +98,11 @@ Status reserve_for_spec(const CommandContext& context, const Spec& before, const
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(start_run_now(draft, command.id, context.wall));
   return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const RebootNodes& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(start_reboot(command, draft, context));
+  return CommandResult{std::to_string(draft.cluster()->reboot.id), {}};
 }
 
 Outcome run(const StartUpgrade& command, Draft& draft, const CommandContext& context) {

@@ -56,6 +56,7 @@ constexpr Row kTable[] = {
     {"DiskBusy", "-", "ml", "ml"},
     {"OwnershipQuery", "wuml", "wuml", "wuml"},
     {"OwnershipReply", "wuml", "wuml", "wuml"},
+    {"RebootOrder", "l", "l", "l"},
     {"ImageSearch", "-", "wuml", "wuml"},
     {"ImagePoll", "ml", "ml", "ml"},
     {"ImageOffers", "wuml", "wuml", "wuml"},
