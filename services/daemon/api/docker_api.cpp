@@ -92,14 +92,14 @@ void authorize_and_run(const Route& route, const CallPtr& call) {
 DockerApi::DockerApi(const Backends& backends, Extension* extension, Logger log)
     : backends_(backends), events_(backends), extension_(extension), log_(std::move(log)) {
   if (extension != nullptr) routes_ = extension->routes;
-  for (const auto part : {system_routes(),      swarm_routes(),        node_routes(),
-                          service_routes(),     task_routes(),         log_routes(),
-                          event_routes(),       network_routes(),      file_routes(),
-                          volume_routes(),      container_routes(),    image_routes(),
-                          registry_routes(),    loaded_image_routes(), edgeswarm_routes(),
-                          task_stream_routes(), backup_routes(),       overview_routes(),
-                          upgrade_routes(),     stack_routes(),        backup_schedule_routes(),
-                          alert_routes(),       unsupported_routes()}) {
+  for (const auto part : {system_routes(),          swarm_routes(),        node_routes(),
+                          service_routes(),         task_routes(),         log_routes(),
+                          event_routes(),           network_routes(),      file_routes(),
+                          volume_routes(),          container_routes(),    image_routes(),
+                          registry_routes(),        loaded_image_routes(), edgeswarm_routes(),
+                          task_stream_routes(),     backup_routes(),       overview_routes(),
+                          upgrade_routes(),         reboot_routes(),       stack_routes(),
+                          backup_schedule_routes(), alert_routes(),        unsupported_routes()}) {
     routes_.insert(routes_.end(), part.begin(), part.end());
   }
 }

@@ -9,6 +9,7 @@
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/runtime/container_runtime.h"
+#include "services/daemon/host/reboot.h"
 #include "services/daemon/membership/network_address.h"
 #include "services/shared/json/time_text.h"
 #include "services/shared/upgrade/boot_card.h"
@@ -50,6 +51,7 @@ HostMonitor::HostMonitor(const config::Settings& settings, std::unique_ptr<ports
   description_.engine_version = version::kVersion;
   description_.commit_time = json::parse_rfc3339(version::kCommitTime).value_or({});
   if (const auto card = upgrade::BootCard::find()) description_.system = card->description();
+  description_.boot.id = current_boot_id(settings.run_dir);
   description_.engine_labels = settings.engine_labels;
   description_.memory_controller = info_.memory_controller;
   description_.cpu_controller = info_.cpu_controller;

@@ -52,6 +52,7 @@ struct MemberPorts {
   std::function<void(const wire::SetClock&)> set_clock;
   std::string data_dir;
   std::function<void(NodeId from, const wire::HistorySync&)> on_history;
+  std::function<void(uint64_t reboot)> reboot_board;
 };
 
 struct MemberOptions {
@@ -128,6 +129,7 @@ class Member final : private driver::Host {
   }
   void watch_devices(std::vector<std::string> names) override { devices_.watch(std::move(names)); }
   void scan_paths(std::vector<std::string> paths) override;
+  void reboot_board(uint64_t reboot) override { ports_.reboot_board(reboot); }
   void ended(std::string reason) override { ports_.on_end(std::move(reason)); }
 
   MemberPorts ports_;

@@ -69,7 +69,8 @@ Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loade
       [&resources = node_](bool with_tasks) { return read_node(resources, with_tasks); },
       [&time = node_.time](const wire::SetClock& request) { time.set_clock(request); },
       node_.settings.data_dir,
-      std::cref(node_.member.on_history)};
+      std::cref(node_.member.on_history),
+      [this](uint64_t reboot) { rebooter_.start(reboot); }};
   ES_TRY(const crypto::Aead data_key, node_.data.vault().data_key(false));
   SavedLogStore::Options saved_logs{node_.settings.saved_logs_dir(),
                                     data_key.derive("edgeswarm", "saved logs")};

@@ -8,6 +8,7 @@
 
 #include "platform/linux/dataplane/host_routes.h"
 #include "platform/linux/dataplane/kernel_watch.h"
+#include "services/daemon/host/reboot.h"
 #include "services/daemon/membership/autolock.h"
 
 namespace es::daemon {
@@ -37,6 +38,7 @@ class MemberSupervisor {
   void network_changed();
 
   const Resources& node_;
+  Rebooter rebooter_{node_.post, node_.member, node_.log.with_component("host")};
   std::function<void(std::string)> on_end_;
   Autolock autolock_;
   loop::Timer poll_timer_;

@@ -1,18 +1,17 @@
 #include "services/daemon/upgrade/system_trial.h"
 
-#include <sys/wait.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "core/base/base64.h"
 #include "core/node/leader/write_limit.h"
+#include "core/orchestrator/reboot.h"
 #include "core/orchestrator/upgrade.h"
 #include "platform/linux/dataplane/reserved_ports.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
-#include "platform/linux/runtime/child_process.h"
+#include "services/daemon/host/reboot.h"
 #include "services/daemon/membership/network_address.h"
 #include "services/shared/registry/web_client.h"
 #include "services/shared/upgrade/program_files.h"
@@ -68,18 +67,6 @@ bool has_ssh_server() {
     return dataplane::availability_in(table, {PortProtocol::kTcp, 22}) ==
            dataplane::Availability::kTaken;
   });
-}
-
-// Through systemd, so that edgeswarm-shutdown.service stops the tasks in order. The shutdown may
-// kill the command, or stop this daemon first; neither is a failure.
-Status reboot_board(const os::Cancellation& cancellation) {
-  ES_TRY(const int child, runtime::spawn_child("/usr/bin/env", {"env", "systemctl", "reboot"}, {}));
-  int status = 0;
-  while (waitpid(child, &status, WNOHANG) == 0 && cancellation.sleep(milliseconds(50)).ok()) {
-  }
-  if (!WIFEXITED(status) || WEXITSTATUS(status) == 0) return {};
-  return Error{Errc::kIo,
-               "`systemctl reboot` exited with code " + std::to_string(WEXITSTATUS(status))};
 }
 
 // Returns true if a program is staged. The change ends last, so the next start repeats all of this.
@@ -155,12 +142,14 @@ Status SystemTrial::check_reboot() const {
   if (tables == nullptr || !ports_.member.has_leader()) return {};
   state::Liveness liveness;
   const auto self = tables->node(ports_.member.get()->node().membership().node);
-  // Another manager with a system on trial is about to reboot, or may do so at any time.
+  const state::Draft draft(*tables);
+  // Another manager that is about to reboot is still ready, but must not be counted on.
   for (const auto& [id, one] : tables->rows<Node>())
-    liveness.set(id, self && id != self->id && one->description.upgrade.is_rebooting
-                         ? NodeState::kDown
-                         : ports_.member.liveness(id));
-  if (!self || orchestrator::may_restart(state::Draft(*tables), liveness, *self)) return {};
+    liveness.set(id,
+                 self && id != self->id && orchestrator::planned_downtime(draft, *one) != Duration()
+                     ? NodeState::kDown
+                     : ports_.member.liveness(id));
+  if (!self || orchestrator::may_restart(draft, liveness, *self)) return {};
   return precondition(
       "the cluster would lose its quorum while this manager reboots; start or replace the "
       "managers that are not ready");

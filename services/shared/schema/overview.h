@@ -15,6 +15,7 @@
 #include "services/shared/schema/alerts.h"
 #include "services/shared/schema/backup.h"
 #include "services/shared/schema/bundle.h"
+#include "services/shared/schema/reboot.h"
 #include "services/shared/schema/schema.h"
 #include "services/shared/schema/upgrade.h"
 #include "services/shared/schema/volume_copy.h"
@@ -322,6 +323,7 @@ struct Overview {
   std::optional<std::vector<Problem>> problems;  // in `status`: errors first
   std::optional<BackupOverview> backup;          // absent if no backups are scheduled
   std::vector<StackOverview> stacks;             // those that have a release
+  std::optional<RebootOverview> reboot;          // only managers know it
 
   static constexpr auto kFields = field_list(
       field(1, "Scope", &Overview::scope), field(2, "Self", &Overview::self),
@@ -335,7 +337,8 @@ struct Overview {
       field(12, "Services", &Overview::services), field(13, "Volumes", &Overview::volumes),
       field(14, "Healthy", &Overview::is_healthy), field(15, "Problems", &Overview::problems),
       field(16, "Alerts", &Overview::alerts), field(17, "Backup", &Overview::backup),
-      field(18, "Bundles", &Overview::bundles), field(19, "Stacks", &Overview::stacks));
+      field(18, "Bundles", &Overview::bundles), field(19, "Stacks", &Overview::stacks),
+      field(20, "Reboot", &Overview::reboot));
 };
 
 }  // namespace es::schema

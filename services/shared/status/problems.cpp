@@ -74,6 +74,19 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
                  "edgeswarm join-token manager");
 }
 
+// A reboot that has stopped is no problem once its nodes have rebooted in any other way.
+void check_reboot(const RebootOverview& reboot, std::vector<Problem>& all) {
+  const Findings cluster(all, "cluster", "");
+  if (reboot.phase == RebootPhase::kCompleted) return;
+  if (reboot.phase != RebootPhase::kStopped)
+    cluster.warn("reboot-running",
+                 "the boards reboot one at a time; it is the turn of " + reboot.node,
+                 "edgeswarm status --watch");
+  else if (!reboot.pending.empty())
+    cluster.warn("reboot-stopped", "the reboot has stopped: " + reboot.error,
+                 "edgeswarm node reboot " + joined_with(reboot.pending, " "));
+}
+
 void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const std::string what =
@@ -182,6 +195,7 @@ void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
+  if (overview.reboot) check_reboot(*overview.reboot, all);
   check_systems(overview, all);
   if (overview.backup) check_backup(*overview.backup, all);
   for (const BundleReport& bundle : overview.bundles) check_bundle(bundle, all);

@@ -206,6 +206,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
     out.is_restoring = cluster->is_restoring;
   }
   out.upgrade = upgrade_overview(backends);
+  out.reboot = reboot_overview(backends);
   out.alerts = alert_overviews(backends);
   out.bundles = bundle_reports(tables);
   out.backup = backup_overview(tables, out.self.time);

@@ -15,6 +15,8 @@ std::vector<schema::AlertOverview> alert_overviews(const Backends& backends);
 
 // Returns the upgrade without its nodes. Pre: this node is a manager.
 schema::UpgradeOverview upgrade_overview(const Backends& call);
+// Pre: this node is a manager.
+schema::RebootOverview reboot_overview(const Backends& call);
 
 // Returns nothing if there is no schedule.
 std::optional<schema::BackupOverview> backup_overview(const state::Tables& tables, WallTime now);

@@ -29,6 +29,7 @@ std::span<const Route> alert_routes();
 std::span<const Route> backup_schedule_routes();
 std::span<const Route> overview_routes();
 std::span<const Route> upgrade_routes();
+std::span<const Route> reboot_routes();
 std::span<const Route> unsupported_routes();
 
 // Returns the error for a request without a route. kNotFound with Docker's message for an object of

@@ -56,6 +56,7 @@ std::string upgrade_activity(const Backends& call, const Upgrade& upgrade) {
   const UpgradeStep step = upgrade_step(call, upgrade, *node);
   if (step == UpgradeStep::kLost)
     return name + " went down during its trial, and the others wait for it";
+  if (call.cluster.tables()->cluster()->reboot.is_running()) return "it waits for `node reboot`";
   if (step == UpgradeStep::kWaiting) return name + " waits until it and the managers are ready";
   if (step == UpgradeStep::kReboot)
     return name + " reboots to try a system, and the others wait for it";
