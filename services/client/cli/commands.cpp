@@ -65,6 +65,8 @@ constexpr std::array kCommands{
             node_update},
     Command{"node promote", "", "NODE [NODE...]", "Promote workers to managers", node_promote},
     Command{"node demote", "", "NODE [NODE...]", "Demote managers to workers", node_demote},
+    Command{"node reboot", "", "[OPTIONS] NODE [NODE...]", "Reboot boards, one at a time",
+            node_reboot},
     Command{"node rm", "node remove", "[OPTIONS] NODE [NODE...]", "Remove nodes from the cluster",
             node_rm},
     Command{"device ls", "device list", "[OPTIONS] [NODE...]",

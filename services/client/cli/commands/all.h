@@ -31,6 +31,7 @@ Result<int> node_inspect(Call& call);
 Result<int> node_update(Call& call);
 Result<int> node_promote(Call& call);
 Result<int> node_demote(Call& call);
+Result<int> node_reboot(Call& call);
 Result<int> node_rm(Call& call);
 Result<int> device_ls(Call& call);
 
