@@ -72,6 +72,7 @@ def test_three_commands(lab, laptop):
     assert "name it with --package; nothing was changed" in laptop.error_of("edgeswarm node add pi@pi-1")
     output = at_terminal(laptop, "edgeswarm node add pi@pi-1", "from the current directory as root?", "y")
     assert "pi-1 is the first manager of a new cluster." in output and 'context "cluster"' in output
+    laptop.sh("edgeswarm swarm update --managers 0")  # test_node_add.py has the default.
     assert "pi-3 joined the cluster as a worker." in laptop.sh("edgeswarm node add --package . root@pi-3")
     assert "pi-2 joined the cluster as a manager." in laptop.sh("edgeswarm node add --package . --manager pi@pi-2")
     wait_for("three nodes", lambda: nodes(laptop) == CLUSTER, 30)

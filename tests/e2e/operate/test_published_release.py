@@ -152,6 +152,7 @@ def test_one_command_upgrades_all_boards(lab, laptop):
     tasks = laptop.sh("edgeswarm service ps -q shop_web")
     output = laptop.sh("edgeswarm upgrade")
     assert "complete on 2 of 2 nodes" in output and "run the install script of" in output
+    assert "keeps its old systemd units" in output
     assert versions(laptop) == [lab.second.version] * 2
     assert laptop.sh("edgeswarm service ps -q shop_web") == tasks and lab.lan.page_at(lab["pi-1"].ip, 8080) == "hello"
     assert "already runs" in laptop.sh("edgeswarm upgrade")
@@ -177,3 +178,20 @@ def test_an_old_client_installs_the_version_of_the_cluster(lab, laptop):
     laptop.sh("edgeswarm node add pi@pi-3")
     assert lab["pi-3"].sh("dpkg-query -W -f '${Version}' edgeswarm") == lab.second.version
     wait_for("three boards", lambda: versions(laptop) == [lab.second.version] * 3, 30)
+
+
+def test_node_add_renews_the_package(lab, laptop):
+    """It takes only the running version, which is neither the client's nor the latest here, and restarts no task."""
+    board, add = lab["pi-1"], "edgeswarm node add pi@pi-1"
+    installed = "dpkg-query -W -f '${Version}' edgeswarm"
+    tasks = board.es("ps", "-q")
+    [old] = lab.first.directory.glob("*.deb")
+    with lab.second.replaced("*.deb", None):
+        for line, reason in ((add, "404"), (f"{add} --package {old}", "skipped the package")):
+            result = laptop.call(line)
+            assert result.returncode == 0 and "units of the older package" in result.stderr and reason in result.stderr, result
+    assert board.sh(installed) == lab.first.version
+    result = laptop.call(add)
+    assert (result.returncode, "WARNING" in result.stderr, board.sh(installed)) == (0, False, lab.second.version)
+    assert tasks and board.es("ps", "-q") == tasks
+    assert "Installing" not in laptop.sh(add)

@@ -106,6 +106,13 @@ TEST_CASE("a failure of ssh is one line with its cause") {
   const std::pair<const char*, const char*> cases[] = {
       {"echo Banner >&2; echo 'Host key verification failed.' >&2; exit 255",
        "cannot log in to ssh://pi@a: Host key verification failed"},
+      {"echo 'Host key for [a]:2 has changed and you have requested strict checking.' >&2; exit "
+       "255",
+       "cannot log in to ssh://pi@a: its host key has changed; if you have written its card anew, "
+       "run `ssh-keygen -R '[a]:2'`; otherwise, another machine answers at its address"},
+      {"echo 'Connection reset by a port 22' >&2; exit 255",
+       "cannot log in to ssh://pi@a: Connection reset by a port 22; after failed logins, sshd may "
+       "refuse all for a while: try again in a minute"},
       {"kill -9 $$", "lost the connection to ssh://pi@a"},
       {"exit 127", "edgeswarm is not installed at ssh://pi@a; `edgeswarm node add` does that"},
       {"echo 'edgeswarm: unknown command \"system dial-stdio\"' >&2; exit 2",
