@@ -96,7 +96,9 @@ class Driver final : public ports::Transport::Listener,
   void on_sync(std::string_view bytes) override;
   void on_manager_found(NodeId node, const SocketAddress& address) override;
   void on_lan_changed(const ports::LanLink& link) override { handle(node::LanChanged{link}); }
-  void on_arp(const ArpPacket& packet) override { handle(node::ArpReceived{packet}); }
+  void on_arp(const ArpPacket& packet, bool is_from_gateway) override {
+    handle(node::ArpReceived{packet, is_from_gateway});
+  }
   void mirrors_changed(std::vector<MirrorSummary> mirrors) override {
     handle(node::MirrorsChanged{std::move(mirrors)});
   }
@@ -160,6 +162,7 @@ class Driver final : public ports::Transport::Listener,
   void execute(node::ProbePaths& effect);
   void execute(node::WatchArp& effect);
   void execute(node::BroadcastArp& effect) { ports_.lan->broadcast(effect.packet); }
+  void execute(node::AskNeighbours& effect) { ports_.lan->ask_neighbours(effect.whom); }
   void execute(node::AssignAddress& effect) { ports_.lan->assign(effect.lifetime); }
   void execute(agent::UpdateNetwork& effect);
   void execute(agent::MarkNode& effect);

@@ -16,6 +16,7 @@
 #include "core/model/peer_identity.h"
 #include "core/node/message.h"
 #include "core/orchestrator/commands/command.h"
+#include "core/ports/lan.h"
 #include "core/ports/store.h"
 #include "core/state/event.h"
 
@@ -113,12 +114,15 @@ struct ProbePaths {
   bool all_have_tunnels = false;
 };
 
-// See ports::Lan for these three. Results: LanChanged and ArpReceived.
+// See ports::Lan for these four. Results: LanChanged and ArpReceived.
 struct WatchArp {
   uint32_t floating_ip = 0;
 };
 struct BroadcastArp {
   ArpPacket packet;
+};
+struct AskNeighbours {
+  ports::Neighbours whom = ports::Neighbours::kGateway;
 };
 struct AssignAddress {
   Duration lifetime;
@@ -145,9 +149,9 @@ using Effect =
                  agent::StartContainer, agent::StopContainer, agent::RemoveContainer,
                  agent::ProbeContainer, agent::AnnounceHealth, ReopenStore, DiscoverManagers,
                  DrawSecret, CloseTransport, agent::SetVolumeAside, ProbePaths, agent::RetainImages,
-                 agent::CopyImage, WatchArp, BroadcastArp, AssignAddress, agent::WatchDevices,
-                 agent::KillContainer, agent::MirrorRequest, CheckDisk, ExtendTimeouts,
-                 agent::ScanPaths, FenceVolumes, RebootBoard>;
+                 agent::CopyImage, WatchArp, BroadcastArp, AskNeighbours, AssignAddress,
+                 agent::WatchDevices, agent::KillContainer, agent::MirrorRequest, CheckDisk,
+                 ExtendTimeouts, agent::ScanPaths, FenceVolumes, RebootBoard>;
 
 // The results of one step. Its members are defined in effect.cpp, so that the code for this large
 // variant is compiled once, and not in every file that includes this header.

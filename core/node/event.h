@@ -225,6 +225,7 @@ struct LanChanged {
 };
 struct ArpReceived {
   ArpPacket packet;
+  bool is_from_gateway = false;
 };
 
 // Time has passed.

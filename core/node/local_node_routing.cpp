@@ -84,7 +84,9 @@ void LocalNode::route(Step& step, const EventBody& body) {
           [&](const PathCheckRequested&) { paths_.begin_check(step.now, session_.is_open()); },
           [&](const PathsProbed& event) { paths_.probed(step, event.paths); },
           [&](const LanChanged& event) { election_.lan_changed(step, event.link); },
-          [&](const ArpReceived& event) { election_.receive(step, event.packet); },
+          [&](const ArpReceived& event) {
+            election_.receive(step, event.packet, event.is_from_gateway);
+          },
           [&](const LinkChanged& event) { manager_.link_changed(step.now, event.has_link); },
           [&](const ShutdownChanged& event) {
             const bool is_requested = event.is_requested;

@@ -12,7 +12,11 @@ namespace es::ports {
 struct LanLink {
   uint32_t own_ip = 0;     // of the interface; 0: none has a carrier, or it cannot be used
   std::string error = {};  // why it cannot be used; empty if there is none
+  bool is_wireless = false;
 };
+
+// The machines that Lan::ask_neighbours() asks. kAll: the gateway, and those in the ARP cache.
+enum class Neighbours : uint8_t { kGateway, kAll };
 
 class Lan {
  public:
@@ -21,8 +25,9 @@ class Lan {
     virtual ~Listener() = default;
     // The floating address is not assigned after this.
     virtual void on_lan_changed(const LanLink& link) = 0;
-    // Another machine has sent a packet from the floating address, or a probe for it.
-    virtual void on_arp(const ArpPacket& packet) = 0;
+    // Another machine has sent a packet from the floating address, or a probe for it, or the packet
+    // that ask_neighbours() waits for.
+    virtual void on_arp(const ArpPacket& packet, bool is_from_gateway) = 0;
   };
 
   virtual ~Lan() = default;
@@ -32,6 +37,9 @@ class Lan {
   virtual void watch(uint32_t floating_ip, Listener& listener) = 0;
   // Broadcasts the packet, with the interface's MAC address as its sender. May fail silently.
   virtual void broadcast(ArpPacket packet) = 0;
+  // Sends ARP requests to a bounded number of these machines. The listener gets the next packet of
+  // the gateway or, for kAll, of any other machine, whatever address it is about.
+  virtual void ask_neighbours(Neighbours whom) = 0;
   // Assigns the floating address to the interface, which loses it after `lifetime` (whole seconds)
   // even if this process is dead. 0 removes it now; packets that still arrive for it are then
   // routed on to the next holder for two seconds. A failure is reported as a change of the link.

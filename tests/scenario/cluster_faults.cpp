@@ -215,6 +215,25 @@ Status ClusterScenario::foreign_host(Line& line) {
   return line.finish();
 }
 
+Status ClusterScenario::lan_link(Line& line) {
+  ES_TRY(const std::string name, line.word("a node"));
+  ES_TRY(const sim::Board* board, world_.board(name));
+  sim::LanPort& port = *world_.segment().ports.at(board->lan().board());
+  for (const std::string& text : line.options("wireless")) {
+    ES_TRY(const bool is_wireless, parse_switch(text, "yes", "no"));
+    port.set_wireless(is_wireless);
+  }
+  for (const std::string& text : line.options("gateway")) {
+    ES_TRY(const bool reaches, parse_switch(text, "yes", "no"));
+    port.set_reaches_gateway(reaches);
+  }
+  for (const std::string& text : line.options("stall")) {
+    ES_TRY(const Duration length, parse_duration(text));
+    port.stall(length);
+  }
+  return line.finish();
+}
+
 Status ClusterScenario::check_paths(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));

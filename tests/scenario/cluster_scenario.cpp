@@ -66,6 +66,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"data-path", &ClusterScenario::data_path},
       Handler{"host-changed", &ClusterScenario::host_changed},
       Handler{"foreign-host", &ClusterScenario::foreign_host},
+      Handler{"lan-link", &ClusterScenario::lan_link},
       Handler{"check-paths", &ClusterScenario::check_paths},
       Handler{"restart", &ClusterScenario::restart},
       Handler{"disk", &ClusterScenario::disk},

@@ -61,6 +61,7 @@ class ClusterScenario {
   Status data_path(Line& line);
   Status host_changed(Line& line);
   Status foreign_host(Line& line);
+  Status lan_link(Line& line);
   Status check_paths(Line& line);
   Status restart(Line& line);
   Status disk(Line& line);

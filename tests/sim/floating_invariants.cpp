@@ -12,6 +12,8 @@ void Invariants::check_floating_address(const std::vector<std::unique_ptr<Board>
   const Instant now = world.schedule.now();
   const Instant changed_at = std::max(world.segment.changed_at, world.network.changed_at());
   for (const auto& board : boards) {
+    if (board->lan().took_address_in_silence())
+      report_violation(board->name() + " has taken the floating address without hearing anybody");
     const uint32_t ip = board->lan().watched();
     if (ip == 0) {
       floating_doubts_.erase(board.get());
@@ -22,8 +24,8 @@ void Invariants::check_floating_address(const std::vector<std::unique_ptr<Board>
       if (other != board && other->lan().has(ip) && board->lan().reaches(other->lan())) ++others;
     }
     const bool holds = board->lan().has(ip);
-    const bool is_excused =
-        world.segment.foreign_ip == ip || board->node()->agent().is_shutting_down();
+    const bool is_excused = world.segment.foreign_ip == ip || !board->lan().has_neighbour() ||
+                            board->node()->agent().is_shutting_down();
     if (holds ? others == 0 : others > 0 || is_excused) {
       floating_doubts_.erase(board.get());
       continue;

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "core/base/hash.h"
-
 namespace es::node {
 
 namespace {
@@ -31,21 +29,17 @@ constexpr Duration kMaxUnannouncedTime = kAddressLifetime + seconds(1);
 constexpr Duration kForeignProbeInterval = seconds(3);
 // How long the holder reports that another host has used the address.
 constexpr Duration kConflictReportTime = minutes(1);
-
-// The rank is in the target hardware address, which receivers of a request ignore (RFC 5227
-// §2.1.1): 16 bits that identify the cluster, a flag, 7 bits of priority, and the last 24 bits of
-// the node's address.
-constexpr uint64_t kRankAcceptingFlag = uint64_t{1} << 31;
-constexpr int kRankTagShift = 32;
-constexpr int kRankPriorityShift = 24;
-constexpr uint32_t kRankHostMask = 0xff'ffff;
-
-// Reads as a locally administered unicast address, so it is neither all zeros nor all ones.
-uint64_t rank_tag_of(ClusterId cluster) {
-  Hash64 hash;
-  hash.add(cluster.to_string());
-  return (hash.value() & 0xfcff) | 0x0200;
-}
+// After a stall or a split, the holder needs this time to find its peers again. It is degraded
+// meanwhile, but must keep the address.
+constexpr Duration kHolderRecoveryTime = seconds(10);
+// The frames that a stalled link has kept arrive within this time. Only the last one is current.
+constexpr Duration kDelayedFramesTime = milliseconds(100);
+// A holder that is cut off must miss the gateway before the others miss it (kHolderTimeout).
+constexpr Duration kGatewayTimeout = milliseconds(1'500);
+constexpr Duration kSilentLanProbeInterval = seconds(1);
+// A scan covers at most a /24, in this many probe intervals. It ends 6 s after the holder's death.
+constexpr uint32_t kScanPrefixBits = 24;
+constexpr int kScanRounds = 4;
 
 }  // namespace
 
@@ -56,7 +50,7 @@ void AddressElection::configure(Step& step, ClusterId cluster, const std::string
   if (address.ip == address_.ip) return;
   if (is_assigned()) release(step, "it is no longer configured on this node");
   address_ = address;
-  cluster_tag_ = rank_tag_of(cluster);
+  cluster_ = cluster;
   lan_changed(step, {});
   step.out.add(WatchArp{address_.ip});
 }
@@ -67,33 +61,33 @@ void AddressElection::lan_changed(Step& step, const ports::LanLink& link) {
     step.log("network").warn("cannot hold the floating address", {{"error", link.error}});
   link_ = link;
   holder_ = foreign_ = {};
-  healthy_since_ = outranks_holder_since_ = answered_since_ = kNever;
+  healthy_since_ = outranks_holder_since_ = answered_since_ = gateway_heard_at_ = kNever;
   priority_ = std::min(priority_, HolderPriority::kDegraded);
   wait(step.now, {});
 }
 
-std::optional<AddressElection::Rank> AddressElection::rank_in(const ArpPacket& packet) const {
-  const auto priority = static_cast<uint8_t>((packet.target_mac >> kRankPriorityShift) & 0x7f);
-  if (!packet.is_request || packet.target_ip != address_.ip ||
-      packet.target_mac >> kRankTagShift != cluster_tag_)
-    return std::nullopt;
-  return Rank{
-      std::min(static_cast<HolderPriority>(priority), HolderPriority::kHealthy),
-      (address_.ip & ~kRankHostMask) | (static_cast<uint32_t>(packet.target_mac) & kRankHostMask),
-      (packet.target_mac & kRankAcceptingFlag) != 0};
+HolderRank AddressElection::probe_rank() const {
+  // A node that can send, but not receive, must not keep the others waiting for ever.
+  return {.priority = is_lan_silent() ? HolderPriority::kLeaving : priority_,
+          .ip = link_.own_ip,
+          .is_wireless = link_.is_wireless,
+          .is_accepting = state_ == State::kAccepting};
 }
 
-void AddressElection::broadcast(Step& step, uint32_t sender_ip) const {
-  const uint64_t own_rank =
-      cluster_tag_ << kRankTagShift | static_cast<uint64_t>(priority_) << kRankPriorityShift |
-      (state_ == State::kAccepting ? kRankAcceptingFlag : 0) | (link_.own_ip & kRankHostMask);
-  step.out.add(BroadcastArp{{true, 0, sender_ip, own_rank, address_.ip}});
+bool AddressElection::is_lan_silent() const {
+  return state_ == State::kListening && probes_sent_ > kArpProbeCount;
 }
 
-void AddressElection::receive(Step& step, const ArpPacket& packet) {
+void AddressElection::send_probe(Step& step) const {
+  step.out.add(BroadcastArp{ranked_probe(cluster_, address_.ip, probe_rank())});
+}
+
+void AddressElection::receive(Step& step, const ArpPacket& packet, bool is_from_gateway) {
   if (link_.own_ip == 0) return;
   release_if_expired(step);
-  const std::optional<Rank> other = rank_in(packet);
+  if (is_from_gateway) gateway_heard_at_ = step.now;
+  if (state_ == State::kListening) on_neighbour_heard(step.now);
+  const std::optional<HolderRank> other = rank_in(packet, cluster_, address_.ip);
   if (packet.sender_ip == address_.ip && other)
     on_announcement(step, packet.sender_mac, *other);
   else if (packet.sender_ip == address_.ip)
@@ -102,31 +96,50 @@ void AddressElection::receive(Step& step, const ArpPacket& packet) {
     on_probe(step, other);
 }
 
+// The link may have returned only now, so the probes of earlier intervals do not count.
+void AddressElection::on_neighbour_heard(Instant now) {
+  if (probes_sent_ > 1) return begin_probing(now, State::kProbing);
+  state_ = State::kProbing;
+}
+
 // RFC 5227 §2.1.1 makes both of two hosts that probe at once give up. Among nodes, one goes on.
-void AddressElection::on_probe(Step& step, const std::optional<Rank>& other) {
-  if (is_probing() && (!other || other->is_accepting || other->beats(rank())))
+void AddressElection::on_probe(Step& step, const std::optional<HolderRank>& other) {
+  if (is_probing() && (!other || other->is_accepting || other->beats(probe_rank())))
     wait(step.now, kArpProbeInterval * (kArpProbeCount + 1));
   if (!other || !is_assigned()) return;
-  if (other->is_accepting && other->beats(rank())) return drain(step);
+  const bool is_better = is_holder() ? other->priority > priority_ : other->beats(probe_rank());
+  if (other->is_accepting && is_better) return drain(step);
   if (state_ == State::kHolding && other->priority <= priority_) announce_soon();
 }
 
-void AddressElection::on_announcement(Step& step, uint64_t mac, const Rank& other) {
+void AddressElection::on_announcement(Step& step, uint64_t mac, const HolderRank& other) {
+  if (holder_.mac != mac || !holder_.is_within(step.now, kHolderTimeout))
+    holder_heard_since_ = step.now;
   holder_ = {mac, other.ip, step.now};
   answered_since_ = kNever;
   if (!is_assigned() || foreign_.mac == mac) foreign_ = {};
-  if (is_assigned() && other.beats(rank())) return drain(step);
-  // The caches of clients now point to the other node.
-  if (state_ == State::kHolding) return announce_soon();
-  // The previous holder has missed the start of the handover.
-  if (state_ == State::kAccepting) return broadcast(step, 0);
+  if (is_holder()) return on_second_holder(step.now, other);
   if (state_ == State::kDraining) return;
   const bool outranks = priority_ > other.priority;
+  // The previous holder has missed the start of the handover, or has recovered.
+  if (state_ == State::kAccepting) return outranks ? send_probe(step) : drain(step);
   outranks_holder_since_ = outranks ? earlier(outranks_holder_since_, step.now) : kNever;
-  const bool is_needed = outranks && (other.priority == HolderPriority::kLeaving ||
-                                      step.now >= outranks_holder_since_ + kPreemptDelay);
+  if (!outranks) return wait(step.now, kHolderTimeout);
+  const Instant preempt_at =
+      std::max(outranks_holder_since_ + kPreemptDelay, holder_heard_since_ + kHolderRecoveryTime);
+  const bool is_needed = other.priority == HolderPriority::kLeaving || step.now >= preempt_at;
   if (!is_needed) return wait(step.now, kHolderTimeout);
   if (state_ != State::kTakingOver) begin_probing(step.now, State::kTakingOver);
+}
+
+// Both holders compare their last announcements, so that exactly one of them yields.
+void AddressElection::on_second_holder(Instant now, const HolderRank& other) {
+  if (!other.beats(announced_)) {
+    state_ = State::kHolding;
+    return announce_soon();  // the caches of clients now point to the other node
+  }
+  if (state_ == State::kHolding) deadline_ = now + kDelayedFramesTime;
+  state_ = State::kOutranked;
 }
 
 // The packet is from a foreign host, or from the kernel of a node.
@@ -169,8 +182,10 @@ void AddressElection::advance(Step& step, HolderPriority priority) {
   switch (state_) {
     case State::kBackup:
       if (is_leaving) return wait(step.now, kHolderTimeout);
-      begin_probing(step.now, State::kProbing);
-      return probe(step);
+      begin_probing(step.now, State::kListening);
+      return listen(step);
+    case State::kListening:
+      return listen(step);
     case State::kProbing:
     case State::kTakingOver:
       return probe(step);
@@ -180,6 +195,8 @@ void AddressElection::advance(Step& step, HolderPriority priority) {
       if (!is_leaving) return announce(step, kAddressAnnounceInterval);
       if (step.now < leaving_since_ + kSuccessorTimeout) return announce(step, kArpProbeInterval);
       return release(step, "this node shuts down");
+    case State::kOutranked:
+      return drain(step);
     case State::kDraining:
       return wait(step.now, kHolderTimeout - kAddressDrainTime);
   }
@@ -197,22 +214,47 @@ void AddressElection::begin_probing(Instant now, State state) {
   deadline_ = now;
 }
 
+// The gateway nearly always answers, so the first request spares the other neighbours.
+void AddressElection::listen(Step& step) {
+  step.out.add(
+      AskNeighbours{probes_sent_ == 0 ? ports::Neighbours::kGateway : ports::Neighbours::kAll});
+  const int scan_round = probes_sent_ - kArpProbeCount;
+  if (scan_round < kScanRounds) ++probes_sent_;
+  send_probe(step);
+  if (scan_round >= 0 && scan_round < kScanRounds) scan_subnet(step, scan_round);
+  deadline_ = step.now + (is_lan_silent() ? kSilentLanProbeInterval : kArpProbeInterval);
+}
+
+// Without a router, the only other machine may be a client that this node has never met. That sends
+// to the dead holder for half a minute before it asks for the address again.
+void AddressElection::scan_subnet(Step& step, int round) const {
+  const Subnet range =
+      Subnet::around(address_.ip, std::max(address_.subnet.prefix_bits, kScanPrefixBits));
+  for (uint32_t ip = range.address + 1 + static_cast<uint32_t>(round); ip < range.last();
+       ip += kScanRounds) {
+    if (ip != address_.ip && ip != link_.own_ip)
+      step.out.add(BroadcastArp{{.sender_ip = link_.own_ip, .target_ip = ip}});
+  }
+}
+
 void AddressElection::probe(Step& step) {
   if (probes_sent_++ < kArpProbeCount) {
     deadline_ = step.now + (state_ == State::kProbing ? kArpProbeInterval : kTakeoverProbeInterval);
-    return broadcast(step, 0);
+    step.out.add(AskNeighbours{ports::Neighbours::kGateway});  // for the first announcement
+    return send_probe(step);
   }
   if (state_ == State::kProbing) return hold(step);
   // The flag goes in a probe, because an announcement would divert the clients at once.
   state_ = State::kAccepting;
   step.out.add(AssignAddress{kAddressLifetime});
-  broadcast(step, 0);
+  send_probe(step);
   renewed_at_ = step.now;
   deadline_ = step.now + kHandoverTime;
 }
 
 void AddressElection::hold(Step& step) {
   state_ = State::kHolding;
+  held_since_ = step.now;
   foreign_ = {};
   outranks_holder_since_ = answered_since_ = kNever;
   step.log("network").info("this node holds the floating address", {{"address", setting_}});
@@ -221,7 +263,12 @@ void AddressElection::hold(Step& step) {
 
 void AddressElection::announce(Step& step, Duration next) {
   step.out.add(AssignAddress{kAddressLifetime});
-  broadcast(step, address_.ip);
+  announced_ = {.priority = priority_, .ip = link_.own_ip};
+  announced_.hears_gateway =
+      gateway_heard_at_ != kNever && step.now < gateway_heard_at_ + kGatewayTimeout;
+  announced_.seniority = seniority_after(step.now - held_since_);
+  step.out.add(BroadcastArp{ranked_announcement(cluster_, address_.ip, announced_)});
+  step.out.add(AskNeighbours{ports::Neighbours::kGateway});
   renewed_at_ = step.now;
   deadline_ = step.now + next;
 }
@@ -263,6 +310,10 @@ FloatingStatus AddressElection::status(Instant now) const {
     status.error = "the host with the MAC address " + mac_text(foreign_.mac) +
                    " uses it; give that host another address, or choose one outside the range of "
                    "the DHCP server with `swarm update --floating-addr`";
+  } else if (is_lan_silent()) {
+    status.error =
+        "this node hears no other machine on the LAN, and so does not take the floating address; "
+        "check its cable, switch or Wi-Fi";
   } else if (status.holder_ip.empty()) {
     status.error = "no node holds it; one should take it within 5 s";
   }

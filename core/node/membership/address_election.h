@@ -1,15 +1,17 @@
 #pragma once
-// AddressElection: decides whether this node holds the floating address. See decision 0047.
+// AddressElection: decides whether this node holds the floating address. See decisions 0047, 0086.
 //
 // The nodes use only ARP for it, so they need neither a manager nor a quorum. The holder announces
 // the address every second. When it falls silent, the others probe for the address, and the best of
-// them takes it if nobody answers. Probes and announcements carry the rank of their sender.
+// them takes it if nobody answers. Silence may also be a fault of the node's own link, so a node must
+// hear some other machine while it probes.
 
 #include <cstdint>
 #include <optional>
 #include <string>
 
 #include "core/model/floating_address.h"
+#include "core/node/membership/holder_rank.h"
 #include "core/node/step.h"
 #include "core/ports/lan.h"
 
@@ -23,13 +25,6 @@ constexpr Duration kAddressLifetime = seconds(3);
 // After the last announcement, the others begin to probe. One lost announcement must not cause it.
 constexpr Duration kHolderTimeout = milliseconds(2'300);
 
-// A node takes the address from a holder with a lower priority, never from an equal one.
-enum class HolderPriority : uint8_t {
-  kLeaving = 0,   // it shuts down, and never takes the address
-  kDegraded = 1,  // connections to its published ports may fail
-  kHealthy = 2,
-};
-
 class AddressElection {
  public:
   // `setting`: the label of the cluster. Gives up the previous address if it has changed; an empty
@@ -38,7 +33,7 @@ class AddressElection {
   bool is_configured() const { return address_.ip != 0; }
 
   void lan_changed(Step& step, const ports::LanLink& link);
-  void receive(Step& step, const ArpPacket& packet);
+  void receive(Step& step, const ArpPacket& packet, bool is_from_gateway);
   // The data plane has the complete network state. Until then, this node is at best kDegraded.
   void network_state_applied() { has_network_state_ = true; }
   // Call this after each event. `priority`: what this node deserves now.
@@ -52,20 +47,13 @@ class AddressElection {
  private:
   enum class State : uint8_t {
     kBackup,
+    kListening,  // probes, but has not heard any other machine yet
     kProbing,
     kTakingOver,  // probes only to find the best successor; the holder still answers
     kAccepting,   // has the address, but clients still send through the previous holder
     kHolding,
-    kDraining,  // finishes its connections, and routes new ones to its successor
-  };
-  struct Rank {
-    HolderPriority priority = HolderPriority::kLeaving;
-    uint32_t ip = 0;  // the node's own; the lower one wins
-    bool is_accepting = false;
-
-    bool beats(const Rank& other) const {
-      return priority != other.priority ? priority > other.priority : ip < other.ip;
-    }
+    kOutranked,  // still holds the address, and yields unless the other holder's rank drops
+    kDraining,   // finishes its connections, and routes new ones to its successor
   };
   // The last packet of another machine that has the address.
   struct Claim {
@@ -76,17 +64,24 @@ class AddressElection {
     bool is_within(Instant now, Duration age) const { return at != kNever && now < at + age; }
   };
 
-  Rank rank() const { return {priority_, link_.own_ip}; }
-  bool is_assigned() const { return state_ == State::kAccepting || state_ == State::kHolding; }
-  bool is_probing() const { return state_ == State::kProbing || state_ == State::kTakingOver; }
-  std::optional<Rank> rank_in(const ArpPacket& packet) const;
-  void broadcast(Step& step, uint32_t sender_ip) const;
-  void on_probe(Step& step, const std::optional<Rank>& other);
-  void on_announcement(Step& step, uint64_t mac, const Rank& other);
+  HolderRank probe_rank() const;
+  bool is_holder() const { return state_ == State::kHolding || state_ == State::kOutranked; }
+  bool is_assigned() const { return state_ == State::kAccepting || is_holder(); }
+  bool is_probing() const {
+    return state_ == State::kListening || state_ == State::kProbing || state_ == State::kTakingOver;
+  }
+  bool is_lan_silent() const;
+  void send_probe(Step& step) const;
+  void on_neighbour_heard(Instant now);
+  void on_probe(Step& step, const std::optional<HolderRank>& other);
+  void on_announcement(Step& step, uint64_t mac, const HolderRank& other);
+  void on_second_holder(Instant now, const HolderRank& other);
   void on_unranked_claim(Step& step, uint64_t mac);
   void set_priority(Instant now, HolderPriority priority);
   void wait(Instant now, Duration delay);
   void begin_probing(Instant now, State state);
+  void listen(Step& step);
+  void scan_subnet(Step& step, int round) const;
   void probe(Step& step);
   void hold(Step& step);
   void announce(Step& step, Duration next);
@@ -97,7 +92,7 @@ class AddressElection {
 
   std::string setting_;
   FloatingAddress address_;
-  uint64_t cluster_tag_ = 0;  // 16 bits
+  ClusterId cluster_;
   ports::LanLink link_;
   bool has_network_state_ = false;
   HolderPriority priority_ = HolderPriority::kDegraded;
@@ -107,7 +102,11 @@ class AddressElection {
   Instant deadline_ = kNever;  // of the state's next action
   int probes_sent_ = 0;
   Instant renewed_at_;
+  Instant held_since_;
+  HolderRank announced_;  // in this node's last announcement
+  Instant gateway_heard_at_ = kNever;
   Claim holder_;
+  Instant holder_heard_since_;  // without a gap, and without a change of the holder
   Claim foreign_;
   Instant outranks_holder_since_ = kNever;
   Instant answered_since_ = kNever;  // probes get replies, but no node announces the address

@@ -7,6 +7,7 @@
 #include <net/if.h>
 #include <netpacket/packet.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -68,6 +69,28 @@ sockaddr_ll arp_broadcast_address(int index) {
   return address;
 }
 
+// Passes the packets from `ip` and from `senders`, and the probes for `ip`. The other ARP packets of
+// the LAN must not wake the daemon. Returns false after an error.
+bool set_arp_filter(const os::FileHandle& socket, uint32_t ip, const Subnet& senders) {
+  std::array<sock_filter, 9> program{{{BPF_LD | BPF_W | BPF_ABS, 0, 0, kArpSenderIpOffset},
+                                      {BPF_JMP | BPF_JGE | BPF_K, 0, 1, senders.address},
+                                      {BPF_JMP | BPF_JGT | BPF_K, 0, 4, senders.last()},
+                                      {BPF_JMP | BPF_JEQ | BPF_K, 3, 0, ip},
+                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 3, 0},
+                                      {BPF_LD | BPF_W | BPF_ABS, 0, 0, kArpTargetIpOffset},
+                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, ip},
+                                      {BPF_RET | BPF_K, 0, 0, kArpPacketBytes},
+                                      {BPF_RET | BPF_K, 0, 0, 0}}};
+  const sock_fprog filter{static_cast<unsigned short>(program.size()), program.data()};
+  return setsockopt(socket.get(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) == 0;
+}
+
+// The kernel and udev begin the names of Wi-Fi devices with "wl". Sysfs also knows a renamed one.
+bool is_wifi_device(const std::string& name) {
+  return name.starts_with("wl") ||
+         access(("/sys/class/net/" + name + "/phy80211").c_str(), F_OK) == 0;
+}
+
 }  // namespace
 
 Result<ArpInterface> arp_interface_for(uint32_t ip) {
@@ -85,7 +108,10 @@ Result<ArpInterface> arp_interface_for(uint32_t ip) {
     const Subnet subnet = Subnet::around(own, bits);
     const bool is_usable = (one->ifa_flags & IFF_RUNNING) != 0 && !is_for_tasks(name) &&
                            (one->ifa_flags & (IFF_NOARP | IFF_LOOPBACK | IFF_POINTOPOINT)) == 0;
-    if (found.own_ip == 0 && is_usable && subnet.contains(ip)) found = {name, 0, 0, own, subnet};
+    if (!is_usable || !subnet.contains(ip)) continue;
+    const bool is_wireless = is_wifi_device(name);
+    if (found.own_ip == 0 || (found.is_wireless && !is_wireless))
+      found = {name, 0, 0, own, subnet, is_wireless};
   }
   for (const ifaddrs* one = list.get(); one != nullptr; one = one->ifa_next) {
     if (found.mac == 0 && found.name == one->ifa_name) found.mac = mac_in(one->ifa_addr);
@@ -96,30 +122,21 @@ Result<ArpInterface> arp_interface_for(uint32_t ip) {
 
 Result<std::unique_ptr<ArpSocket>> ArpSocket::open(loop::Loop& loop, const ArpInterface& interface,
                                                    uint32_t ip, Receiver receiver) {
-  // The other ARP packets of the LAN must not wake the daemon.
-  std::array<sock_filter, 7> program{{{BPF_LD | BPF_W | BPF_ABS, 0, 0, kArpSenderIpOffset},
-                                      {BPF_JMP | BPF_JEQ | BPF_K, 3, 0, ip},
-                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 3, 0},
-                                      {BPF_LD | BPF_W | BPF_ABS, 0, 0, kArpTargetIpOffset},
-                                      {BPF_JMP | BPF_JEQ | BPF_K, 0, 1, ip},
-                                      {BPF_RET | BPF_K, 0, 0, kArpPacketBytes},
-                                      {BPF_RET | BPF_K, 0, 0, 0}}};
-  const sock_fprog filter{static_cast<unsigned short>(program.size()), program.data()};
   const sockaddr_ll address = arp_broadcast_address(interface.index);
   // With protocol 0, it receives nothing until it has its filter and is bound.
   os::FileHandle socket(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  if (!socket ||
-      setsockopt(socket.get(), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter) != 0 ||
+  if (!socket || !set_arp_filter(socket, ip, {ip, 32}) ||
       bind(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
     return os::os_error("cannot open a socket for ARP on " + interface.name);
   return std::unique_ptr<ArpSocket>(
-      new ArpSocket(loop, std::move(socket), interface, std::move(receiver)));
+      new ArpSocket(loop, std::move(socket), interface, ip, std::move(receiver)));
 }
 
 ArpSocket::ArpSocket(loop::Loop& loop, os::FileHandle socket, const ArpInterface& interface,
-                     Receiver receiver)
+                     uint32_t ip, Receiver receiver)
     : index_(interface.index),
       mac_(interface.mac),
+      ip_(ip),
       own_macs_(macs_of_host()),
       receiver_(std::move(receiver)),
       readable_(loop, std::move(socket), [this] { read(); }) {}
@@ -130,6 +147,10 @@ void ArpSocket::broadcast(ArpPacket packet) const {
   const sockaddr_ll address = arp_broadcast_address(index_);
   ::sendto(readable_.file().get(), bytes.data(), bytes.size(), 0,
            reinterpret_cast<const sockaddr*>(&address), sizeof address);
+}
+
+void ArpSocket::receive_next_from(const Subnet& senders) {
+  if (set_arp_filter(readable_.file(), ip_, senders)) awaited_senders_ = senders;
 }
 
 // One packet in each turn of the loop, so that a flood starves nothing else.
@@ -143,6 +164,8 @@ void ArpSocket::read() {
   if (size < 0 || from.sll_pkttype == PACKET_OTHERHOST) return;
   const auto packet = parse_arp({bytes.data(), static_cast<size_t>(size)});
   if (!packet || std::ranges::count(own_macs_, packet->sender_mac) > 0) return;
+  const bool is_awaited = awaited_senders_ && awaited_senders_->contains(packet->sender_ip);
+  if (is_awaited && set_arp_filter(readable_.file(), ip_, {ip_, 32})) awaited_senders_.reset();
   const Receiver receiver = receiver_;
   receiver(*packet);
 }

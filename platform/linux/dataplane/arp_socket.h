@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -22,11 +23,12 @@ struct ArpInterface {
   uint64_t mac = 0;
   uint32_t own_ip = 0;
   Subnet subnet;
+  bool is_wireless = false;
 
   bool operator==(const ArpInterface&) const = default;
 };
 
-// Returns the first interface in whose network `ip` lies. Errors: kConflict if `ip` is an address
+// Returns the first interface in whose network `ip` lies, a wired one if possible. Errors: kConflict if `ip` is an address
 // of this machine, other than as the floating address; kIo.
 Result<ArpInterface> arp_interface_for(uint32_t ip);
 
@@ -41,14 +43,19 @@ class ArpSocket {
 
   // Sets the sender's MAC address. A packet that cannot be sent is lost.
   void broadcast(ArpPacket packet) const;
+  // The receiver also gets the next packet from an address in `senders`, and perhaps a few that
+  // follow it closely. Replaces the previous call.
+  void receive_next_from(const Subnet& senders);
 
  private:
-  ArpSocket(loop::Loop& loop, os::FileHandle socket, const ArpInterface& interface,
+  ArpSocket(loop::Loop& loop, os::FileHandle socket, const ArpInterface& interface, uint32_t ip,
             Receiver receiver);
   void read();
 
   const int index_;
   const uint64_t mac_;
+  const uint32_t ip_;
+  std::optional<Subnet> awaited_senders_;
   // A board with Ethernet and Wi-Fi in one LAN receives its own broadcasts (RFC 5227 §2.4).
   const std::vector<uint64_t> own_macs_;
   Receiver receiver_;

@@ -3,14 +3,19 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 
+#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "platform/linux/dataplane/ip_address.h"
 #include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/neighbours.h"
 
 namespace es::dataplane {
 
 namespace {
+
+constexpr size_t kMaxAskedNeighbours = 16;  // at a time
 
 // The kernel never chooses an address with the scope "host" as a source. With the prefix of the
 // LAN, it would be a secondary address, and be promoted when the lease of the primary one ends.
@@ -54,13 +59,15 @@ void FloatingLink::refresh() {
   close();
   const Status opened = found.ok() ? open(*found) : Status(found.error());
   has_failed_ = !opened.ok();
-  listener_->on_lan_changed({interface_.own_ip, has_failed_ ? opened.error().message : ""});
+  listener_->on_lan_changed(
+      {interface_.own_ip, has_failed_ ? opened.error().message : "", interface_.is_wireless});
 }
 
 Status FloatingLink::open(const ArpInterface& interface) {
   if (interface.index == 0) return {};
-  ES_TRY(socket_, ArpSocket::open(loop_, interface, ip_,
-                                  [this](const ArpPacket& packet) { listener_->on_arp(packet); }));
+  ES_TRY(socket_, ArpSocket::open(loop_, interface, ip_, [this](const ArpPacket& packet) {
+           listener_->on_arp(packet, gateway_ != 0 && packet.sender_ip == gateway_);
+         }));
   interface_ = interface;
   return {};
 }
@@ -73,6 +80,23 @@ void FloatingLink::close() {
 
 void FloatingLink::broadcast(ArpPacket packet) {
   if (socket_) socket_->broadcast(packet);
+}
+
+void FloatingLink::ask_neighbours(ports::Neighbours whom) {
+  if (!socket_) return;
+  const auto ask = [this](uint32_t ip) {
+    if (ip != 0 && ip != ip_) socket_->broadcast({.sender_ip = interface_.own_ip, .target_ip = ip});
+  };
+  const bool asks_all = whom == ports::Neighbours::kAll;
+  gateway_ = default_gateway(interface_.name);
+  if (gateway_ == 0 && !asks_all) return;
+  socket_->receive_next_from(asks_all ? Subnet{0, 0} : Subnet{gateway_, 32});
+  ask(gateway_);
+  if (!asks_all) return;
+  std::vector<uint32_t> neighbours = cached_neighbours(interface_.name);
+  std::erase(neighbours, gateway_);
+  for (size_t i = 0; i < std::min(neighbours.size(), kMaxAskedNeighbours); ++i)
+    ask(neighbours[next_neighbour_++ % neighbours.size()]);
 }
 
 Status FloatingLink::change_address(Duration lifetime) {

@@ -22,6 +22,7 @@ class FloatingLink final : public ports::Lan {
 
   void watch(uint32_t floating_ip, Listener& listener) override;
   void broadcast(ArpPacket packet) override;
+  void ask_neighbours(ports::Neighbours whom) override;
   void assign(Duration lifetime) override;
 
   // Looks for the interface again. Call it when interfaces or addresses have changed, and now and
@@ -39,6 +40,8 @@ class FloatingLink final : public ports::Lan {
   Listener* listener_ = nullptr;
   uint32_t ip_ = 0;
   ArpInterface interface_;
+  uint32_t gateway_ = 0;               // as of the last ask_neighbours(); 0: none
+  size_t next_neighbour_ = 0;          // a long ARP cache is asked in turns
   std::unique_ptr<ArpSocket> socket_;  // null without an interface
   NetlinkSocket netlink_{NETLINK_ROUTE};
   bool has_failed_ = false;  // the listener was last told of an error

@@ -7,13 +7,12 @@
 #include <array>
 #include <utility>
 
-#include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dataplane/icmp_echo.h"
 #include "platform/linux/dataplane/names.h"
+#include "platform/linux/dataplane/neighbours.h"
 #include "platform/linux/dataplane/probe_namespace.h"
 #include "platform/linux/dataplane/tcp_syn.h"
-#include "platform/linux/os/file.h"
 
 namespace es::dataplane {
 
@@ -24,18 +23,6 @@ constexpr int kEchoAttempts = 4;
 constexpr Duration kEchoInterval = milliseconds(250);
 // In one turn of the loop, so that a flood of ICMP cannot block it. More than a socket holds.
 constexpr int kMaxEchoReads = 1'024;
-
-// Returns 0 if there is none. The default routes come first in the file, the best one at the top.
-uint32_t default_gateway() {
-  const std::string routes = os::read_small_file("/proc/net/route", 1'024).value_or("");
-  constexpr std::string_view kAnyDestination = "\t00000000\t";
-  // Each line: the device, the destination and the gateway, in hexadecimal.
-  const size_t tab = routes.find('\t', routes.find('\n'));
-  if (tab == std::string::npos ||
-      !std::string_view(routes).substr(tab).starts_with(kAnyDestination))
-    return 0;
-  return ntohl(leading_number<uint32_t>(routes.substr(tab + kAnyDestination.size()), 16));
-}
 
 // A request that cannot be sent is one that gets no answer.
 void send_raw(const os::FileHandle& socket, uint32_t to, const std::string& request) {
