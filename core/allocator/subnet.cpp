@@ -18,6 +18,9 @@ constexpr size_t kMaxPools = 16;
 constexpr uint32_t kMinPrefixBits = 8;
 constexpr uint32_t kMaxPrefixBits = 29;
 constexpr uint32_t kLanPrefixBits = 16;  // typical LANs are not larger
+// The search in the default pool begins at 10.213.0.0. Many routers use the start of that pool, and a
+// site may be moved to one of them.
+constexpr uint32_t kFirstDefaultAddress = 10u << 24 | 213u << 16;
 
 bool overlap(const Subnet& a, const Subnet& b) {
   return a.address <= b.last() && b.address <= a.last();
@@ -84,16 +87,16 @@ Status check_unreserved(const Subnet& subnet) {
   return {};
 }
 
-// Like Docker Swarm, this begins with the second range of the default pool.
+// Searches from the range that contains `first` to the end of the pool.
 std::optional<Subnet> first_free_subnet(const state::Draft& draft, const NetworkPlan& plan,
-                                        const Subnet& pool) {
+                                        const Subnet& pool, uint32_t first) {
   const bool is_chosen = !plan.chosen_pools.empty();
   const uint32_t step = 1u << (32 - plan.prefix_bits);
   // find_overlap() looks at all networks, so skip the ranges that they have.
   std::map<uint32_t, Subnet> used;
   for (const state::Ref<Network>& other : draft.all<Network>())
     used[other->subnet.address] = other->subnet;
-  for (uint64_t address = pool.address + (is_chosen ? 0 : step); address < pool.last();
+  for (uint64_t address = Subnet::around(first, plan.prefix_bits).address; address < pool.last();
        address += step) {
     const Subnet candidate{static_cast<uint32_t>(address), plan.prefix_bits};
     if (const auto other = used.find(candidate.address); other != used.end())
@@ -160,8 +163,12 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
                  "subnet " + requested->to_string() + " overlaps with " + conflict};
   }
   const NetworkPlan plan = network_plan_of(draft);
+  if (plan.chosen_pools.empty()) {
+    const auto found = first_free_subnet(draft, plan, plan.pools().front(), kFirstDefaultAddress);
+    if (found) return *found;
+  }
   for (const Subnet& pool : plan.pools()) {
-    if (const auto found = first_free_subnet(draft, plan, pool)) return *found;
+    if (const auto found = first_free_subnet(draft, plan, pool, pool.address)) return *found;
   }
   return over_limit("no range is left for another network in " + plan.pools().back().to_string() +
                     "; choose one with --subnet");

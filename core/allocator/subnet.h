@@ -20,7 +20,7 @@ Result<Subnet> choose_subnet(const state::Draft& draft, const std::optional<Subn
 Result<uint64_t> choose_ipv6_prefix(const state::Draft& draft, const Network& network);
 
 // Returns the subnet of the ingress network: the last /16 of the first pool (at most a quarter of
-// it) that overlaps with no node's LAN. Other networks are allocated from the start of the pool.
+// it) that overlaps with no node's LAN.
 Subnet choose_ingress(const state::Draft& draft);
 
 // Returns the cluster's network plan, or the default one if there is no cluster object.

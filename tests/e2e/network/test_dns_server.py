@@ -39,7 +39,7 @@ def test_conformance(lab):
             ("web1 MX", "NOERROR", "ANSWER: 0,"),  # the name exists, but has no such record
             ("web1 TYPE4711", "NOERROR", "ANSWER: 0,"),
             ("tasks.web1", "NOERROR", "ANSWER: 0,"),
-            ("-x 10.0.1.200", "NXDOMAIN"),
+            ("-x 10.213.0.200", "NXDOMAIN"),
             ("web1 A CLASS4711", "REFUSED", "QUERY: 1,"),
             ("+opcode=5 web1", "NOTIMP"),
             ("+header-only", "FORMERR"),

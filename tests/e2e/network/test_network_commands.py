@@ -45,7 +45,7 @@ def test_create(lab):
                  Options={"com.docker.network.driver.mtu": "1300"})
     expect_parts(found["IPAM"]["Config"][0], Subnet="10.9.0.0/24", IPRange="10.9.0.128/25",
                  Gateway="10.9.0.128")
-    expect_parts(inspect(lab, "network inspect back")["IPAM"]["Config"][0], Gateway="10.0.1.1")
+    expect_parts(inspect(lab, "network inspect back")["IPAM"]["Config"][0], Gateway="10.213.0.1")
     names = docker(lab, "network ls --format {{.Name}}").split()
     assert names == ["back", "bridge", "front", "host", "ingress", "none"]
     expect_refusal(lab, "network create -d overlay back", "network with name back already exists")
@@ -83,14 +83,14 @@ def test_update(lab):
     docker(lab, "service update -d --network-add back --network-rm front --publish-rm 80 "
                 "--publish-rm 81 --publish-rm 82 --publish-add 9090:80 web")
     (task,) = wait_for("a task in the other network", lambda: [
-        task for task in board.running("web") if "10.0.1.3" in addresses_of(task)])
+        task for task in board.running("web") if "10.213.0.3" in addresses_of(task)])
     wait_for("the new port", lambda: outside.fetch(board.ip, 9090) == task["ID"][:12])
     assert outside.fetch(board.ip, 8080) == "", "expected the old port to be closed"
-    assert vips_of(board, "web") == ["10.0.1.2"], "expected one VIP"
+    assert vips_of(board, "web") == ["10.213.0.2"], "expected one VIP"
     expect_refusal(lab, "service update -d --endpoint-mode dnsrr web", "dnsrr")
     docker(lab, "service update -d --endpoint-mode dnsrr --publish-rm 80 web")
     wait_for("the address of the task",
-             lambda: run_in_netns(board, task, "dig", "+short", "@127.0.0.11", "web") == "10.0.1.3")
+             lambda: run_in_netns(board, task, "dig", "+short", "@127.0.0.11", "web") == "10.213.0.3")
     docker(lab, "network rm front")
     output = board.call("service", "update", "-d", "--network-rm", "bakc", "web").stderr
     assert "network bakc not found" in output

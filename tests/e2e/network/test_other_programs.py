@@ -20,7 +20,7 @@ def settings(board):
 @pytest.fixture(scope="module")
 def lab(lab):
     board = lab.board("w1")
-    shell_output(board, f"ip route add 10.0.0.0/22 via {SWITCH_ADDRESS}; nft 'add table inet mine; "
+    shell_output(board, f"ip route add 10.213.0.0/22 via {SWITCH_ADDRESS}; nft 'add table inet mine; "
                         "add chain inet mine forward { type filter hook forward priority 0; }'")
     board.kill_daemon()  # it would take ten seconds to notice the route
     board.start_daemon()
@@ -44,9 +44,9 @@ def wait_for_connection(lab):
 def test_routed_subnet_refused(lab):
     """No network gets a range that a node reaches through a router."""
     subnet = lab["m1"].get("/networks/front")["IPAM"]["Config"][0]["Subnet"]
-    assert subnet == "10.0.4.0/24"
-    output = lab["m1"].call("network", "create", "--subnet", "10.0.2.0/24", "clash").stderr
-    assert "overlaps with network 10.0.0.0/22 of node w1" in output
+    assert subnet == "10.213.4.0/24"
+    output = lab["m1"].call("network", "create", "--subnet", "10.213.2.0/24", "clash").stderr
+    assert "overlaps with network 10.213.0.0/22 of node w1" in output
 
 
 def test_notrack_and_offloads(lab):

@@ -79,7 +79,7 @@ def test_names_at_once(lab):
     board.start_daemon()
     found = [line for task in board.task_ids() for line in run_in_netns(
         board, {"ID": task}, "dig", "+short", "+tries=1", "+time=1", "@127.0.0.11", "web").split()]
-    assert "10.0.1.2" in found
+    assert "10.213.0.2" in found
 
 
 def test_one_board_stays_off(lab):

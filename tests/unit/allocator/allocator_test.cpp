@@ -150,7 +150,7 @@ TEST_CASE("tasks get addresses only from the chosen part of the subnet, without 
 TEST_CASE("a network gets the first free range, or the one that was asked for") {
   Bench bench;
   const state::Draft draft(bench.tables);
-  CHECK(choose_subnet(draft, {}).value().to_string() == "10.0.1.0/24");
+  CHECK(choose_subnet(draft, {}).value().to_string() == "10.213.0.0/24");
   CHECK(choose_subnet(draft, parse_subnet("172.20.0.0/16")).ok());
   for (const char* refused : {"10.255.4.0/24", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/24",
                               "10.1.0.0/30", "0.0.0.0/0"}) {
@@ -182,26 +182,26 @@ TEST_CASE("a network with IPv6 gets a range of its own, or the one that was aske
 TEST_CASE("no network uses addresses like those of the nodes") {
   Bench bench;
   state::Draft draft(bench.tables);
-  for (const char* ip : {"10.0.0.12", "10.255.7.1", "192.168.1.4"}) {
+  for (const char* ip : {"10.213.0.12", "10.255.7.1", "192.168.1.4"}) {
     Node node;
     node.id = NodeId::draw(bench.prng);
     node.address.ip = ip;
     draft.put(node);
   }
   CHECK(choose_ingress(draft).to_string() == "10.254.0.0/16");
-  CHECK(choose_subnet(draft, {}).value().to_string() == "10.1.0.0/24");
+  CHECK(choose_subnet(draft, {}).value().to_string() == "10.214.0.0/24");
 
   Node node;
   node.id = NodeId::draw(bench.prng);
   node.description.hostname = "pi";
-  node.description.connected_ranges = {"10.0.0.0/8", "10.1.0.0/25", "10.254.0.0/24", "fd00::/64"};
+  node.description.connected_ranges = {"10.0.0.0/8", "10.214.0.0/25", "10.254.0.0/24", "fd00::/64"};
   draft.put(node);
   CHECK(choose_ingress(draft).to_string() == "10.253.0.0/16");
-  CHECK(choose_subnet(draft, {}).value().to_string() == "10.1.1.0/24");
-  CHECK(choose_subnet(draft, parse_subnet("10.1.0.0/24")).error().message ==
-        "subnet 10.1.0.0/24 overlaps with network 10.1.0.0/25 of node pi");
+  CHECK(choose_subnet(draft, {}).value().to_string() == "10.214.1.0/24");
+  CHECK(choose_subnet(draft, parse_subnet("10.214.0.0/24")).error().message ==
+        "subnet 10.214.0.0/24 overlaps with network 10.214.0.0/25 of node pi");
 
-  node.description.connected_ranges = {"10.0.0.0/9", "172.16.0.0/12"};
+  node.description.connected_ranges = {"10.0.0.0/9", "10.192.0.0/10", "172.16.0.0/12"};
   draft.put(node);
   CHECK(choose_subnet(draft, {}).value().to_string() == "10.128.0.0/24");
   CHECK_FALSE(choose_subnet(draft, parse_subnet("172.20.0.0/24")).ok());
@@ -283,7 +283,7 @@ TEST_CASE("a task has IPv6 in the ingress network only if it has it in another o
     Network network;
     network.id = NetworkId::draw(bench.prng);
     network.spec.name = "front";
-    network.subnet = *parse_subnet("10.1.0.0/24");
+    network.subnet = *parse_subnet("10.214.0.0/24");
     network.ipv6_prefix = prefix;
     state::Draft draft(bench.tables);
     draft.put(network);
