@@ -22,10 +22,6 @@ constexpr uint32_t kLanPrefixBits = 16;  // typical LANs are not larger
 // site may be moved to one of them.
 constexpr uint32_t kFirstDefaultAddress = 10u << 24 | 213u << 16;
 
-bool overlap(const Subnet& a, const Subnet& b) {
-  return a.address <= b.last() && b.address <= a.last();
-}
-
 // Special-purpose ranges (RFC 6890); the link-local one also has the tasks' gateway.
 constexpr Subnet kReserved[] = {
     {0, 8}, {127u << 24, 8}, {169u << 24 | 254u << 16, 16}, {224u << 24, 3}};
@@ -41,7 +37,7 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
   for (const state::Ref<Node>& node : draft.nodes()) {
     for (const std::string& text : node->description.connected_ranges) {
       const auto range = parse_subnet(text);
-      if (range && range->prefix_bits > kMinPrefixBits && overlap(*range, subnet))
+      if (range && range->prefix_bits > kMinPrefixBits && range->overlaps(subnet))
         return ConnectedRange{*range, node->description.hostname};
     }
   }
@@ -51,7 +47,7 @@ std::optional<ConnectedRange> connected_range(const state::Draft& draft, const S
 // Describes what the subnet overlaps with; empty if it is free.
 std::string find_overlap(const state::Draft& draft, const Subnet& subnet) {
   for (const state::Ref<Network>& other : draft.all<Network>()) {
-    if (overlap(subnet, other->subnet))
+    if (subnet.overlaps(other->subnet))
       return "network " + other->spec.name + " (" + other->subnet.to_string() + ")";
   }
   for (const state::Ref<Node>& node : draft.nodes()) {
@@ -80,7 +76,7 @@ bool is_near_node(const state::Draft& draft, const Subnet& subnet) {
 
 Status check_unreserved(const Subnet& subnet) {
   for (const Subnet& reserved : kReserved) {
-    if (overlap(subnet, reserved))
+    if (subnet.overlaps(reserved))
       return invalid("subnet " + subnet.to_string() + " overlaps with " + reserved.to_string() +
                      ", which is reserved");
   }

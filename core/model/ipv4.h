@@ -38,6 +38,9 @@ struct Subnet {
   bool contains(const Subnet& other) const {
     return contains(other.address) && contains(other.last());
   }
+  bool overlaps(const Subnet& other) const {
+    return address <= other.last() && other.address <= last();
+  }
   std::string to_string() const;  // "10.0.1.0/24"
 };
 

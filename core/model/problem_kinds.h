@@ -23,6 +23,7 @@ inline constexpr Kind kKinds[] = {
     {"cluster-unavailable", kTables, "this manager cannot read the cluster's state"},
     {"restore-incomplete", kTables, "a restore has not finished, so no task starts"},
     {"floating-address-failed", kTables, "the floating address does not work"},
+    {"network-overlap", kTables, "a network has addresses of a board's LAN"},
     {"reboot-running", kTables, "`node reboot` is not complete yet"},
     {"reboot-stopped", kTables, "`node reboot` has stopped before it reached all boards"},
     {"upgrade-running", kTables, "an upgrade is not complete yet"},

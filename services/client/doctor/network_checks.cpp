@@ -51,7 +51,9 @@ void check_addresses(Report& report) {
       if (subnet && subnet->contains(ntohl(one.address.s_addr)))
         errors.push_back("network " + text_at(network, "/Name") + " (" + subnet->to_string() +
                          ") overlaps the LAN at " + one.name +
-                         "; create it again with another --subnet");
+                         (flag_at(network, "/Ingress")
+                              ? "; give the LAN another range at its router"
+                              : "; create it again with another --subnet"));
     }
   }
   report.add_results("addresses", errors, "nothing else uses the addresses of this board");

@@ -6,6 +6,7 @@
 #include "core/state/data_paths.h"
 #include "core/state/reservations.h"
 #include "services/daemon/api/documents/shapes.h"
+#include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/lookup.h"
 
 namespace es::daemon::api {
@@ -70,6 +71,9 @@ NodeView node_view(const Backends& backends, const Node& node) {
   }
   view.data_path_message =
       state::data_path_message(node, ready, tables->cluster()->network_plan.data_port);
+  if (view.data_path_message.empty()) return view;
+  const std::string overlap = overlap_on_failed_paths(*tables, node);
+  if (!overlap.empty()) view.data_path_message = overlap;
   return view;
 }
 

@@ -59,8 +59,7 @@ HostMonitor::HostMonitor(const config::Settings& settings, std::unique_ptr<ports
   description_.task_networks = networks.tasks.ok();
   description_.overlay_networks = networks.overlay.ok();
   description_.ipv6_networks = networks.ipv6.ok();
-  description_.connected_ranges = connected_ranges();
-  description_.own_addresses = own_addresses();
+  read_addresses();
   if (std::string warning = networks.warning(); !warning.empty()) warn(std::move(warning));
   description_.resources.cpu_nano =
       settings.offered_cpu_nano.value_or(info_.cpu_count * 1'000'000'000);
@@ -81,6 +80,11 @@ BoardReadings HostMonitor::read_board() {
       log_.warn("board health condition", {{"reason", message}});
   }
   return readings;
+}
+
+void HostMonitor::read_addresses() {
+  description_.connected_ranges = connected_ranges();
+  description_.own_addresses = own_addresses();
 }
 
 void HostMonitor::warn(std::string message) {

@@ -28,6 +28,8 @@ class HostMonitor {
   void set_upgrade_report(const UpgradeReport& report) { description_.upgrade = report; }
   // Reads the board's sensors, and adds undervoltage and throttling to the description.
   BoardReadings read_board();
+  // Updates the addresses and ranges in description().
+  void read_addresses();
 
   // Logs and keeps one sentence for the operator, unless it is known already.
   void warn(std::string message);

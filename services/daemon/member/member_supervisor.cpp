@@ -167,10 +167,11 @@ void MemberSupervisor::poll_host() {
       current_address(membership, listen_address(node_.settings, membership.listen));
   if (current != membership.address) member->driver().handle(node::AddressChanged{current});
   check_link();  // it also depends on routes, peers and the node's address
+  node_.host.read_addresses();
   member->report([&](NodeDescription& own) {
     own.refused_ports = node_.containers.runtime()->network().refused_ports();
-    own.connected_ranges = connected_ranges();
-    own.own_addresses = own_addresses();
+    own.connected_ranges = node_.host.description().connected_ranges;
+    own.own_addresses = node_.host.description().own_addresses;
     own.data_ip = data_ip_of(membership.data_path).value_or("");
   });
   const uint64_t packets = node_.containers.runtime()->network().tunnel_packets();

@@ -272,6 +272,18 @@ struct StackOverview {
       field(12, "SlowSteps", &StackOverview::slow_steps));
 };
 
+// A network that has addresses of a LAN.
+struct NetworkOverlap {
+  std::string network;  // its name
+  std::string subnet;
+  std::string lan;                 // the range of the first such LAN
+  std::vector<std::string> nodes;  // the names of those in that LAN
+
+  static constexpr auto kFields = field_list(
+      field(1, "Network", &NetworkOverlap::network), field(2, "Subnet", &NetworkOverlap::subnet),
+      field(3, "LAN", &NetworkOverlap::lan), field(4, "Nodes", &NetworkOverlap::nodes));
+};
+
 enum class Severity : uint8_t { kError, kWarning };
 constexpr auto enum_names(Severity) {
   using enum Severity;
@@ -281,11 +293,12 @@ constexpr auto enum_names(Severity) {
 struct Problem {
   // An error means that something does not work; a warning, that it is at risk or on its way.
   Severity severity = Severity::kError;
-  std::string kind;     // a fixed word for scripts: "node-down"
-  std::string object;   // "cluster", "node", "stack", "service", "volume", "bundle" or "alert"
-  std::string name;     // of the object
-  std::string cause;    // a sentence without a full stop
-  std::string command;  // the advice: a command that shows more, or repairs the problem
+  std::string kind;  // a fixed word for scripts: "node-down"
+  // "cluster", "node", "network", "stack", "service", "volume", "bundle" or "alert"
+  std::string object;
+  std::string name;                 // of the object
+  std::string cause;                // a sentence without a full stop
+  std::string command;              // the advice: a command that shows more, or repairs the problem
   std::optional<NodeId> node = {};  // the ID of the object, if that is a node; names may repeat
 
   static constexpr auto kFields =
@@ -324,6 +337,7 @@ struct Overview {
   std::optional<BackupOverview> backup;          // absent if no backups are scheduled
   std::vector<StackOverview> stacks;             // those that have a release
   std::optional<RebootOverview> reboot;          // only managers know it
+  std::vector<NetworkOverlap> overlaps;
 
   static constexpr auto kFields = field_list(
       field(1, "Scope", &Overview::scope), field(2, "Self", &Overview::self),
@@ -338,7 +352,7 @@ struct Overview {
       field(14, "Healthy", &Overview::is_healthy), field(15, "Problems", &Overview::problems),
       field(16, "Alerts", &Overview::alerts), field(17, "Backup", &Overview::backup),
       field(18, "Bundles", &Overview::bundles), field(19, "Stacks", &Overview::stacks),
-      field(20, "Reboot", &Overview::reboot));
+      field(20, "Reboot", &Overview::reboot), field(21, "NetworkOverlaps", &Overview::overlaps));
 };
 
 }  // namespace es::schema

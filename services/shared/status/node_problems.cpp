@@ -191,7 +191,10 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (!check_liveness(node, found)) return;
   const bool is_reported = node.id == overview.self.id && !overview.self.error.empty();
   if (node.readings && !is_reported) found.error("node-error", node.readings->error, kJournal);
-  found.error("data-path-failed", node.data_path, kDoctor);
+  const bool has_overlap = std::ranges::any_of(overview.overlaps, [&](const NetworkOverlap& one) {
+    return std::ranges::count(one.nodes, node.name) > 0;
+  });
+  if (!has_overlap) found.error("data-path-failed", node.data_path, kDoctor);
   if (!node.system_error.empty())
     found.error("system-failed", "its last `bundle apply` has failed: " + node.system_error,
                 "on {}: sudo edgeswarm bundle apply --local FILE, with this or a corrected bundle");

@@ -74,6 +74,22 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
                  "edgeswarm join-token manager");
 }
 
+void check_overlap(const NetworkOverlap& overlap, std::vector<Problem>& all) {
+  const Findings found(all, "network", overlap.network);
+  const std::string where = overlap.nodes.size() > 3
+                                ? std::to_string(overlap.nodes.size()) + " nodes"
+                                : joined_with(overlap.nodes, ", ");
+  const std::string cause =
+      "its subnet " + overlap.subnet + " overlaps the LAN " + overlap.lan + " of " + where;
+  if (overlap.network == kIngressName)
+    return found.error("network-overlap",
+                       cause + ", and cannot change; give the LAN another range at its router",
+                       "or, for a new cluster: edgeswarm init --default-addr-pool RANGE");
+  found.error("network-overlap", cause + "; create the network again, without that subnet",
+              "remove its stack and deploy it again, or detach its services and run: edgeswarm "
+              "network rm {}");
+}
+
 // A reboot that has stopped is no problem once its nodes have rebooted in any other way.
 void check_reboot(const RebootOverview& reboot, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
@@ -194,6 +210,7 @@ void check_alert(const AlertOverview& alert, std::vector<Problem>& all) {
 void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
+  for (const NetworkOverlap& overlap : overview.overlaps) check_overlap(overlap, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
   if (overview.reboot) check_reboot(*overview.reboot, all);
   check_systems(overview, all);

@@ -108,6 +108,11 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Nodes/0/State": "down", "/Nodes/0/Rebooting": true})", "!node-down",
        "leave its power on"},
       {R"({"/Self/FloatingAddrError": "another host uses it"})", "!floating-address-failed"},
+      {R"({"/NetworkOverlaps/0": {"Network": "back", "LAN": "10.0.1.0/24", "Nodes": ["pi-1"]},
+           "/Nodes/0/DataPath": "no data path"})",
+       "!network-overlap", "LAN 10.0.1.0/24 of pi-1", "network rm back"},
+      {R"({"/NetworkOverlaps/0": {"Network": "ingress"}})", "!network-overlap", "router",
+       "--default-addr-pool"},
       {R"({"/FaultTolerance": "add two", "/FaultToleranceAdvice": "edgeswarm node promote NODE"})",
        "no-fault-tolerance", "", "edgeswarm node promote NODE"},
       {R"({"/ManagersKept": 3})", ""},  // with fewer than three boards

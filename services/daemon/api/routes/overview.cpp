@@ -15,6 +15,7 @@
 #include "services/daemon/api/documents/service_summary.h"
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/documents/volume_copy_document.h"
+#include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/json/json.h"
@@ -113,7 +114,7 @@ schema::SelfOverview self_overview(const Backends& call, const LocalStatus& stat
   out.reason = status.reason;
   out.time = call.system.now();
   out.floating_address = status.floating.address;
-  out.floating_address_error = status.floating.error;
+  out.floating_address_error = floating_address_error(call, status.floating);
   for (const auto& manager : status.managers) out.managers.push_back(manager.address.ip);
   return out;
 }
@@ -160,6 +161,7 @@ void show_local_overview(const CallPtr& call) {
     node.state = schema::NodeCondition::kReady;
   }
   add_local_tasks(*call, node, out.services);
+  out.overlaps = network_overlaps(*call);
   call->reply(json::write(out));
 }
 
@@ -212,6 +214,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));
+  out.overlaps = network_overlaps(backends);
   out.stacks = stack_overviews(backends);
   for (const auto& [id, service] : tables.rows<Service>()) {
     if (!is_one_off(*service->spec.task))

@@ -6,6 +6,7 @@
 #include "core/model/manager_policy.h"
 #include "platform/linux/crypto/ca.h"
 #include "services/daemon/api/documents/documents.h"
+#include "services/daemon/api/lan_views.h"
 #include "services/daemon/api/routes/routes.h"
 #include "services/daemon/api/views.h"
 #include "services/shared/json/time_text.h"
@@ -88,11 +89,12 @@ void show_version(const CallPtr& call) {
 }
 
 // Not in Docker. Only a manager knows the holder's name.
-Json floating_document(const FloatingStatus& status, const state::Tables* tables) {
+Json floating_document(const Backends& backends, const FloatingStatus& status) {
+  const state::Tables* const tables = backends.cluster.tables();
   Json out{{"Addr", status.address},
            {"OnLAN", status.is_on_lan},
            {"HolderAddr", status.holder_ip},
-           {"Error", status.error}};
+           {"Error", floating_address_error(backends, status)}};
   if (tables == nullptr || status.holder_ip.empty()) return out;
   for (const auto& [id, node] : tables->rows<Node>()) {
     const std::vector<std::string>& own = node->description.own_addresses;
@@ -116,7 +118,7 @@ Json swarm_document(const Backends& backends) {
   }
   const state::Tables* tables = backends.cluster.tables();
   if (!status.floating.address.empty())
-    out["FloatingAddr"] = floating_document(status.floating, tables);
+    out["FloatingAddr"] = floating_document(backends, status.floating);
   if (tables == nullptr || !tables->cluster()) return out;
   out["Nodes"] = tables->rows<Node>().size();
   out["Managers"] = count_managers(backends.cluster).first;

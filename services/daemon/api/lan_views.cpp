@@ -1,0 +1,77 @@
+#include "services/daemon/api/lan_views.h"
+
+#include <algorithm>
+
+#include "core/model/node_lans.h"
+#include "core/state/tables.h"
+
+namespace es::daemon::api {
+
+namespace {
+
+struct NamedLans {
+  std::string node;
+  NodeLans lans;
+};
+
+// This node's row may be outdated, because an overlap can cost the quorum.
+std::vector<NamedLans> lans_of_live_nodes(const Backends& backends) {
+  const NodeDescription& own = backends.host.description();
+  const state::Tables* const tables = backends.cluster.tables();
+  if (tables == nullptr) return {{own.hostname, NodeLans(own)}};
+  const NodeId self = backends.membership.status().node;
+  std::vector<NamedLans> all;
+  for (const auto& [id, node] : tables->rows<Node>()) {
+    if (id == self || backends.cluster.liveness(id) != NodeState::kDown)
+      all.push_back({node->description.hostname, NodeLans(id == self ? own : node->description)});
+  }
+  return all;
+}
+
+}  // namespace
+
+std::vector<schema::NetworkOverlap> network_overlaps(const Backends& backends) {
+  const std::vector<NamedLans> nodes = lans_of_live_nodes(backends);
+  std::vector<schema::NetworkOverlap> all;
+  const auto check = [&](const Network& network) {
+    for (const auto& [node, lans] : nodes) {
+      const auto overlap = lans.overlap_with(network);
+      if (!overlap) continue;
+      if (all.empty() || all.back().network != network.spec.name)
+        all.push_back({network.spec.name, overlap->subnet, overlap->lan, {}});
+      if (all.back().lan == overlap->lan) all.back().nodes.push_back(node);
+    }
+  };
+  if (const state::Tables* const tables = backends.cluster.tables()) {
+    for (const auto& [id, network] : tables->rows<Network>()) check(*network);
+  } else {
+    for (const Network& network : backends.tasks.local_networks()) check(network);
+  }
+  return all;
+}
+
+std::string overlap_on_failed_paths(const state::Tables& tables, const Node& node) {
+  for (const auto& [id, end] : tables.rows<Node>()) {
+    if (id != node.id && !has_failed(node.description.paths.state_of(id))) continue;
+    const NodeLans lans(end->description);
+    for (const auto& [network_id, network] : tables.rows<Network>()) {
+      if (const auto overlap = lans.overlap_with(*network))
+        return "no data path: network " + network->spec.name + " (" + overlap->subnet +
+               ") overlaps the LAN of " + end->description.hostname +
+               "; `edgeswarm status` names the remedy";
+    }
+  }
+  return {};
+}
+
+std::string floating_address_error(const Backends& backends, const FloatingStatus& status) {
+  if (status.is_on_lan || !status.error.empty()) return status.error;
+  const Result<FloatingAddress> address = parse_floating_address(status.address);
+  if (!address.ok() || backends.cluster.tables() == nullptr) return {};
+  const auto can_hold = [&](const NamedLans& one) { return one.lans.contains(address->ip); };
+  if (std::ranges::any_of(lans_of_live_nodes(backends), can_hold)) return {};
+  return "no running board is in the network of the floating address " + status.address +
+         "; choose one in the boards' subnet with `edgeswarm swarm update --floating-addr`";
+}
+
+}  // namespace es::daemon::api
