@@ -48,11 +48,14 @@ struct BackupRun {
   uint64_t size_bytes = 0;
   std::string error = {};     // empty: the file is complete and verified
   std::string warnings = {};  // lines, such as about data that no backup can have
+  // The one of these that is about the files in the directory or their disk; empty if there is none.
+  std::string storage_warning = {};
 
   static constexpr auto kFields = field_list(
       field(1, "EndedAt", &BackupRun::ended_at), field(2, "Duration", &BackupRun::duration),
       field(3, "File", &BackupRun::file), field(4, "Size", &BackupRun::size_bytes),
-      field(5, "Error", &BackupRun::error), field(6, "Warnings", &BackupRun::warnings));
+      field(5, "Error", &BackupRun::error), field(6, "Warnings", &BackupRun::warnings),
+      field(7, "StorageWarning", &BackupRun::storage_warning));
   bool operator==(const BackupRun&) const = default;
 };
 

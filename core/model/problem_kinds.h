@@ -29,6 +29,8 @@ inline constexpr Kind kKinds[] = {
     {"upgrade-running", kTables, "an upgrade is not complete yet"},
     {"upgrade-stopped", kTables, "an upgrade has failed on a board"},
     {"backup-failed", kTables, "the last scheduled backup has failed, or is incomplete"},
+    {"backup-warning", kTables,
+     "the last backup has found its base damaged, or its disk too small"},
     {"backup-overdue", kTables, "a backup is an hour late, or the clock is not set"},
     {"bundle-failed", kTables, "the bundle of a channel has failed"},
     {"bundle-refused", kTables, "the bundle of a channel is not accepted"},

@@ -78,6 +78,8 @@ class ScheduledRun {
 
   Status make(BackupRun& run) {
     ES_CHECK(receive_base());  // no volume is read unless the disk is there
+    run.storage_warning = one_line(shortened(storage_warning_, kMaxRunTextBytes / 2));
+    if (!storage_warning_.empty()) console_.err("WARNING: " + run.storage_warning + "\n");
     ES_TRY(const std::string header, send_backup(run.size_bytes));
     const auto parts = verify_stored(header);
     if (!parts.ok()) return prefixed("the file could not be verified: ", parts.error());
@@ -102,8 +104,8 @@ class ScheduledRun {
     return std::make_shared<BackupReader>(std::move(records));
   }
 
-  void warn_of_base(const std::string& fault) const {
-    console_.err("WARNING: " + one_line(fault) + "; this backup is a full one\n");
+  void warn_of_base(const std::string& fault) {
+    storage_warning_ = fault + "; this backup is a full one";
   }
 
   Status receive_base() {
@@ -116,7 +118,7 @@ class ScheduledRun {
       if (!offer.warning.empty()) warn_of_base(offer.warning);
       return {};
     }
-    if (!offer.warning.empty()) console_.err("WARNING: " + one_line(offer.warning) + "\n");
+    storage_warning_ = offer.warning;
     const auto base = open_stored(true);
     if (const Status listed = base.ok() ? (*base)->list(offer.base_bytes) : base.error();
         !listed.ok()) {
@@ -165,6 +167,7 @@ class ScheduledRun {
   const os::MessageSocket node_;
   std::shared_ptr<BackupReader> base_;  // both are set for a differential file
   std::optional<BaseName> base_name_;
+  std::string storage_warning_;
 };
 
 Status make_backup(const Console& console, const wire::BackupOrder& order, BackupRun& run) {

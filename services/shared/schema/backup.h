@@ -24,6 +24,7 @@ struct BackupOverview {
   uint64_t size_bytes = 0;       // likewise
   std::string error;             // why the last run has failed; empty if it has not
   std::string warnings;          // the lines that the last run has printed
+  std::string storage_warning;   // the one about a damaged base, or a disk without room
   bool is_requested = false;     // a run that a user has asked for has not ended
   bool has_clock = true;         // false: it shows a year before 2020
   // When the next backup is due. While a backup runs, this time has passed.
@@ -43,7 +44,8 @@ struct BackupOverview {
       field(14, "Requested", &BackupOverview::is_requested),
       field(15, "HasClock", &BackupOverview::has_clock),
       field(16, "NextRun", &BackupOverview::next_at),
-      field(17, "OverdueSeconds", &BackupOverview::overdue_s));
+      field(17, "OverdueSeconds", &BackupOverview::overdue_s),
+      field(18, "StorageWarning", &BackupOverview::storage_warning));
 };
 
 // The body of POST /backup/schedule.

@@ -144,6 +144,9 @@ void check_backup(const BackupOverview& backup, std::vector<Problem>& all) {
   const std::string what = "the backup to " + backup.directory + " on " + backup.node;
   if (!backup.error.empty())
     cluster.error("backup-failed", what + " has failed: " + backup.error, "edgeswarm backup run");
+  else if (!backup.storage_warning.empty())
+    cluster.warn("backup-warning", what + " was made, but " + backup.storage_warning,
+                 "check that disk, then: edgeswarm backup run");
   if (!backup.has_clock)
     cluster.error("backup-overdue", what + " is not made, because the manager's clock is not set",
                   "on the managers: timedatectl");

@@ -84,6 +84,7 @@ std::optional<schema::BackupOverview> backup_overview(const state::Tables& table
   if (schedule.last_run) {
     out.error = schedule.last_run->error;
     out.warnings = schedule.last_run->warnings;
+    out.storage_warning = schedule.last_run->storage_warning;
   }
   out.is_requested = schedule.is_requested;
   out.has_clock = now >= kMinScheduleTime;
