@@ -57,8 +57,7 @@ Instant next_local_start(Instant now, LocalTask& local) {
 
 void count_local_restart(Instant now, WallTime wall, LocalTask& local) {
   TaskStatus& status = local.status;
-  status.restarts = {next_failure_streak(status), status.restarts.local_count + 1,
-                     status.err.empty() ? "task: exit (0)" : status.err};
+  status.restarts = {next_failure_streak(status), status.restarts.local_count + 1, status.err};
   if (has_window(local.task.spec->restart)) {
     if (local.restarted_at.size() == kMaxCountedRestarts)
       local.restarted_at.erase(local.restarted_at.begin());

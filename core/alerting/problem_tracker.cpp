@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "core/alerting/task_failures.h"
 #include "core/base/hash.h"
 #include "core/base/printable.h"
 #include "core/base/utf8.h"
@@ -21,6 +22,8 @@ using wire::ProblemRecord;
 constexpr Duration kMaxObservationGap = minutes(2);
 // Warnings leave half of the history to errors.
 constexpr size_t kMaxOpenWarnings = wire::kMaxProblemRecords / 2;
+// Beyond this number, the failures of tasks displace only each other from a full history.
+constexpr ptrdiff_t kReservedFailures = wire::kMaxProblemRecords / 4;
 
 // The failure of the next bundle is another problem, although no time lies between them.
 std::string key_of(const ProblemRecord& record) {
@@ -240,6 +243,12 @@ void ProblemTracker::add_event(ProblemRecord event, const AlertSettings& setting
   normalize();
 }
 
+void ProblemTracker::add_failure(ProblemRecord failure) {
+  failure.id = prng_.next();
+  count_failure(history_.records, cleaned(std::move(failure)));
+  normalize();
+}
+
 bool ProblemTracker::is_changing() const {
   return !candidates_.empty() || std::ranges::any_of(sightings_, [this](const auto& one) {
     return one.second.absent_since != kNever &&
@@ -325,6 +334,8 @@ void ProblemTracker::merge(const wire::ProblemHistory& other, Instant now, bool 
       }
       continue;
     }
+    if (theirs.repeats < own->repeats) continue;
+    if (theirs.repeats > own->repeats && theirs.ended_at) *own = theirs;
     if (!is_leader) copy_texts(theirs, *own);
     own->level = std::max(own->level, theirs.level);
     if (!own->ended_at) own->ended_at = theirs.ended_at;
@@ -360,7 +371,10 @@ void ProblemTracker::normalize() {
     records.push_back(std::move(record));
   }
   while (records.size() > wire::kMaxProblemRecords) {
-    const auto lowest = std::ranges::min_element(records, {}, rank_of);
+    const auto is_failure = [](const ProblemRecord& one) { return one.kind == kTaskFailureKind; };
+    const auto lowest = std::ranges::count_if(records, is_failure) > kReservedFailures
+                            ? std::ranges::find_if(records, is_failure)
+                            : std::ranges::min_element(records, {}, rank_of);
     sightings_.erase(lowest->id);
     records.erase(lowest);
   }
@@ -370,7 +384,7 @@ uint64_t ProblemTracker::hash(bool only_alerts) const {
   Hash64 sum;
   for (const ProblemRecord& record : history_.records) {
     if (only_alerts && record.deliveries.empty()) continue;
-    sum.add(record.id);
+    sum.add(record.id + record.repeats);
     sum.add(2 * static_cast<uint64_t>(record.level) + record.ended_at.has_value());
     for (const Delivery& one : record.deliveries)
       sum.add(4 * one.receiver + static_cast<uint64_t>(one.state));

@@ -44,6 +44,8 @@ class ProblemTracker {
   void observe(const Observation& observation, const AlertSettings& settings);
   // Records something that has happened, and makes it due at once.
   void add_event(wire::ProblemRecord event, const AlertSettings& settings, WallTime wall);
+  // Records a result of failure_of(). It is never due.
+  void add_failure(wire::ProblemRecord failure);
   // True while a problem is about to begin or to end, so that the next observation should come soon.
   bool is_changing() const;
   // Returns when a problem will have lasted long enough for a receiver; kNever if none waits.

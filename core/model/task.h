@@ -95,7 +95,7 @@ struct Restarts {
   uint64_t failure_streak = 0;
   // How often the task's node has applied the restart policy itself, because it had no leader.
   uint64_t local_count = 0;
-  std::string last_error;  // of the container before the last of these restarts
+  std::string last_error;  // of the container before the last of these restarts, if it failed
 
   static constexpr auto kFields = field_list(field(1, "FailureStreak", &Restarts::failure_streak),
                                              field(2, "LocalCount", &Restarts::local_count),

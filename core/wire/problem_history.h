@@ -54,8 +54,9 @@ struct ProblemRecord {
   std::string command;
   std::optional<NodeId> node = {};
   WallTime began_at = {};
-  std::optional<WallTime> ended_at = {};  // of an event: `began_at`
+  std::optional<WallTime> ended_at = {};  // of an event: when it has last happened
   std::vector<Delivery> deliveries = {};  // by ascending receiver
+  uint64_t repeats = 0;                   // of an event: how often it has happened again
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &ProblemRecord::id), field(2, "Level", &ProblemRecord::level),
@@ -64,7 +65,7 @@ struct ProblemRecord {
       field(7, "Command", &ProblemRecord::command), field(8, "BeganAt", &ProblemRecord::began_at),
       field(9, "EndedAt", &ProblemRecord::ended_at),
       field(10, "Deliveries", &ProblemRecord::deliveries),
-      field(11, "NodeID", &ProblemRecord::node));
+      field(11, "NodeID", &ProblemRecord::node), field(12, "Repeats", &ProblemRecord::repeats));
   bool operator==(const ProblemRecord&) const = default;
 };
 

@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "core/alerting/cluster_events.h"
+#include "core/alerting/task_failures.h"
 #include "core/membership/lifecycle.h"
 #include "core/model/problem_kinds.h"
 #include "platform/linux/os/atomic_file.h"
+#include "platform/linux/os/wall_clock.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/shared/status/problems.h"
 #include "services/shared/status/readings.h"
@@ -63,6 +65,7 @@ void remove_history_of_worker(const Resources& node) {
 SiteMonitor::SiteMonitor(const Resources& resources, const api::Backends& backends)
     : node_(resources),
       backends_(backends),
+      started_at_(os::wall_now()),
       polled_at_(node_.loop.now() - kShortPollInterval),
       subscription_(node_.member.watch(
           [this](const api::Notification& notification) { on_notification(notification); })) {
@@ -91,9 +94,9 @@ void SiteMonitor::on_notification(const api::Notification& notification) {
   poll_at(polled_at_ + kShortPollInterval);
   const auto* change = std::get_if<state::Event>(&notification);
   const Member* const member = node_.member.get();
-  if (change == nullptr || !session_ || !*session_->is_live || member == nullptr ||
-      !member->node().leads())
-    return;
+  if (change == nullptr || member == nullptr || !member->node().leads()) return;
+  if (const auto* task = std::get_if<state::Altered<Task>>(change)) return on_task_change(*task);
+  if (!session_ || !*session_->is_live) return;
   auto event = alerting::event_of(
       *change, [this](NodeId id) { return node_.member.liveness(id); },
       [member](NodeId id) { return member->node().has_disk_error(id); });
@@ -101,6 +104,14 @@ void SiteMonitor::on_notification(const api::Notification& notification) {
   session_->replica.tracker().add_event(std::move(*event), node_.member.tables()->cluster()->alerts,
                                         backends_.system.now());
   poll_at(node_.loop.now());
+}
+
+// Nodes report their local restarts as soon as there is a leader, which may be before the barrier.
+void SiteMonitor::on_task_change(const state::Altered<Task>& change) {
+  Session* const current = session();
+  if (current == nullptr || (!*current->is_live && change.at < started_at_)) return;
+  if (auto failure = alerting::failure_of(change, *node_.member.tables()))
+    current->replica.tracker().add_failure(std::move(*failure));
 }
 
 void SiteMonitor::poll() {

@@ -40,6 +40,7 @@ class SiteMonitor final : public api::MonitorBackend {
   // Begins or ends the session as needed. Null unless this node is a manager that has its tables.
   Session* session();
   void on_notification(const api::Notification& notification);
+  void on_task_change(const state::Altered<Task>& change);
   void poll();
   void on_readings(Instant asked_at, const wire::NodeReadings& own,
                    const wire::ReadingsByNode& others);
@@ -48,6 +49,7 @@ class SiteMonitor final : public api::MonitorBackend {
   const Resources& node_;
   const api::Backends& backends_;
   std::optional<Session> session_;
+  const WallTime started_at_;
   Instant polled_at_;
   Instant next_poll_at_ = kNever;
   bool is_polling_ = false;

@@ -55,7 +55,7 @@ struct HistoryEntry {
   std::string cause;
   std::string command;
   WallTime began_at;
-  std::optional<WallTime> ended_at;  // of an event: the same time
+  std::optional<WallTime> ended_at;  // of an event: when it has last happened
 
   // "node pi-2: down"
   std::string text() const { return (name.empty() ? "" : object + " " + name + ": ") + cause; }
@@ -68,8 +68,10 @@ struct HistoryEntry {
 };
 
 inline HistoryEntry history_entry(const wire::ProblemRecord& record) {
-  return {record.level, record.kind,    record.object,   record.name,
-          record.cause, record.command, record.began_at, record.ended_at};
+  const std::string count =
+      record.repeats == 0 ? "" : std::to_string(record.repeats + 1) + " times, the last: ";
+  return {record.level,         record.kind,    record.object,   record.name,
+          count + record.cause, record.command, record.began_at, record.ended_at};
 }
 
 }  // namespace es::schema

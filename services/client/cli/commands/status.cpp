@@ -32,7 +32,9 @@ std::string history_text(const std::vector<schema::HistoryEntry>& entries, size_
     std::string left = json::rfc3339(entry.began_at).substr(5, 14);
     left[5] = ' ';
     left.resize(kLengthColumn, ' ');
-    left += entry.severity == wire::RecordLevel::kEvent ? "-"
+    const bool is_single_event =
+        entry.severity == wire::RecordLevel::kEvent && entry.ended_at == entry.began_at;
+    left += is_single_event  ? "-"
             : entry.ended_at ? age_text(std::max(*entry.ended_at - entry.began_at, Duration{}))
                              : "goes on";
     left.resize(kSeverityColumn, ' ');

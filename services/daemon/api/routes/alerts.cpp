@@ -1,5 +1,6 @@
 // /edgeswarm/v1/alerts, and the history of problems and of readings (docs/decisions/0068).
 
+#include "core/alerting/task_failures.h"
 #include "core/base/text.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/daemon/api/routes/routes.h"
@@ -68,7 +69,8 @@ void show_history(const CallPtr& call) {
   const auto age_s = whole_number<uint32_t>(text);
   if (!text.empty() && !age_s) return call->fail(invalid("seconds: must be a whole number"));
   Json list = Json::array();
-  for (const wire::ProblemRecord& record : call->monitor.problem_history().records) {
+  for (const wire::ProblemRecord& record :
+       alerting::with_stored_failures(call->monitor.problem_history(), *call->cluster.tables())) {
     if (!age_s || !record.ended_at || call->system.now() - *record.ended_at <= seconds(*age_s))
       list.push_back(json::write(schema::history_entry(record)));
   }
