@@ -84,8 +84,20 @@ function showVerdict(text, tone) {
   document.title = `${text} · edgeswarm`;
 }
 
+// As in `status`, equal problems of several objects are one entry, with the command for the first.
+function groupedProblems(problems) {
+  const groups = [];
+  for (const problem of problems) {
+    const same = groups.find(one => one.Kind === problem.Kind && one.Cause === problem.Cause);
+    if (!same) groups.push({...problem});
+    else if (problem.Name) same.Name += `, ${problem.Name}`;
+  }
+  return groups;
+}
+
 function showProblems(status) {
-  const count = status.Problems.length;
+  const problems = groupedProblems(status.Problems);
+  const count = problems.length;
   const isCluster = status.Scope === 'cluster';
   const ready = status.Nodes.filter(node => node.State === 'ready').length;
   const running = status.Nodes.reduce((sum, node) => sum + node.Running, 0);
@@ -96,7 +108,7 @@ function showProblems(status) {
     `${plural(running, 'task')} running` + (floatingAddress(status) ? ` · floating address ${floatingAddress(status)}` : ''));
   setText('source', `from ${status.Self.Name} at ${clock(Date.now())}`);
   byId('problems-section').hidden = !count;
-  setChildren(byId('problems'), status.Problems.map(problem => element(
+  setChildren(byId('problems'), problems.map(problem => element(
     `li card ${problem.Severity}`,
     element('span badge', capitalized(problem.Severity)),
     problem.Name ? element('p', element('b', problem.Name), `: ${problem.Cause}`) : element('p', capitalized(problem.Cause)),
