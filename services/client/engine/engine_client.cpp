@@ -66,10 +66,15 @@ std::string replace_field_path(const std::string& message,
 // Replaces terms in the API's messages, which are Docker's: for example, "swarm" with "cluster".
 std::string translate_docker_terms(std::string message) {
   constexpr std::array kReplacements{
-      Replacement{"docker swarm ", "edgeswarm "},  Replacement{"docker login", "edgeswarm login"},
-      Replacement{"a swarm manager", "a manager"}, Replacement{"to swarm ", "to a cluster "},
-      Replacement{"a swarm", "a cluster"},         Replacement{"he swarm", "he cluster"},
-      Replacement{"this swarm", "this cluster"},   Replacement{"your swarm", "your cluster"}};
+      Replacement{"docker swarm ", "edgeswarm "},
+      Replacement{"docker login", "edgeswarm login"},
+      Replacement{"a swarm manager", "a manager"},
+      Replacement{"to swarm ", "to a cluster "},
+      Replacement{"a swarm", "a cluster"},
+      Replacement{"he swarm", "he cluster"},
+      Replacement{"this swarm", "this cluster"},
+      Replacement{"your swarm", "your cluster"},
+      Replacement{"`docker ps` lists those of this node", "`edgeswarm ps` lists them"}};
   for (const auto& [from, to] : kReplacements) {
     for (size_t at = message.find(from); at != std::string::npos;
          at = message.find(from, at + to.size())) {

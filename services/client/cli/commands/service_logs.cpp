@@ -16,6 +16,7 @@
 #include "services/client/engine/stream_decoder.h"
 #include "services/client/engine/task_target.h"
 #include "services/client/spec/values.h"
+#include "services/client/stack/stack_objects.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/time_text.h"
 
@@ -125,10 +126,16 @@ Result<LogSource> find_source(EngineClient& engine, const std::string& name) {
                    std::to_string(number_at(*task, "/Slot")).size()};
 }
 
-// Like `exec`, it takes a service first, then a container of this node, and then a task on any node.
+LogSource stack_log_source(const std::string& stack) {
+  return {"/edgeswarm/v1/stacks/" + path_escape(stack)};
+}
+
+// Takes a service first, then a stack, a container of this node, and a task on any node.
 Result<LogSource> find_any_source(const Call& call, EngineClient& engine, const std::string& name) {
   if (text_at(engine.get("/services/" + path_escape(name)).value_or({}), "/Spec/Name") == name)
     return find_source(engine, name);
+  if (!objects_in_stack(engine, "service", name).value_or({}).empty())
+    return stack_log_source(name);
   const auto found = engine.get("/containers/" + path_escape(name) + "/json");
   if (found.ok())
     return LogSource{"/containers/" + text_at(*found, "/Id"), flag_at(*found, "/Config/Tty")};
@@ -295,11 +302,11 @@ Result<int> service_logs(Call& call) {
   EngineClient engine = reading_client(call);
   EngineClient for_names(call.endpoint);  // for requests while the stream is open
   for_names.set_accepts_stale(true);
-  ES_TRY(const LogSource source,
-         is_container ? find_any_source(call, engine, names.front())
-         : is_stack   ? LogSource{"/edgeswarm/v1/stacks/" + path_escape(names.front())}
-                      : find_source(engine, names.front()));
-  if (is_container) options.raw = !source.path.starts_with("/services/");
+  ES_TRY(const LogSource source, is_container ? find_any_source(call, engine, names.front())
+                                 : is_stack   ? stack_log_source(names.front())
+                                              : find_source(engine, names.front()));
+  if (is_container)
+    options.raw = source.path.starts_with("/containers/") || source.path.starts_with("/tasks/");
   if (options.follow && !call.failover_context.empty() && !source.path.starts_with("/containers/"))
     ES_CHECK(follow_logs(call, source, options));
   else

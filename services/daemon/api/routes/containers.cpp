@@ -293,6 +293,33 @@ void wait_for_container(const CallPtr& call) {
   await_container(call, task.id, ContainerAction::kEnded, respond);
 }
 
+// Says what a name is that no container of this node has, and which command takes it.
+std::string advice_for_name(const Call& call, const std::string& name) {
+  constexpr const char* kUnknownName =
+      "edgeswarm runs containers only as tasks; `docker ps` lists those of this node";
+  const state::Tables* const tables = call.cluster.tables();
+  if (tables == nullptr) return kUnknownName;
+  const std::string_view path = call.request.target.path;
+  const bool stops = path.ends_with("/stop") || path.ends_with("/kill");
+  if (const auto service = tables->service_by_name(name)) {
+    return stops && service->spec.mode.replicated
+               ? "it is a service; use `edgeswarm service scale " + name + "=0`"
+               : "it is a service; see `edgeswarm service ps " + name + "`";
+  }
+  for (const auto& [id, service] : tables->rows<Service>()) {
+    if (name.empty() || label_value(service->spec.labels, kStackLabel) != name) continue;
+    return stops ? "it is a stack; use `edgeswarm stack stop " + name + "`"
+                 : "it is a stack; see `edgeswarm stack ps " + name + "`";
+  }
+  // The name of a container ends with the ID of its task.
+  const auto task = find_task(*tables, name.substr(name.rfind('.') + 1));
+  if (!task.ok() || !container_runs((*task)->status)) return kUnknownName;
+  const bool is_meant = name.find('.') == name.npos || name == container_name(**task);
+  const auto node = tables->node((*task)->node_id);
+  if (!is_meant || !node) return kUnknownName;
+  return "it runs on " + node->description.hostname + "; select that board with -H";
+}
+
 constexpr std::array kContainerRoutes{
     Route{"GET", "/containers/json", Access::kAnyNode, list_containers},
     Route{"GET", "/containers/{}/json", Access::kAnyNode, inspect_container},
@@ -308,9 +335,8 @@ Result<Task> find_container(const Call& call, const std::string& text) {
   });
   if (tasks.size() == 1) return std::move(tasks.front());
   if (!tasks.empty()) return invalid("multiple IDs found with provided prefix: " + text);
-  return not_found(
-      "No such container: " + shortened(text) +
-      " (edgeswarm runs containers only as tasks; `docker ps` lists those of this node)");
+  return not_found("No such container: " + shortened(text) + " (" + advice_for_name(call, text) +
+                   ")");
 }
 
 Result<Task> find_running_container(const Call& call) {
