@@ -1,6 +1,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/os/cancellation.h"
@@ -31,6 +32,8 @@ class OneOffTask {
   // Waits until the container runs, and returns the ID of its task. `service` may lack the name of its stack, if only one stack has
   // it. Errors: kPrecondition, with the reason why it cannot start; those of the daemon.
   Result<std::string> start(const std::string& service, const std::vector<std::string>& args);
+  // Returns why the cluster has ended the container; empty if it has not, or cannot be asked.
+  std::string end_reason() const;
 
  private:
   const std::string endpoint_;
@@ -84,6 +87,18 @@ Result<std::string> OneOffTask::start(const std::string& service,
                           (error.empty() ? text_at(task, "/Status/Message") : error));
   }
   return task_id_;
+}
+
+std::string OneOffTask::end_reason() const {
+  if (!lease_) return {};
+  const auto task = EngineClient(endpoint_).get("/tasks/" + task_id_);
+  if (!task.ok() && task.error().code != Errc::kNotFound) return {};
+  if (!task.ok() || text_at(*task, "/DesiredState") == "remove")
+    return "its container was removed, which happens when the connection to the manager is lost, "
+           "as in a laptop's sleep";
+  if (text_at(*task, "/DesiredState") != "shutdown") return {};
+  const std::string error = text_at(*task, "/Status/Err");
+  return error.empty() ? "the cluster has stopped its container" : error;
 }
 
 OneOffTask::~OneOffTask() {
@@ -144,6 +159,17 @@ struct ExecSession {
     return pump({{has_terminal ? watch_terminal_size() : -1, -1, on_signal},
                  {has_input ? STDIN_FILENO : -1, socket},
                  {socket, -1, on_output}});
+  }
+
+  // Returns the exit code of the command. `task` is a name for messages.
+  Result<int> run_command(int socket, const std::string& task) {
+    ES_CHECK(run(socket));
+    ES_TRY(const Json ended, engine.get(path + "/json"));
+    if (value_at(ended, "/ExitCode").is_null())
+      return unavailable("lost the connection to " + task + "; the command may still run");
+    if (received_bytes < number_at(ended, "/OutputBytes"))
+      return unavailable("lost the connection to " + task + "; the output is incomplete");
+    return static_cast<int>(number_at(ended, "/ExitCode"));
   }
 };
 
@@ -228,13 +254,12 @@ static Result<int> execute_command(Call& call, Syntax& syntax, bool is_one_off) 
   }
   ES_TRY(const os::FileHandle socket, upgrade(engine, path + "/start", json::print(body)));
   ExecSession session{call.console, engine, path, has_input, has_terminal};
-  ES_CHECK(session.run(socket.get()));
-  ES_TRY(const Json ended, engine.get(path + "/json"));
-  if (value_at(ended, "/ExitCode").is_null())
-    return unavailable("lost the connection to " + task.name + "; the command may still run");
-  if (session.received_bytes < number_at(ended, "/OutputBytes"))
-    return unavailable("lost the connection to " + task.name + "; the output is incomplete");
-  return static_cast<int>(number_at(ended, "/ExitCode"));
+  Result<int> code = session.run_command(socket.get(), task.name);
+  if (code.ok() && *code == kExitSuccess) return code;
+  const std::string reason = one_off.end_reason();
+  if (reason.empty()) return code;
+  call.console.err("edgeswarm: the command was interrupted: " + one_line(reason) + "\n");
+  return code.ok() ? *code : kExitFailure;
 }
 
 Result<int> container_exec(Call& call) {
