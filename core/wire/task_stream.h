@@ -48,14 +48,15 @@ struct VolumeAccess {
   static constexpr auto kFields = field_list(field(1, "Volume", &VolumeAccess::volume));
 };
 
-// The stream carries the requests of the API that read the node's images and the labels of its volumes.
-struct BackupAccess {
+// The stream carries the requests of the API that read the node's images, the labels of its volumes,
+// the list of its containers, and what all these use.
+struct NodeAccess {
   static constexpr auto kFields = field_list();
 };
 
 // What a stream reaches. With an UpgradeOrder, it carries a bundle (docs/formats/upgrade.md); with the
 // ID of a mirror, which only a PassStream may name, a pass to that mirror.
-using StreamTarget = std::variant<TaskAccess, VolumeAccess, BackupAccess, UpgradeOrder, LogRequest,
+using StreamTarget = std::variant<TaskAccess, VolumeAccess, NodeAccess, UpgradeOrder, LogRequest,
                                   VolumeMirrorId, BackupDestination>;
 
 // A segment with nothing set is a keepalive; the node's first one accepts the stream.

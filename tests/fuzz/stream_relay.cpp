@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   auto relay = std::make_unique<daemon::StreamRelay>(daemon::StreamRelay::Ports{
       loop, kSelf, send, [](NodeId) { return false; },
       [&](NodeId, const wire::StreamTarget&, Done<os::FileHandle> done) { done(open_socket()); }});
-  relay->open(kPeer, wire::BackupAccess{},
+  relay->open(kPeer, wire::NodeAccess{},
               [&](const Status& answer) { return answer.ok() ? open_socket() : os::FileHandle(); });
   for (int i = 0; i < 64 && !input.done(); ++i) {
     const uint8_t bits = input.byte();
@@ -47,7 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     else
       relay->receive(
           kPeer, wire::StreamInput{input.below(3), segment,
-                                   has(4) ? std::optional<wire::StreamTarget>(wire::BackupAccess{})
+                                   has(4) ? std::optional<wire::StreamTarget>(wire::NodeAccess{})
                                           : std::nullopt});
     if (has(5)) uv_run(loop.native(), UV_RUN_NOWAIT);
     if (has(6) && has(7)) far_ends.clear();

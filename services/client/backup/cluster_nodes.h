@@ -16,7 +16,7 @@ class ClusterNodes {
       : console_(console), endpoint_(endpoint), self_(self) {}
 
   NodeId self() const { return self_; }
-  // For another node, it allows only the requests of wire::BackupAccess.
+  // For another node, it allows only the requests of wire::NodeAccess.
   EngineClient engine_of(NodeId node) const;
   // Returns true, after a pause, if the node of `part` was silent and has attempts left. A node that
   // is down gets none.

@@ -95,7 +95,7 @@ void make_room_for_names(const Table& table, Layout& layout, size_t terminal_col
   if (std::ranges::none_of(table.columns, has_names)) return;
   for (const std::string_view header :
        {"ENGINE VERSION", "SCOPE", "DRIVER", "ID", "NETWORK ID", "CONTAINER ID", "MODE", "UPDATED",
-        "CREATED", "DESIRED STATE", "IMAGE"}) {
+        "CREATED", "DESIRED STATE", "IMAGE", "PIDS", "NET I/O"}) {
     Layout narrowest = layout;
     shrink_columns(table, narrowest, terminal_columns, SIZE_MAX, true);
     if (narrowest.total() <= terminal_columns) break;

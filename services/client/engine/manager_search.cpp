@@ -126,6 +126,7 @@ std::optional<SelectedBoard> ManagerSearch::run() {
       continue;
     }
     if (!other) other = {endpoint, ""};
+    other->answered.push_back(endpoint);
     if (std::ranges::count(other->refusal, ';') < static_cast<ptrdiff_t>(kMaxReasonsShown))
       other->refusal +=
           endpoint_url(endpoint) + " " + pin_.refusal(endpoint, answer->second) + "; ";

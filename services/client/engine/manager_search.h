@@ -2,6 +2,7 @@
 // Finds a manager among the boards of a context (decision 0050).
 
 #include <string>
+#include <vector>
 
 #include "core/base/result.h"
 
@@ -11,6 +12,8 @@ struct SelectedBoard {
   std::string endpoint;
   // Empty for a manager of the context's cluster. Otherwise, why there is none, with the remedy.
   std::string refusal;
+  std::vector<std::string> answered =
+      {};  // with a refusal: the endpoints of all that have answered
 };
 
 // Returns the first board of a stored context that answers and that its ClusterPin admits, or else the

@@ -129,8 +129,12 @@ void add_sizes(const loop::Job& job, const layers::LayerStore& store,
     usage["Images"][i]["SharedSize"] = shared;
   }
   usage["LayersSize"] = total;
-  for (Json& volume : usage["Volumes"])
-    volume["UsageData"]["Size"] = tree_bytes(job, volume["Mountpoint"]).value_or(-1);
+  for (Json& volume : usage["Volumes"]) {
+    // As in Docker, a volume on another device has no size. Its server might never answer.
+    const bool is_elsewhere = volume["Options"].contains("device");
+    volume["UsageData"]["Size"] =
+        is_elsewhere ? -1 : tree_bytes(job, volume["Mountpoint"]).value_or(-1);
+  }
   for (Json& container : usage["Containers"])
     container["SizeRw"] = tree_bytes(job, store.layers_dir() + "/../mounts/" +
                                               container["Id"].get<std::string>() + "/upper")

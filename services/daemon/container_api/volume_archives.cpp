@@ -319,7 +319,7 @@ Result<std::unique_ptr<http::BodySink>> preview_merge(const CallPtr& call) {
       return {};
     }
     ForwardedRequest request(job, "on node " + transfer.hostname + ": ");
-    ES_CHECK(request.send(*call, transfer.node, wire::BackupAccess{}, "PUT",
+    ES_CHECK(request.send(*call, transfer.node, wire::NodeAccess{}, "PUT",
                           "/edgeswarm/v1/volumes/" + transfer.volume +
                               "/merge-preview?node=" + transfer.node.to_string(),
                           &body));

@@ -55,7 +55,8 @@ bool is_allowed_on_stream(const wire::StreamTarget& target, std::string_view met
            is("PUT", "/edgeswarm/v1/volumes/{}/import", access->volume);
   const auto* access = std::get_if<wire::TaskAccess>(&target);
   if (access == nullptr)
-    return is("GET", "/images/get") || is("GET", "/volumes/{}") ||
+    return is("GET", "/images/get") || is("GET", "/volumes/{}") || is("GET", "/system/df") ||
+           is("GET", "/containers/json") || is("GET", "/containers/{}/stats") ||
            is("PUT", "/edgeswarm/v1/volumes/{}/merge-preview");
   const std::string task = access->task.to_string();
   if (access->purpose == StreamPurpose::kExec)
@@ -118,8 +119,9 @@ void RemoteAccess::connect(NodeId from, const wire::StreamTarget& target,
     return connect_task(from, *task, std::move(done));
   if (const auto* volume = std::get_if<wire::VolumeAccess>(&target))
     return done(serve_volume(from, *volume));
-  // No setting forbids this: any member can fetch this node's layers, and labels are no secret.
-  if (std::holds_alternative<wire::BackupAccess>(target)) return done(serve_api(target));
+  // No setting forbids this: any member can fetch this node's layers, and the rest is no secret
+  // from a manager.
+  if (std::holds_alternative<wire::NodeAccess>(target)) return done(serve_api(target));
   done(invalid("it does not serve this kind of stream"));
 }
 

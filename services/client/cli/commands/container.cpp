@@ -1,11 +1,17 @@
+#include <map>
+
+#include "core/base/amount.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/for_each_name.h"
-#include "services/client/cli/format/object_list.h"
+#include "services/client/cli/format/container_name.h"
+#include "services/client/cli/remote/node_query.h"
 #include "services/client/console/document.h"
 #include "services/client/console/human.h"
+#include "services/client/console/listing.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/task_target.h"
 #include "services/client/progress/wait.h"
@@ -27,23 +33,62 @@ Status restart_tasks(const Call& call, EngineClient& engine, const std::string& 
   return {};
 }
 
+// Returns the rows of `ps`, the newest container first.
+std::vector<std::vector<std::string>> container_rows(const NodeAnswers& answers, bool is_brief) {
+  std::multimap<int64_t, std::vector<std::string>, std::greater<>> by_age;
+  for (const auto& [node, list] : answers.documents) {
+    for (const Json& one : list) {
+      const auto text = [&one](const char* pointer) { return one_line(text_at(one, pointer)); };
+      const std::string name = text("/Names/0").erase(0, 1);
+      by_age.insert(
+          {number_at(one, "/Created"),
+           {short_id(text("/Id")), std::string(cut_at(text("/Image"), '@').first), text("/Status"),
+            is_brief ? brief_container_name(name, text("/Id")) : name, node}});
+    }
+  }
+  std::vector<std::vector<std::string>> rows;
+  for (auto& [created, row] : by_age) rows.push_back(std::move(row));
+  return rows;
+}
+
 }  // namespace
 
 Result<int> container_ls(Call& call) {
-  const auto row_of = [](const Json& one) -> std::vector<std::string> {
-    return {short_id(text_at(one, "/Id")), std::string(cut_at(text_at(one, "/Image"), '@').first),
-            text_at(one, "/Status"), text_at(one, "/Names/0").erase(0, 1)};
-  };
-  return list_objects(call, {"ps", "ps -q --filter name=web"},
-                      {{"ID", "CONTAINER ID"},
-                       {"Image", "IMAGE", true, 12, false, true},
-                       {"Status", "STATUS"},
-                       {"Names", "NAMES", true, 20}},
-                      row_of,
-                      {.path = "/containers/json",
-                       .sort_field = "Names",
-                       .all_help = "Also show stopped containers",
-                       .has_last = true});
+  ListOptions options;
+  bool all = false;
+  uint64_t last = 0;
+  Syntax syntax(call, {"ps", "ps -q --filter name=web"});
+  options.declare(syntax);
+  syntax.flag(all, "a,all", "Also show stopped containers");
+  syntax.value("n,last", "N", "Show the N most recent containers, in any state",
+               parse_into(last, parse_count));
+  if (const auto code = syntax.parse()) return *code;
+
+  const std::string target =
+      "/containers/json" + query({{"all", all ? "1" : ""},
+                                  {"limit", last == 0 ? "" : std::to_string(last)},
+                                  {"filters", filters_document(options.filters)}});
+  ES_TRY(const auto nodes, find_nodes(call));
+  const NodeAnswers answers =
+      ask_nodes(nodes, [&](const QueriedNode& node) { return NodeReader(node).get(target); });
+  ES_CHECK(answers.check());
+  Listing listing;
+  listing.columns = {{"ID", "CONTAINER ID"},
+                     {"Image", "IMAGE", true, 12, false, true},
+                     {"Status", "STATUS"},
+                     {"Names", "NAMES", true, 20}};
+  if (call.context) listing.columns.push_back({"Node", "NODE", true, 12});
+  listing.rows =
+      container_rows(answers, call.context && call.console.is_terminal && options.format.empty());
+  if (last == 0)
+    listing.sort_by("Names");
+  else if (last < listing.rows.size())
+    listing.rows.resize(static_cast<size_t>(last));
+  if (options.quiet)
+    call.console.out(listing.ids());
+  else
+    ES_CHECK(listing.print(call.console, options.format));
+  return answers.report(call.console);
 }
 
 Result<int> container_top(Call& call) {

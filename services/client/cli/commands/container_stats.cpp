@@ -1,11 +1,12 @@
 #include <map>
 
 #include "core/base/printable.h"
-#include "platform/linux/loop/jobs.h"
-#include "platform/linux/loop/mailbox.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
+#include "services/client/cli/format/container_name.h"
+#include "services/client/cli/remote/board_selection.h"
+#include "services/client/cli/remote/node_query.h"
 #include "services/client/console/document.h"
 #include "services/client/console/listing.h"
 #include "services/client/engine/engine_client.h"
@@ -17,61 +18,64 @@ namespace es::client::cli {
 
 namespace {
 
-using Samples = std::map<std::string, Json>;  // by name
+constexpr const char* kSampleRequest = "/stats?stream=0&one-shot=1";
 
-// OpenSSH's server allows ten sessions on a connection.
-constexpr size_t kMaxSampledNodes = 8;  // at a time
-
-// Without names: the containers of this node.
-Result<std::vector<TaskTarget>> find_sampled_tasks(const std::string& endpoint,
-                                                   const std::vector<std::string>& names) {
-  std::vector<TaskTarget> tasks;
-  if (names.empty()) {
-    ES_TRY(const Json running, EngineClient(endpoint).get("/containers/json"));
-    for (const Json& one : running) tasks.push_back({endpoint, text_at(one, "/Id")});
+// The samples of a node are an object, by the IDs of the tasks. A task that has just ended is left
+// out.
+Result<Json> sample_node(const QueriedNode& node) {
+  NodeReader reader(node);
+  ES_TRY(const Json running, reader.get("/containers/json"));
+  Json samples = Json::object();
+  for (const Json& one : running) {
+    const std::string id = text_at(one, "/Id");
+    const auto sample = reader.get("/containers/" + path_escape(id) + kSampleRequest);
+    if (sample.ok())
+      samples[id] = *sample;
+    else if (sample.error().code != Errc::kNotFound)
+      return sample.error();
   }
-  for (const std::string& name : names) {
-    ES_TRY(const auto found, find_tasks(endpoint, name));
-    tasks.insert(tasks.end(), found.begin(), found.end());
-  }
-  return tasks;
+  return samples;
 }
 
-// A task that has just ended is left out.
-Result<Samples> sample_node(const std::vector<TaskTarget>& tasks) {
-  Samples samples;
+// Like sample_node(), but only for those of `tasks` that run on the node.
+Result<Json> sample_tasks(const QueriedNode& node, const std::vector<TaskTarget>& tasks) {
+  Json samples = Json::object();
   for (const TaskTarget& task : tasks) {
-    const auto sample = task.client("inspect").get(task.path() + "/stats?stream=0&one-shot=1");
+    if (task.node != node.name) continue;
+    const auto sample = task.client("inspect").get(task.path() + kSampleRequest);
     if (sample.ok())
-      samples[text_at(*sample, "/name").erase(0, 1)] = *sample;
+      samples[task.id] = *sample;
     else if (sample.error().code != Errc::kNotFound && sample.error().code != Errc::kConflict)
       return sample.error();
   }
   return samples;
 }
 
-// Asks the nodes at the same time, so that silent ones delay the others only once. Adds an error to
-// `errors` for each of them.
-Samples take_samples(const std::vector<TaskTarget>& tasks, std::vector<Error>& errors) {
-  std::map<std::string, std::vector<TaskTarget>> by_node;
-  for (const TaskTarget& task : tasks) by_node[task.node].push_back(task);
-  Samples samples;
-  loop::Loop loop;
-  loop::Mailbox mailbox(loop, by_node.size() + 1);
-  loop::Jobs jobs([&](std::function<void()> work) { mailbox.post(std::move(work)); },
-                  kMaxSampledNodes);
-  for (const auto& node : by_node) {
-    jobs.start<Samples>([&node](const loop::Job&) { return sample_node(node.second); },
-                        [&](Result<Samples> taken) {
-                          if (taken.ok())
-                            samples.merge(*taken);
-                          else
-                            errors.push_back(taken.error());
-                          if (jobs.count() == 0) loop.stop();
-                        });
+struct SampledTasks {
+  std::vector<QueriedNode> nodes;
+  std::vector<TaskTarget> tasks;  // empty: all of these nodes
+
+  NodeAnswers sample() const {
+    return ask_nodes(nodes, [this](const QueriedNode& node) {
+      return tasks.empty() ? sample_node(node) : sample_tasks(node, tasks);
+    });
   }
-  if (jobs.count() > 0) loop.run();
-  return samples;
+};
+
+Result<SampledTasks> find_sampled_tasks(const Call& call, const std::vector<std::string>& names) {
+  SampledTasks found;
+  if (names.empty()) {
+    ES_TRY(found.nodes, find_nodes(call));
+  }
+  for (const std::string& name : names) {
+    ES_TRY(const auto tasks, find_tasks(call.endpoint, name));
+    for (const TaskTarget& task : tasks) {
+      found.tasks.push_back(task);
+      if (std::ranges::count(found.nodes, task.node, &QueriedNode::name) == 0)
+        found.nodes.push_back({task.node});
+    }
+  }
+  return found;
 }
 
 std::vector<std::string> stats_row(const std::string& name, const Json& before, const Json& now) {
@@ -95,6 +99,27 @@ std::vector<std::string> stats_row(const std::string& name, const Json& before, 
           std::to_string(number_at(now, "/pids_stats/current"))};
 }
 
+Listing stats_listing(const NodeAnswers& before, const NodeAnswers& now, bool is_brief) {
+  Listing listing;
+  listing.columns = {{"Name", "NAME", true, 16},        {"CPUPerc", "CPU %"},
+                     {"MemUsage", "MEM USAGE / LIMIT"}, {"NetIO", "NET I/O"},
+                     {"BlockIO", "BLOCK I/O"},          {"PIDs", "PIDS"}};
+  std::map<std::string, Json> earlier_samples;  // by node
+  for (const auto& [node, samples] : before.documents) earlier_samples[node] = samples;
+  for (const auto& [node, samples] : now.documents) {
+    for (const auto& [id, sample] : samples.items()) {
+      const std::string name = one_line(text_at(sample, "/name")).erase(0, 1);
+      listing.rows.push_back(stats_row(is_brief ? brief_container_name(name, id) : name,
+                                       earlier_samples[node][id], sample));
+      listing.rows.back().push_back(node);
+    }
+  }
+  if (!now.documents.empty() && !now.documents.front().first.empty())
+    listing.columns.push_back({"Node", "NODE", true, 12});
+  listing.sort_by("Name");
+  return listing;
+}
+
 }  // namespace
 
 Result<int> container_stats(Call& call) {
@@ -106,39 +131,29 @@ Result<int> container_stats(Call& call) {
   auto& names = syntax.arguments(0, SIZE_MAX);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_TRY(std::vector<TaskTarget> tasks, find_sampled_tasks(call.endpoint, names));
-  std::vector<Error> errors;
-  Samples before = take_samples(tasks, errors);
-  do {
+  if (!names.empty()) ES_CHECK(select_manager(call));
+  ES_TRY(SampledTasks sampled, find_sampled_tasks(call, names));
+  for (NodeAnswers before = sampled.sample();;) {
+    if (once || names.empty()) ES_CHECK(before.check());
     sleep_for(seconds(1));
     if (once) {  // does not wait for a silent node twice
-      std::erase_if(tasks, [&](const TaskTarget& task) {
-        return std::ranges::none_of(
-                   before, [&](const auto& one) { return one.first.ends_with(task.id); }) &&
-               !task.is_local;
+      std::erase_if(sampled.nodes, [&](const QueriedNode& node) {
+        return std::ranges::none_of(before.documents,
+                                    [&](const auto& one) { return one.first == node.name; });
       });
-    } else {
-      errors.clear();
-      auto current = find_sampled_tasks(call.endpoint, names);
-      if (current.ok())
-        tasks = std::move(*current);
-      else if (current.error().code != Errc::kConflict)  // between two tasks
-        return current.error();
+    } else if (auto current = find_sampled_tasks(call, names); current.ok()) {
+      sampled = std::move(*current);
+    } else if (current.error().code != Errc::kConflict) {  // between two tasks
+      return current.error();
     }
-    Samples now = take_samples(tasks, errors);
-    Listing listing;
-    listing.columns = {{"Name", "NAME", true, 16},        {"CPUPerc", "CPU %"},
-                       {"MemUsage", "MEM USAGE / LIMIT"}, {"NetIO", "NET I/O"},
-                       {"BlockIO", "BLOCK I/O"},          {"PIDs", "PIDS"}};
-    for (const auto& [name, sample] : now)
-      listing.rows.push_back(stats_row(name, before[name], sample));
+    NodeAnswers now = sampled.sample();
     if (!once && call.console.is_terminal) call.console.out("\033[H\033[J");
-    ES_CHECK(listing.print(call.console, format));
-    for (const Error& error : errors)
-      call.console.err("edgeswarm: " + one_line(error.message) + "\n");
+    const bool is_brief = call.console.is_terminal && format.empty();
+    ES_CHECK(stats_listing(before, now, is_brief).print(call.console, format));
+    const int code = now.report(call.console);
+    if (once) return std::max(code, before.report(call.console));
     before = std::move(now);
-  } while (!once);
-  return errors.empty() ? kExitSuccess : kExitFailure;
+  }
 }
 
 }  // namespace es::client::cli

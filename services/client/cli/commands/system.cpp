@@ -13,7 +13,6 @@
 #include "services/client/console/document.h"
 #include "services/client/console/human.h"
 #include "services/client/console/inspect.h"
-#include "services/client/console/listing.h"
 #include "services/client/engine/endpoint.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/pump.h"
@@ -24,26 +23,6 @@
 namespace es::client::cli {
 
 namespace {
-
-// `use` points to the number of an object's users, or to its state.
-std::vector<std::string> usage_row(const char* title, const Json& objects, const char* size,
-                                   const char* use) {
-  size_t active = 0;
-  uint64_t all_bytes = 0;
-  uint64_t unused_bytes = 0;
-  for (const Json& one : objects) {
-    const auto bytes = [&](const char* pointer) {
-      return static_cast<uint64_t>(std::max<int64_t>(number_at(one, pointer), 0));
-    };
-    all_bytes += bytes(size);
-    if (number_at(one, use) > 0 || text_at(one, use) == "running")
-      ++active;
-    else
-      unused_bytes += bytes(size) - std::min(bytes(size), bytes("/SharedSize"));
-  }
-  return {title, std::to_string(objects.size()), std::to_string(active), human_size(all_bytes),
-          human_size(unused_bytes)};
-}
 
 std::string event_line(const Json& event) {
   std::vector<std::string> attributes;
@@ -56,29 +35,6 @@ std::string event_line(const Json& event) {
 }
 
 }  // namespace
-
-Result<int> system_df(Call& call) {
-  std::string format;
-  Syntax syntax(call, {"system df"});
-  declare_format(syntax, format);
-  if (const auto code = syntax.parse()) return *code;
-
-  ES_TRY(const Json usage, EngineClient(call.endpoint).get("/system/df"));
-  Listing listing;
-  listing.columns = {{"Type", "TYPE"},
-                     {"TotalCount", "TOTAL"},
-                     {"Active", "ACTIVE"},
-                     {"Size", "SIZE"},
-                     {"Reclaimable", "RECLAIMABLE"}};
-  listing.rows.push_back(usage_row("Images", value_at(usage, "/Images"), "/Size", "/Containers"));
-  listing.rows.back()[3] = size_at(usage, "/LayersSize");  // images share layers
-  listing.rows.push_back(
-      usage_row("Containers", value_at(usage, "/Containers"), "/SizeRw", "/State"));
-  listing.rows.push_back(usage_row("Local Volumes", value_at(usage, "/Volumes"), "/UsageData/Size",
-                                   "/UsageData/RefCount"));
-  ES_CHECK(listing.print(call.console, format));
-  return kExitSuccess;
-}
 
 Result<int> system_events(Call& call) {
   std::vector<std::string> filters;

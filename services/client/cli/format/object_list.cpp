@@ -6,7 +6,6 @@
 #include "services/client/cli/for_each_name.h"
 #include "services/client/cli/remote/reading_client.h"
 #include "services/client/console/document.h"
-#include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 
 namespace es::client::cli {
@@ -39,17 +38,6 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   ListOptions options;
   Syntax syntax(call, examples);
   options.declare(syntax);
-  bool all = false;
-  if (source.all_help != nullptr) syntax.flag(all, "a,all", source.all_help);
-  std::string last;
-  if (source.has_last) {
-    syntax.value("n,last", "N", "Show the N most recent containers, in any state",
-                 [&](const std::string& text) -> Status {
-                   ES_CHECK(parse_count(text));
-                   last = text;
-                   return {};
-                 });
-  }
   const size_t count = call.command.group() == "stack" ? 1 : 0;
   auto& stacks = syntax.arguments(count, count);
   if (const auto code = syntax.parse()) return *code;
@@ -60,9 +48,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   listing.columns = std::move(columns);
   const std::string target =
       (source.path != nullptr ? source.path : "/" + call.command.group() + "s") +
-      query({{"all", all ? "1" : ""},
-             {"limit", last},
-             {"status", source.with_status ? "true" : ""},
+      query({{"status", source.with_status ? "true" : ""},
              {"filters", filters_document(options.filters)}});
   const auto add = [&](const Json& object) -> Status {
     listing.rows.push_back(row_of(object));
@@ -74,7 +60,7 @@ Result<int> list_objects(Call& call, std::initializer_list<std::string_view> exa
   } else {
     ES_CHECK(engine.for_each(target, add));
   }
-  if (last.empty()) listing.sort_by(source.sort_field);
+  listing.sort_by("Name");
   if (source.extra_columns > 0)
     arrange_extra_columns(listing, source.extra_columns, options.format);
   if (options.quiet)

@@ -20,9 +20,6 @@ struct ListSource {
   bool with_status = false;            // ask for the counts of tasks
   const char* list_pointer = nullptr;  // where the list is, if the response is an object
   const char* path = nullptr;          // default: the plural of the command's group
-  const char* sort_field = "Name";     // the column to sort by
-  const char* all_help = nullptr;      // help text of --all; null: no such flag
-  bool has_last = false;               // there is a flag --last
   // So many columns at the end are not Docker's. They are left out if no row fills them, and become
   // notes in a narrow terminal.
   size_t extra_columns = 0;

@@ -18,6 +18,7 @@ enum class CommandScope {
   kChangesBoard,  // the user must say which board
   kLocal,         // contexts do not apply
   kEachBoard,     // the command visits the boards of the context itself
+  kEachNode,      // the command asks all nodes of the cluster (node_query.h)
   kOwn,           // needs no daemon, or selects one itself
 };
 
@@ -28,10 +29,11 @@ CommandScope scope_of(const Command& command) {
        "prune,"
        "volume rm,volume unfence,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
-       "info,version,system df,container ls,image ls,image inspect,image history,image save,"
+       "info,version,image ls,image inspect,image history,image save,"
        "volume ls,volume inspect"},
       {CommandScope::kStatus, "status"},
       {CommandScope::kEachBoard, "doctor"},
+      {CommandScope::kEachNode, "container ls,container stats,system df"},
       // Whoever runs it over ssh has chosen this board.
       {CommandScope::kLocal, "system dial-stdio"},
       {CommandScope::kOwn, "node add,completion,logout,stack config"}};
@@ -51,10 +53,10 @@ Status select_for_scope(Call& call, CommandScope scope) {
   call.endpoint = endpoints.front();
   // Without a known cluster, a context of one board means that board, also if it is a worker.
   const bool is_one = endpoints.size() == 1;
-  if (name == kDefaultContext ||
-      (is_one && scope != CommandScope::kCluster && scope != CommandScope::kStatus))
-    return {};
-  if (scope == CommandScope::kEachBoard) {
+  const bool needs_manager = scope == CommandScope::kCluster || scope == CommandScope::kStatus ||
+                             scope == CommandScope::kEachNode;
+  if (name == kDefaultContext || (is_one && !needs_manager)) return {};
+  if (scope == CommandScope::kEachBoard || scope == CommandScope::kEachNode) {
     call.context = name;
     return {};
   }

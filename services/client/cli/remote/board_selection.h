@@ -9,7 +9,7 @@
 namespace es::client::cli {
 
 // If a context is to decide, sets the endpoint of `call` as its command requires. Call::context stays
-// set only for `doctor` with several boards. Errors: kInvalid
+// set only for `doctor` with several boards, and for the users of find_nodes(). Errors: kInvalid
 // (the command changes one board, and the context has several), those of find_manager() and
 // Contexts.
 Status apply_context(Call& call);

@@ -54,12 +54,12 @@ void send_backup_state(const CallPtr& call) {
   });
 }
 
-// For the images of a node, and the labels of its volumes.
+// Backups use this stream, and so do `ps`, `stats` and `system df`.
 void open_backup_stream(const CallPtr& call) {
   ES_REPLY_TRY(const auto node, call, find_node(*call->cluster.tables(), call->argument(0)));
   if (call->cluster.liveness(node->id) == NodeState::kDown)
     return call->fail(unavailable("it is down"));
-  reply_with_stream(call, node->id, wire::BackupAccess{}, "");
+  reply_with_stream(call, node->id, wire::NodeAccess{}, "");
 }
 
 class StateUpload final : public http::BodySink {
