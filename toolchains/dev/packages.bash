@@ -115,6 +115,13 @@ fetch_chrony() {
   fetch_packages "$EDGESWARM_CACHE/chrony" chrony "${libraries[@]}"
 }
 
+# The DHCP server of tests/lib/dhcp.py, and the libraries for it that this machine lacks.
+fetch_dnsmasq() {
+  local libraries
+  mapfile -t libraries < <(apt-get -s --no-install-recommends --no-upgrade install dnsmasq-base | awk '/^Inst lib/ && !/systemd/ { print $2 }')
+  fetch_packages "$EDGESWARM_CACHE/dnsmasq" dnsmasq-base "${libraries[@]}"
+}
+
 # Podman, the other engine of a laptop, and the libraries for it that this machine lacks. Installed, it would add units to systemd.
 fetch_podman() {
   local libraries
@@ -193,6 +200,7 @@ fetch_e2e_tools() {
   fetch_dbmate || warn "cannot fetch dbmate"
   fetch_host_programs || warn "cannot fetch NetworkManager, ufw and the other programs of a board"
   fetch_stateful_programs || warn "cannot fetch RabbitMQ and MariaDB"
+  fetch_dnsmasq || warn "cannot fetch dnsmasq"
   fetch_chrony || warn "cannot fetch chrony"
   # shellcheck disable=SC2046 # the name of a package
   fetch_packages "$EDGESWARM_CACHE/bindfs" bindfs $(apt-cache depends bindfs | awk '/Depends: libfuse/ { print $2 }') || warn "cannot fetch bindfs"
