@@ -63,6 +63,8 @@ Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports
 
   const auto self = tables.node(membership.node);
   membership.raft_id = self->manager->raft_id;
+  // An earlier --advertise-addr would bring the old address back.
+  if (!address.empty() && address != membership.address) membership.advertise.clear();
   membership.address = self->address;
   if (!address.empty()) membership.initial_ip.clear();
   membership.managers = {{self->id, self->manager->raft_id, self->address}};

@@ -37,7 +37,8 @@ MemberSupervisor::MemberSupervisor(const Resources& resources,
       on_end_(std::move(on_end)),
       autolock_(resources),
       poll_timer_(resources.loop, [this] { poll_host(); }),
-      interface_watch_(resources.loop, dataplane::interface_changes(), [this] { check_link(); }) {}
+      interface_watch_(resources.loop, dataplane::interface_changes(),
+                       [this] { interfaces_changed(); }) {}
 
 Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                const std::vector<ports::AdoptedContainer>& containers) {
@@ -126,6 +127,17 @@ void MemberSupervisor::reconcile_lock() {
       (cluster && !cluster->unlock_key.empty()) || !node_.data.vault().has_lock("");
   node_.containers.runtime()->network().keep_journal(may_be_locked);
   autolock_.reconcile();
+}
+
+// A new lease does not wait for the next poll: that time would count towards a failover.
+void MemberSupervisor::interfaces_changed() {
+  check_link();
+  const Member* const member = node_.member.get();
+  if (member == nullptr) return;
+  const wire::Membership& membership = member->node().membership();
+  const SocketAddress current =
+      current_address(membership, listen_address(node_.settings, membership.listen));
+  if (current != membership.address && is_leased(current.ip)) poll_timer_.after({});
 }
 
 void MemberSupervisor::check_link() {

@@ -32,6 +32,7 @@ class MemberSupervisor {
   std::string use_tunnel_key(crypto::Secret key);
   void reconcile_lock();
   void poll_host();
+  void interfaces_changed();
   void check_link();
   void route_to_managers(const std::vector<wire::ManagerAddress>& managers,
                          const std::string& own_ip);

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "services/daemon/membership/network_address.h"
+
 namespace es::daemon {
 
 MembershipController::MembershipController(loop::Loop& loop, const CurrentMember& member,
@@ -26,6 +28,8 @@ Status MembershipController::start(bool has_leave_marker, bool is_locked) {
 }
 
 void MembershipController::init(api::InitOptions options, Done<NodeId> done) {
+  options.advertise_address = following_lease(options.advertise_address);
+  options.data_path = following_lease(options.data_path);
   const bool force = options.force_new_cluster;
   const auto request =
       add(std::move(options), [this, done = std::move(done)](const Status& result) {
@@ -35,6 +39,8 @@ void MembershipController::init(api::InitOptions options, Done<NodeId> done) {
 }
 
 void MembershipController::join(api::JoinOptions options, Done<void> done) {
+  options.advertise_address = following_lease(options.advertise_address);
+  options.data_path = following_lease(options.data_path);
   handle(membership::JoinRequested{add(std::move(options), std::move(done))});
 }
 

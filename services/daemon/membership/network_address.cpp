@@ -15,6 +15,7 @@
 #include "core/model/ipv4.h"
 #include "core/model/ipv6.h"
 #include "core/model/limits.h"
+#include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/file.h"
@@ -125,6 +126,14 @@ std::string routed_range(const dataplane::IpRange& route) {
   return bits >= 8 && bits < 32 ? Subnet{first.last, bits}.to_string() : "";
 }
 
+// Returns nothing unless `ip` is a routable address of this machine.
+std::optional<dataplane::HostAddress> find_routable(std::string_view ip) {
+  for (const dataplane::HostAddress& one : dataplane::routable_addresses().value_or({})) {
+    if (one.ip == parse_ipv4(ip)) return one;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 bool is_wildcard(const SocketAddress& address) {
@@ -186,6 +195,27 @@ SocketAddress current_address(const wire::Membership& self, const SocketAddress&
   const LocalAddress& best = candidates.front();
   if (best.ip == known.ip || (!best.has_carrier && !best.is_on_link(initial_ip))) return known;
   return {best.ip, listen.port};
+}
+
+bool is_leased(const std::string& ip) {
+  const auto found = find_routable(ip);
+  return found && found->origin != dataplane::AddressOrigin::kStatic;
+}
+
+std::string following_lease(const std::string& requested) {
+  const std::string ip = requested.substr(0, requested.find(':'));
+  const auto found = find_routable(ip);
+  if (!found || found->origin == dataplane::AddressOrigin::kStatic) return requested;
+  // The name of an interface means its first address, which may be a static one.
+  if (resolve(found->device, 0, local_addresses()).value_or({}).ip != ip) return requested;
+  return found->device + requested.substr(ip.size());
+}
+
+bool has_configured_address() {
+  return std::ranges::any_of(ranked_addresses(local_addresses()), [](const LocalAddress& one) {
+    const auto found = find_routable(one.ip);
+    return one.has_carrier && found && found->origin != dataplane::AddressOrigin::kKept;
+  });
 }
 
 std::vector<SocketAddress> other_addresses(const SocketAddress& advertised) {

@@ -35,6 +35,17 @@ Result<SocketAddress> advertised_address(const std::string& requested, const Soc
 // one stays: the cable may only be unplugged.
 SocketAddress current_address(const wire::Membership& self, const SocketAddress& listen);
 
+// True if this machine has `ip` as a DHCP lease, or keeps it after one.
+bool is_leased(const std::string& ip);
+
+// Returns `requested`, as for advertised_address(), with the name of the interface in place of a
+// leased address. The node then follows the lease.
+std::string following_lease(const std::string& requested);
+
+// True if the system has given a link a lease or a static address. A kept or link-local address
+// does not count: a board has those even if its DHCP client is broken.
+bool has_configured_address();
+
 // Leaves room for other managers in a join token.
 constexpr size_t kMaxOtherAddresses = 3;
 // Returns where else a node that listens on a wildcard can be reached: its external IPv4 addresses

@@ -30,7 +30,7 @@ bool changes_settings(const api::InitOptions& options, const Cluster& cluster,
                 &S::node_certificate_validity, &S::heartbeat, &S::auto_lock) ||
          differ(options.network_plan, cluster.network_plan, &N::chosen_pools, &N::prefix_bits,
                 &N::data_port) ||
-         (!options.data_path.empty() && options.data_path != self.data_path) ||
+         (!options.data_path.empty() && options.data_path != following_lease(self.data_path)) ||
          options.availability != NodeAvailability::kActive;
 }
 

@@ -126,8 +126,7 @@ void SystemTrial::report_trial() const {
 upgrade::NetworkReach SystemTrial::reach() const {
   const Member* const member = ports_.member.get();
   return {has_link(member == nullptr ? "" : member->node().membership().address.ip, {}),
-          !other_addresses({}).empty(),
-          member != nullptr && member->node().gossip().live_members() > 1,
+          has_configured_address(), member != nullptr && member->node().gossip().live_members() > 1,
           ports_.member.has_leader(), has_ssh_server()};
 }
 
