@@ -186,6 +186,8 @@ struct NodeReadings {
   // The names of the volumes of Docker on this board; only with the tasks.
   std::vector<std::string> docker_volumes = {};
   std::vector<CardWrites> card_writes = {};  // empty until the daemon has run for two days
+  // An address that the node uses without a lease, as "192.168.1.7 on eth0"; empty: none.
+  std::string kept_address = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -208,7 +210,8 @@ struct NodeReadings {
       field(20, "TimeSource", &NodeReadings::time_source), field(21, "Clock", &NodeReadings::clock),
       field(25, "History", &NodeReadings::history),
       field(26, "DockerVolumes", &NodeReadings::docker_volumes),
-      field(27, "CardWrites", &NodeReadings::card_writes));
+      field(27, "CardWrites", &NodeReadings::card_writes),
+      field(35, "KeptAddress", &NodeReadings::kept_address));
   bool operator==(const NodeReadings&) const = default;
 };
 

@@ -7,6 +7,7 @@
 #include "core/model/api_mount.h"
 #include "platform/linux/board/machine.h"
 #include "platform/linux/cgroup/pressure.h"
+#include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/disk_space.h"
 #include "platform/linux/os/file.h"
@@ -88,6 +89,10 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.memory_pressure = cgroup::read_pressure("memory");
   readings.cpu_pressure = cgroup::read_pressure("cpu");
   readings.io_pressure = cgroup::read_pressure("io");
+  for (const dataplane::HostAddress& one : dataplane::routable_addresses().value_or({})) {
+    if (one.origin == dataplane::AddressOrigin::kKept && readings.kept_address.empty())
+      readings.kept_address = ipv4_text(one.ip) + " on " + one.device;
+  }
   Member* const member = node.member.get();
   if (member == nullptr) return readings;
   member->pressure().add_readings(readings);

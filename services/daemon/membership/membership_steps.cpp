@@ -39,6 +39,8 @@ ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
 MembershipSteps::MembershipSteps(const Resources& resources, Report report)
     : node_(resources),
       report_(std::move(report)),
+      kept_addresses_(resources.loop, resources.post, resources.settings,
+                      resources.log.with_component("host")),
       supervisor_(
           resources,
           [this](std::string reason) { report_(membership::MemberEnded{std::move(reason)}); }),
@@ -104,6 +106,7 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
 
 void MembershipSteps::end(membership::Step step, const Status& status,
                           membership::Outcome on_error) {
+  kept_addresses_.membership_changed();
   report_(status.ok() ? membership::StepEnded{step}
                       : membership::StepEnded{step, on_error, status.error()});
 }

@@ -9,6 +9,7 @@
 
 #include "services/daemon/member/member_supervisor.h"
 #include "services/daemon/membership/join_rollback.h"
+#include "services/daemon/membership/kept_addresses.h"
 #include "services/daemon/membership/manager_probe.h"
 #include "services/daemon/membership/membership_controller.h"
 #include "services/daemon/membership/new_membership.h"
@@ -50,6 +51,7 @@ class MembershipSteps {
   wire::Membership admitted_;
   uint64_t incarnation_ = 0;
   SocketAddress forced_address_;
+  KeptAddresses kept_addresses_;
   MemberSupervisor supervisor_;
   std::unique_ptr<Joiner> joiner_;
   std::unique_ptr<ManagerProbe> probe_;

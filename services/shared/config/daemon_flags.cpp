@@ -131,6 +131,8 @@ constexpr std::array kDaemonFlags{
             "Let managers use exec, cp and port-forward on this node's tasks (default yes)"},
     Setting{"chrony", set_parsed<&Settings::uses_chrony, parse_yes_or_no>, "yes|no",
             "Let this board's chronyd share the time with the others (default yes)"},
+    Setting{"keep-address", set_parsed<&Settings::keeps_address, parse_yes_or_no>, "yes|no",
+            "Keep the last leased address while no DHCP server answers (default yes)"},
     Setting{"upgrade-trial", set_upgrade_trial, "DURATION",
             "How long a new program must run before it replaces this one (default 1m)"},
     Setting{"node-generic-resource", add_offered_resource, "KIND=COUNT",

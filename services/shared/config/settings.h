@@ -76,6 +76,7 @@ struct Settings {
   LogLevel log_level = LogLevel::kInfo;
   bool allows_remote_exec = true;       // exec, cp and port-forward from other nodes
   bool uses_chrony = true;              // if a chronyd runs
+  bool keeps_address = true;            // the last leased one, while no DHCP server answers
   Duration upgrade_trial = minutes(1);  // how long a new program must run before it is kept
   Labels engine_labels;
   // Allocatable resources; if not set, the board's total minus a reserve for the system.

@@ -203,6 +203,11 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
                 "another program uses " + joined_with(node.refused_ports, ", ") +
                     ", so it is not published there",
                 "on {}: sudo ss -tulpn");
+  if (node.readings && !node.readings->kept_address.empty())
+    found.warn("address-kept",
+               "no DHCP server answers, so it keeps its last leased address, " +
+                   node.readings->kept_address + "; check the router",
+               "on {}: journalctl -b -g 'dhcp|lease'");
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);
