@@ -145,7 +145,15 @@ struct Node {
   bool is_unconfirmed = false;
   // Its last registration has announced a shutdown. This only explains why it is down.
   bool is_shut_down = false;
+  // The host name of its board, while another node has that name; description.hostname then has a
+  // suffix (core/orchestrator/node_names.h). Otherwise empty.
+  std::string wanted_name = {};
+  // It was admitted, but has never registered. Its board may not have received the reply.
+  bool is_joining = false;
 
+  const std::string& board_hostname() const {
+    return wanted_name.empty() ? description.hostname : wanted_name;
+  }
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
   }
@@ -159,7 +167,8 @@ struct Node {
       field(10, "FeatureLevel", &Node::feature_level),
       field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
       field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed),
-      field(21, "ShutDown", &Node::is_shut_down));
+      field(21, "ShutDown", &Node::is_shut_down), field(24, "WantedName", &Node::wanted_name),
+      field(25, "Joining", &Node::is_joining));
   bool operator==(const Node&) const = default;
 };
 

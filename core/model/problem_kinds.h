@@ -45,6 +45,7 @@ inline constexpr Kind kKinds[] = {
     {"node-down", kLiveness, "the cluster regards a node as lost"},
     {"manager-unreachable", kLiveness, "a manager runs, but is not in the quorum"},
     {"node-error", kNode, "a node is out of service, for example because its disk fails"},
+    {"name-taken", kNode, "a node has a suffix, because another one has its host name"},
     {"node-network-blocked", kNode, "a firewall or a wrong MTU blocks the daemons"},
     {"data-path-failed", kNode, "the traffic of tasks does not reach another node"},
     {"address-kept", kNode, "a board gets no DHCP lease, and keeps its last address"},

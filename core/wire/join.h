@@ -28,6 +28,7 @@ struct JoinRequest {
   uint32_t feature_level = 0;
   // The board's incarnation in its first Register; 0: not known yet.
   uint64_t incarnation = 0;
+  bool needs_own_name = false;  // if a member has its host name, it wants a refusal, not a suffix
 
   static constexpr auto kFields = field_list(
       field(1, "Request", &JoinRequest::request), field(2, "Secret", &JoinRequest::secret),
@@ -37,7 +38,8 @@ struct JoinRequest {
       field(6, "Availability", &JoinRequest::availability),
       field(7, "RemoteIP", &JoinRequest::remote_ip),
       field(8, "FeatureLevel", &JoinRequest::feature_level),
-      field(9, "Incarnation", &JoinRequest::incarnation));
+      field(9, "Incarnation", &JoinRequest::incarnation),
+      field(10, "NeedsOwnName", &JoinRequest::needs_own_name));
 };
 
 // Everything that a new member needs.

@@ -102,7 +102,7 @@ class MembershipTracker(threading.Thread):
         if status != 200:
             return "no token"
         token = swarm["JoinTokens"][role.capitalize()]
-        return send_request(board, "POST", "/edgeswarm/v1/join", {"token": token, "addresses": []})
+        return send_request(board, "POST", "/swarm/join", {"JoinToken": token})  # its old node may still have its name
 
     # --- restoring
 
@@ -114,7 +114,7 @@ class MembershipTracker(threading.Thread):
         wait_for("the original roles and availability", lambda: self._reconcile_nodes(managers), 60, interval=0.5)
 
     def _list_nodes_anywhere(self):
-        """Returns a manager and its list of nodes. Their names may not be unique."""
+        """Returns a manager and its list of nodes. Their names may have suffixes."""
         for board in self._boards:
             try:
                 status, rows = self._managers.request(board, "GET", "/nodes")

@@ -7,6 +7,7 @@
 #include "core/node/leader/manager_reconciler.h"
 #include "core/node/leader/versions.h"
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/node_names.h"
 #include "core/state/bounds.h"
 
 namespace es::node {
@@ -42,6 +43,7 @@ void CertificateIssuer::join(Step& step, NodeId via, wire::JoinRequest request) 
   ticket.node.description = ticket.request.description;
   ticket.node.feature_level = ticket.request.feature_level;
   ticket.node.incarnation = ticket.request.incarnation;
+  ticket.node.is_joining = true;
   ticket.node.address = ticket.request.address;
   if (ticket.node.address.ip.empty()) ticket.node.address.ip = ticket.request.remote_ip;
   if (floating_address_in(cluster->spec.labels).starts_with(ticket.node.address.ip + "/")) {
@@ -147,6 +149,11 @@ void CertificateIssuer::write(Step& step, state::Draft& draft, Completions& comp
                               JoinTicket ticket) {
   if (state::is_full<Node>(draft))
     return reply_to_join(step, ticket, "the cluster has reached its maximum number of nodes");
+  // Only the draft shows another board that joins under this name at the same moment.
+  const Status is_free = orchestrator::check_name_is_free(draft, ticket.node);
+  if (!is_free.ok() && ticket.request.needs_own_name)
+    return reply_to_join(step, ticket, is_free.error().message);
+  orchestrator::claim_name(draft, ticket.node);
   draft.put(ticket.node);
   const auto proposed = proposed_joins_.insert(proposed_joins_.end(), std::move(ticket));
   const auto done = [this, proposed](Step& later, const Status& written) {

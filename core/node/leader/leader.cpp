@@ -5,6 +5,7 @@
 
 #include "core/node/leader/ca_rotation.h"
 #include "core/node/leader/versions.h"
+#include "core/orchestrator/node_names.h"
 
 namespace es::node {
 
@@ -140,6 +141,7 @@ void Leader::begin_batch(Step& step) {
   certificates_.process(step, draft, completions);
   commands_.process(step, draft, completions);
   registrar_.remove_never_started(step, draft, liveness_.states());
+  orchestrator::remove_name_suffixes(draft, liveness_.states());
   // After the commands: if one of them removes a node, that node still knows the keys.
   gossip_keys_.process(step, draft);
   advance_rotation(draft);

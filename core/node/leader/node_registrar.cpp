@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/node_names.h"
 #include "core/orchestrator/survivors.h"
 #include "core/state/bounds.h"
 
@@ -69,6 +70,7 @@ void NodeRegistrar::readmit(Step& step, state::Draft& draft, NodeId id,
   if (!orchestrator::checked_size(node).ok()) return;
   step.log("leader").info("admitting a node that the backup does not know",
                           {{"node", id}, {"reason", "it has a certificate of this cluster"}});
+  orchestrator::claim_name(draft, node);
   orchestrator::add_unconfirmed_node(draft, std::move(node));
 }
 
@@ -99,6 +101,7 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     node.feature_level = registration.feature_level;
     node.is_shut_down = registration.is_shutting_down;
     if (!registration.address.empty()) node.address = registration.address;
+    orchestrator::claim_name(draft, node);
     if (registration.incarnation != 0 && registration.incarnation != node.incarnation) {
       const uint64_t replaced = std::exchange(node.incarnation, registration.incarnation);
       // If the earlier incarnation comes back, the one in between was a clone, and not an earlier
@@ -110,6 +113,8 @@ void NodeRegistrar::process_registrations(Step& step, state::Draft& draft,
     const bool needs_raft_id = node.manager && node.manager->raft_id == registration.lost_raft_id;
     if (needs_raft_id) node.manager->raft_id = draft.cluster()->next_raft_id;
     if (node == *known) continue;
+    // This needs no write of its own: the first registration of a daemon brings its trust_bundle_hash.
+    node.is_joining = false;
     if (const Result<size_t> size = orchestrator::checked_size(node); !size.ok()) {
       step.log("leader").warn("ignoring the description of a node",
                               {{"node", id}, {"error", size.error()}});

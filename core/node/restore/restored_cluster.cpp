@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/base/ascii.h"
 #include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
 #include "core/node/manager/replica.h"
 #include "core/node/membership/local_membership.h"
+#include "core/orchestrator/node_names.h"
 #include "core/orchestrator/survivors.h"
 #include "core/wire/codec.h"
 
@@ -30,10 +32,13 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
   self.manager = ManagerInfo{cluster.next_raft_id++};
   draft.put(std::move(cluster));
   for (const state::Ref<es::Node>& known : draft.nodes()) {
-    // A board that replaces another under its name also gets its place in constraints.
-    if (known->description.hostname == self.description.hostname)
-      self.spec.labels = known->spec.labels;
     es::Node node = *known;
+    // A board that replaces another under its name also gets its place in constraints.
+    if (equal_ignoring_case(node.description.hostname, self.description.hostname)) {
+      self.spec.labels = node.spec.labels;
+      orchestrator::add_name_suffix(draft, node);
+    }
+    if (equal_ignoring_case(node.spec.name, self.description.hostname)) node.spec.name.clear();
     if (keeps_managers && node.spec.role == NodeRole::kManager)
       node.spec.labels.emplace(kManagerCandidateLabel, "true");
     node.spec.role = NodeRole::kWorker;

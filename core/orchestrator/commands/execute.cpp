@@ -22,6 +22,7 @@
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_abandon.h"
 #include "core/orchestrator/commands/volume_commands.h"
+#include "core/orchestrator/node_names.h"
 #include "core/orchestrator/one_off.h"
 #include "core/orchestrator/reboot.h"
 #include "core/orchestrator/scheduled_job.h"
@@ -138,13 +139,9 @@ Outcome run(const UpdateNode& command, Draft& draft, const CommandContext& conte
     return precondition(
         "the cluster keeps " + std::to_string(kept) +
         " managers, and has them; demote one first, or run `edgeswarm swarm update --managers 0`");
-  if (!command.spec.name.empty()) {
-    for (const Ref<Node>& other : draft.nodes()) {
-      if (other->id != command.id && equal_ignoring_case(other->spec.name, command.spec.name)) {
-        return name_conflict("node", other->spec.name);
-      }
-    }
-  }
+  if (command.spec.name != before->spec.name &&
+      holder_of_name(draft, command.spec.name, command.id))
+    return name_conflict("node", command.spec.name);
   Node after = *before;
   after.spec = command.spec;
   // Otherwise the leader would undo a demotion at once.

@@ -52,10 +52,12 @@ state::Liveness confirmed_nodes(const state::Draft& draft) {
 // An unbound copy belongs to its board, as that of a global service does. The new manager gets
 // that of the board with its name, or else any.
 bool suits_manager(const state::Draft& draft, const VolumeCopy& copy, const Node& manager) {
-  const std::string& hostname = manager.description.hostname;
+  const auto is_of_namesake = [&](const VolumeCopy& one) {
+    const state::Ref<Node> node = draft.node(one.node_id);
+    return (node ? node->board_hostname() : one.hostname) == manager.description.hostname;
+  };
   return std::ranges::none_of(draft.copies_named(copy.name), [&](const auto& other) {
-    const bool is_better = state::hostname_of(draft, *other) == hostname && other->id != copy.id &&
-                           state::hostname_of(draft, copy) != hostname;
+    const bool is_better = is_of_namesake(*other) && !is_of_namesake(copy);
     return other->state == CopyState::kBound || other->node_id == manager.id || is_better;
   });
 }

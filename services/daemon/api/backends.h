@@ -72,6 +72,7 @@ struct JoinOptions {
   std::string token;
   NodeAvailability availability = NodeAvailability::kActive;
   std::string data_path = {};
+  bool needs_own_name = false;  // see wire::JoinRequest
 };
 
 // The cluster's CA, for TLSInfo.

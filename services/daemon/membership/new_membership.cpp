@@ -172,6 +172,7 @@ Result<JoinPlan> plan_join(const api::JoinOptions& options, const config::Settin
   wire::JoinRequest& request = plan.request;
   request.description = description;
   request.feature_level = kFeatureLevel;
+  request.needs_own_name = options.needs_own_name;
   request.availability = options.availability;
   request.incarnation = crypto::OsRandom().next();
   // By default, the manager uses the address from which this board connects, which is more reliable

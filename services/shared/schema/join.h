@@ -1,5 +1,6 @@
 #pragma once
-// POST /join is like Docker's /swarm/join, but needs only the token.
+// POST /join is like Docker's /swarm/join, but needs only the token. It refuses a board that has
+// the name of a member, to which /swarm/join gives a suffix.
 
 #include <string>
 #include <vector>

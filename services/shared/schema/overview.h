@@ -96,8 +96,9 @@ constexpr auto enum_names(NodeCondition) {
 struct NodeOverview {
   NodeId id;
   std::string name;
-  std::string version;  // of edgeswarm
-  std::string system;   // the version of the card image's system; empty if it cannot be updated
+  std::string wanted_name;  // its host name, if another node has that; its name then has a suffix
+  std::string version;      // of edgeswarm
+  std::string system;       // the version of the card image's system; empty if it cannot be updated
   BoardDescription board;
   std::vector<std::string> refused_ports;  // published, but used by another program
   bool has_memory_controller = true;
@@ -141,7 +142,8 @@ struct NodeOverview {
       field(22, "CPUUsed", &NodeOverview::cpu_used), field(23, "System", &NodeOverview::system),
       field(24, "Rebooting", &NodeOverview::is_rebooting),
       field(25, "SystemError", &NodeOverview::system_error),
-      field(26, "ShutDown", &NodeOverview::is_shut_down));
+      field(26, "ShutDown", &NodeOverview::is_shut_down),
+      field(35, "WantedName", &NodeOverview::wanted_name));
 };
 
 // Some slots of a service, each counted by its newest task.

@@ -195,6 +195,11 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
     return std::ranges::count(one.nodes, node.name) > 0;
   });
   if (!has_overlap) found.error("data-path-failed", node.data_path, kDoctor);
+  if (!node.wanted_name.empty())
+    found.warn("name-taken",
+               "another node has its host name " + node.wanted_name +
+                   "; remove that node, or give this board another host name",
+               "if this board replaces it: edgeswarm node rm " + node.wanted_name);
   if (!node.system_error.empty())
     found.error("system-failed", "its last `bundle apply` has failed: " + node.system_error,
                 "on {}: sudo edgeswarm bundle apply --local FILE, with this or a corrected bundle");

@@ -71,13 +71,17 @@ def test_join_through_worker(lab, cluster):
 
 
 def test_leave_and_join(lab, cluster):
-    """A worker leaves and joins again as another node."""
+    """A worker leaves and joins again as another node. It gets its name only when the old node is removed."""
     manager = lab["m1"]
     old = manager.nodes()["w2"]["ID"]
     lab["w2"].es("leave")
     wait_for("w2 to be down", lambda: manager.nodes()["w2"]["Status"] == "Down", 15)
-    lab["w2"].es("join", manager.es("join-token", "-q", "worker"))
-    manager.es("node", "rm", "--force", old)
+    token = manager.es("join-token", "-q", "worker")
+    lab["w2"].expect_refusal("edgeswarm node rm w2", "join", token)
+    assert lab["w2"].request("POST", "/swarm/join", {"JoinToken": token})[0] == 200
+    name = "w2-" + lab["w2"].get("/info")["Swarm"]["NodeID"][:4]
+    wait_for("the warning", lambda: f"node {name}: another node has its host name" in manager.call("status").stdout, 15)
+    manager.es("node", "rm", "w2")
     wait_for("a new w2",
              lambda: manager.nodes().get("w2", {}).get("Status") == "Ready"
              and manager.nodes()["w2"]["ID"] != old, 15)

@@ -55,6 +55,7 @@ def test_killed_while_leaving(lab):
         assert info["LocalNodeState"] == "inactive", (f"no swarm after a kill without {name}", info)
         left = set(os.listdir(worker.data_dir)) & {"node.pem", "left"}
         assert not left, "expected nothing of the membership to be left"
+        manager.es("node", "rm", "--force", "w1")
         worker.es("join", manager.es("join-token", "-q", "worker"))
         wait_for("w1 to be ready", lambda: is_ready(manager, worker))
 
@@ -64,6 +65,7 @@ def test_killed_while_joining(lab):
     worker, manager = lab["w1"], lab.leader()
     for delay_s in (0, 0.001, 0.003, 0.01):
         worker.es("leave", "--force")
+        manager.es("node", "rm", "--force", "w1")
         token = manager.es("join-token", "-q", "worker")
         request_thread = threading.Thread(target=lambda: worker.call("join", token))
         request_thread.start()

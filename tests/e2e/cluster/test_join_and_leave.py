@@ -26,13 +26,17 @@ def lab(lab):
     return lab
 
 
+def remove_old_node(manager):
+    for node in manager.es("node", "ls", "-q", "--filter", "name=w1").split():
+        manager.es("node", "rm", "--force", node)
+
+
 def join(lab, *service):
     """Makes w1 a member and runs the service on it."""
     manager, worker = lab["m1"], lab["w1"]
     for name in manager.es("service", "ls", "-q").split():
         manager.es("service", "rm", name)
-    for node in manager.es("node", "ls", "-q", "--filter", "name=w1").split():
-        manager.es("node", "rm", "--force", node)
+    remove_old_node(manager)
     worker.es("join", manager.es("join-token", "-q", "worker"))
     wait_for("w1 to be ready", lambda: manager.nodes().get("w1", {}).get("Status") == "Ready")
     if service:
@@ -116,6 +120,7 @@ def test_concurrent_init_and_join(lab):
     """A second `init` or `join` during the first is refused, and the first one succeeds."""
     board = lab["w1"]
     token = lab["m1"].es("join-token", "-q", "worker")
+    remove_old_node(lab["m1"])
     init = ("/swarm/init", {"ListenAddr": "0.0.0.0:2377"})
     joins = ("/edgeswarm/v1/join", {"token": token})
     for first, second in ((init, init), (init, joins), (joins, init), (init, ("/swarm/init", {"ForceNewCluster": True}))):
@@ -190,6 +195,7 @@ def test_killed_during_service_removal(lab):
 def test_failed_join_is_rolled_back(lab):
     """A board that was admitted and cannot start leaves no node behind."""
     manager, board = lab["m1"], lab["w1"]
+    remove_old_node(manager)
     nodes = sorted(manager.es("node", "ls", "-q").split())
     in_the_way = os.path.join(board.data_dir, "node.pem")
     for role in ("worker", "manager"):

@@ -173,7 +173,8 @@ def test_leaves_while_full(lab):
     board.start_daemon()
     info = board.get("/info")["Swarm"]
     assert info["LocalNodeState"] == "inactive", info
-    board.es("join", leader.es("join-token", "-q", "manager"))
     wait_for("the node that left to be down",
              lambda: any(row["ID"] == node and row["Status"]["State"] == "down" for row in leader.get("/nodes")))
+    leader.es("node", "rm", node)
+    board.es("join", leader.es("join-token", "-q", "manager"))
     assert board.get("/info")["Swarm"]["LocalNodeState"] == "active", board.get("/info")["Swarm"]

@@ -24,7 +24,7 @@ void join(const CallPtr& call) {
   }
   call->membership.join(
       {request.listen_address, request.advertise_address, request.addresses, request.token,
-       request.availability, request.data_path},
+       request.availability, request.data_path, /*needs_own_name=*/true},
       Call::then<void>(call, [call] {
         const LocalStatus status = call->membership.status();
         call->reply(json::write(schema::JoinResponse{status.node, status.is_manager}));
