@@ -109,6 +109,12 @@ void Agent::stop_all(WallTime wall) {
   network_.save_all(effects_);
 }
 
+void Agent::suspend() {
+  controller_.set_shutdown(ShutdownPhase::kStopping);
+  update_network(network_.forget_all());
+  network_.save_all(effects_);
+}
+
 Instant Agent::tick(Instant now, WallTime wall) {
   if (receiver_.session() == 0) offline_at_ = earlier(offline_at_, now + kOfflineDelay);
   // A leader is about to send the tasks that must run. If it does not, its session ends.

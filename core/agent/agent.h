@@ -143,6 +143,9 @@ class Agent {
 
   // The node leaves its cluster. Stops and forgets all tasks.
   void stop_all(WallTime wall);
+  // The board is fenced. Stops all tasks as for a reboot, so that they keep their anonymous volumes,
+  // and leaves the networks. Do not call tick() or set_shutting_down() afterwards.
+  void suspend();
 
   // Returns what to report now in the open session, if anything. A report has a limited size, so
   // call this until it returns nothing. StatusReporter::take() has the rules.

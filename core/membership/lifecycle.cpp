@@ -95,6 +95,15 @@ void Lifecycle::on(const UnlockRequested& unlock) {
   run(Opening{unlock.request, true}, Step::kUnlock, unlock.request);
 }
 
+void Lifecycle::on(const UnfenceRequested& unfence) {
+  if (Status stable = check_stable(); !stable.ok()) return complete(unfence.request, stable);
+  if (!is<Active>() || !unfence.is_fenced)
+    return complete(
+        unfence.request,
+        conflict("this board is not fenced; run the command on the board whose `status` names it"));
+  run(Forcing{unfence.request, {}, true}, Step::kUnfence);
+}
+
 Status Lifecycle::check_stable() const {
   if (is<Inactive>() || is<Active>()) return {};
   if (is<Locked>()) return swarm_is_locked();
@@ -217,9 +226,13 @@ void Lifecycle::advance(Forcing state, const StepEnded& ended) {
   if (ended.outcome == Outcome::kRefused) state.result = ended.error;
   if (ended.step == Step::kCheckForce && state.result.ok())
     return run(state, Step::kForceNewCluster);
-  if (ended.step == Step::kForceNewCluster) return run(state, Step::kAdoptContainers);
+  if (ended.step == Step::kForceNewCluster || ended.step == Step::kUnfence)
+    return run(state, Step::kAdoptContainers);
   if (ended.step == Step::kAdoptContainers) return run(state, Step::kStartMember);
-  if (state.result.ok()) log().info("forced a new cluster; this node is now its only manager");
+  if (state.result.ok() && state.is_unfence)
+    log().info("this board is no longer fenced");
+  else if (state.result.ok())
+    log().info("forced a new cluster; this node is now its only manager");
   enter(Active{0});
   complete(state.request, state.result);
 }

@@ -72,9 +72,11 @@ class Lifecycle {
   struct Active {
     RequestId init;  // waits for Step::kAwaitLeader; 0: none
   };
+  // Restarts the member with a rewritten store, to force a new cluster or to remove a fence.
   struct Forcing {
     RequestId request;
     Status result;  // an error: the old cluster is resumed
+    bool is_unfence = false;
   };
   struct Leaving {
     RequestId request;  // 0: nobody waits for the end
@@ -94,6 +96,7 @@ class Lifecycle {
   void on(const JoinRequested& join);
   void on(const LeaveRequested& leave);
   void on(const UnlockRequested& unlock);
+  void on(const UnfenceRequested& unfence);
   void on(const MemberEnded& ended);
   void on(const StepEnded& ended);
   // These get a copy of the state, because they replace it.

@@ -34,6 +34,7 @@ enum class Step : uint8_t {
 
   kCheckForce,       // checks that this node can force a new cluster as requested; kRefused
   kForceNewCluster,  // stops the member, and rewrites its store; kRefused, kFailed
+  kUnfence,          // stops the member, and removes the fence from its store; kRefused, kFailed
 
   kAnnounceLeave,  // tells the node to leave; ends with the input MemberEnded
   kFlush,          // does nothing while the last messages are sent; kTimedOut
@@ -73,6 +74,10 @@ struct LeaveRequested {
 struct UnlockRequested {
   RequestId request = 0;
 };
+struct UnfenceRequested {
+  RequestId request = 0;
+  bool is_fenced = false;
+};
 // The node has left its cluster, or was removed. At most once for each Step::kStartMember.
 struct MemberEnded {
   std::string reason;
@@ -84,7 +89,7 @@ struct StepEnded {
   Error error = {};  // for kRefused and kFailed
 };
 using Input = std::variant<StartRequested, InitRequested, JoinRequested, LeaveRequested,
-                           UnlockRequested, MemberEnded, StepEnded>;
+                           UnlockRequested, UnfenceRequested, MemberEnded, StepEnded>;
 
 // Replaces the previous step and its timeout.
 struct RunStep {

@@ -40,6 +40,7 @@ inline constexpr Kind kKinds[] = {
     {"no-cluster", kNode, "the node that you asked is in no cluster"},
     {"no-leader", kNode, "the worker that you asked has lost the leader"},
     {"manager-locked", kNode, "the manager that you asked waits for the unlock key"},
+    {"node-fenced", kNode, "the board that you asked has the same card as another one"},
     {"node-silent", kLiveness, "a node counts as ready, but has not answered within 1.4 s"},
     {"node-disconnected", kLiveness, "a node has no contact with the leader"},
     {"node-down", kLiveness, "the cluster regards a node as lost"},

@@ -12,6 +12,7 @@ void LocalNode::step(const Event& event, Effects& out) {
   Step step{event.now, event.wall, membership().node, prng_, out, {}, membership_.incarnation()};
   Instant agent_deadline = kNever;
   if (!left_) {
+    if (membership().is_fenced) fence_self(step);  // at the first step after a restart
     route(step, event.body);
     agent_deadline = run_to_completion(step);
     router_.route(step);
@@ -23,10 +24,9 @@ void LocalNode::step(const Event& event, Effects& out) {
 Instant LocalNode::run_to_completion(Step& step) {
   Instant agent_deadline = kNever;
   if (fence_reason()) {
-    agent_deadline = agent_.tick(step.now, step.wall);
     pump_agent(step);
     disk_.advance(step);
-    return agent_deadline;
+    return kNever;
   }
   const PeerIdentity self{membership().cluster, membership().node, membership().role};
   do {
@@ -128,12 +128,12 @@ Instant LocalNode::next_deadline(Instant agent_deadline) const {
 }
 
 // A fenced board runs no tasks, casts no votes, sends no more messages or gossip, and waits for its
-// operator.
+// operator. It deletes nothing, because it may be the original.
 void LocalNode::fence_self(Step& step) {
   if (fence_reason()) return;
   membership_.fence(step);
   election_.configure(step, {}, {});
-  agent_.stop_all(step.wall);
+  agent_.suspend();
   manager_.fenced(step);
   renewer_.cancel();
   step.to_self.clear();
@@ -162,6 +162,7 @@ Instant LocalNode::announce_leave(Step& step) {
 }
 
 bool LocalNode::is_shut_down() const {
+  if (fence_reason()) return agent_.is_shut_down();
   // When a whole site shuts down, the node of a mirror may be off already.
   const bool awaits_pass =
       std::ranges::any_of(agent_.volumes().passes().awaited_nodes(), [this](NodeId node) {

@@ -48,6 +48,9 @@ class LocalNode {
   // Returns the content of a new store for a node whose store is damaged. `membership`: never older
   // than the lost record. Errors: kPrecondition for an only manager.
   static Result<ports::Batch> rejoined(wire::Membership membership);
+  // Returns what must be on disk before a fenced board asks the cluster to admit it again. Errors:
+  // kCorrupt; kPrecondition if the disk contains no membership.
+  static Result<ports::Batch> unfenced(const ports::Loaded& loaded);
   // Returns nothing if the disk contains no cluster. Errors: kCorrupt.
   static Result<std::optional<wire::Membership>> membership_on(const ports::Loaded& loaded);
 
@@ -86,6 +89,8 @@ class LocalNode {
   // Why this board is fenced: another board with the same identity was first. Empty if it is not
   // fenced.
   const std::optional<std::string>& fence_reason() const { return membership_.fence_reason(); }
+  uint64_t incarnation() const { return membership_.incarnation(); }
+  bool has_session() const { return !fence_reason() && session_.is_open(); }
   bool leads() const { return manager_.leader() != nullptr; }
   // Number of sessions that have more assignments than fit into their window; 0 if this node does
   // not lead.

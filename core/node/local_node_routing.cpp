@@ -15,7 +15,8 @@ bool is_one_of(const EventBody& body) {
 
 bool is_ignored_when_fenced(const EventBody& body) {
   return is_one_of<PeerMessage, PeerRefused, PeerLost, BulkLost, GossipDatagram, GossipSync,
-                   ManagersFound, AddressChanged, CertificateRenewalDue, PathCheckRequested>(body);
+                   ManagersFound, AddressChanged, CertificateRenewalDue, PathCheckRequested,
+                   ShutdownChanged>(body);
 }
 
 wire::StatusReport sanitized(wire::StatusReport report) {
@@ -336,6 +337,11 @@ void LocalNode::receive_session_info(Step& step, NodeId from, const wire::Sessio
   }
   if (!info.managers.empty()) authorizer_.set_hinted_leader({});
   discovery_.update(step, info);
+  // The other board with this identity may have voted with that ID. The next registration asks for a new one.
+  if (membership().lost_raft_id == wire::kAnyRaftId) {
+    membership_.set_lost_raft_id(step.now, info.raft_id);
+    if (info.raft_id != 0) return session_.reopen(step, "this node needs a new Raft ID");
+  }
   // This node was demoted and promoted while it was away. Raft has dropped its old ID and waits for
   // the new one. IDs only increase, so a late message from an earlier leader cannot undo this.
   if (info.role == NodeRole::kManager && replica() && info.raft_id > membership().raft_id)

@@ -67,6 +67,7 @@ Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports
   if (!address.empty() && address != membership.address) membership.advertise.clear();
   membership.address = self->address;
   if (!address.empty()) membership.initial_ip.clear();
+  membership.is_fenced = false;  // the operator has chosen this card
   membership.managers = {{self->id, self->manager->raft_id, self->address}};
   membership.gossip_keys = tables.cluster()->gossip_keys;
   ports::Batch batch = Replica::only_member_batch(membership.raft_id, tables, loaded);
@@ -154,6 +155,25 @@ Result<ports::Batch> LocalNode::rejoined(wire::Membership membership) {
   }
   ports::Batch batch;
   batch.records[kMembershipRecord] = wire::encode(membership);
+  return batch;
+}
+
+// The other board has voted and acknowledged entries in this node's name, so this one returns like a
+// manager that has lost its store. One of two managers keeps its log: the second one could not add it
+// again alone, but was part of every majority, and so remembers all that the other board has promised.
+Result<ports::Batch> LocalNode::unfenced(const ports::Loaded& loaded) {
+  ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
+  if (!membership) return precondition("this node is not part of a cluster");
+  ports::Batch batch;
+  membership->is_fenced = false;
+  if (membership->role == NodeRole::kWorker || membership->managers.size() > 2) {
+    batch.reset_log = true;
+    batch.records[kLostRecord] = std::nullopt;
+    membership->role = NodeRole::kWorker;
+    membership->raft_id = 0;
+    membership->lost_raft_id = wire::kAnyRaftId;
+  }
+  batch.records[kMembershipRecord] = wire::encode(*membership);
   return batch;
 }
 

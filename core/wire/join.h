@@ -42,6 +42,9 @@ struct JoinRequest {
       field(10, "NeedsOwnName", &JoinRequest::needs_own_name));
 };
 
+// As Membership::lost_raft_id: whichever Raft ID the leader's tables have for this node.
+constexpr uint64_t kAnyRaftId = UINT64_MAX;
+
 // Everything that a new member needs.
 struct Membership {
   ClusterId cluster;
@@ -69,6 +72,8 @@ struct Membership {
   std::string floating_address = {};  // as last sent by the leader
   WallTime restored_at = {};          // see Cluster::restored_at
   uint32_t feature_level = 0;         // the cluster's, as last sent by the leader; 0: unknown
+  // Only on the node's own disk: another board with this identity was first (docs/decisions/0088).
+  bool is_fenced = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Cluster", &Membership::cluster), field(2, "Node", &Membership::node),
@@ -84,7 +89,8 @@ struct Membership {
       field(25, "InitialIP", &Membership::initial_ip),
       field(26, "FloatingAddr", &Membership::floating_address),
       field(30, "RestoredAt", &Membership::restored_at),
-      field(31, "FeatureLevel", &Membership::feature_level));
+      field(31, "FeatureLevel", &Membership::feature_level),
+      field(35, "Fenced", &Membership::is_fenced));
   bool operator==(const Membership&) const = default;
 };
 

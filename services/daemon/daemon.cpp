@@ -85,7 +85,8 @@ Status Daemon::open_services(std::string_view unlock_key) {
 void Daemon::stop(std::function<void()> done) {
   containers_->kill_orphans(nullptr);  // the daemon cannot wait for the end of their grace period
   Member* const member = member_.get();
-  if (member == nullptr || !member->node().fencing().is_armed() || member->is_shutting_down())
+  if (member == nullptr || !member->node().fencing().is_armed() || member->is_shutting_down() ||
+      member->node().fence_reason())
     return api_->close(std::move(done));
   member->driver().handle(node::DaemonStopping{});
   const Instant deadline = resources_->loop.now() + kDisarmTimeout;

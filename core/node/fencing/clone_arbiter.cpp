@@ -119,7 +119,7 @@ void CloneArbiter::receive(Step& step, NodeId from, const IdentityReply& reply) 
   const wire::Register& fenced = clone->registration;
   step.log("fencing").warn(
       "another board uses a node's identity (a copied SD card?) and is fenced from the cluster; "
-      "run `edgeswarm leave --force` on that board, then join it again",
+      "run `edgeswarm status` on that board",
       {{"node", from},
        {"hostname", row ? row->description.hostname : ""},
        {"address", fenced.address.empty() ? "unknown" : fenced.address.to_string()}});

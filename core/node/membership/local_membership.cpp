@@ -14,7 +14,8 @@ namespace {
 
 constexpr const char* kFencedMessage =
     "another board uses this node's identity (a copied SD card?): this one is fenced from the "
-    "cluster; run `edgeswarm leave --force` on it, then join again";
+    "cluster. If it is the original, switch the other off, and run `edgeswarm node unfence` on it. "
+    "If it is the copy, run `edgeswarm leave --force` on it, and join it under another host name";
 
 // A clone can be a few starts ahead, but never this many.
 constexpr uint64_t kMaxStartsMissed = 1'000'000;
@@ -125,6 +126,12 @@ bool LocalMembership::raise_start_count(uint64_t starts) {
 void LocalMembership::fence(Step& step) {
   fence_reason_ = kFencedMessage;
   step.log("fencing").error(kFencedMessage);
+  if (!std::exchange(record_.is_fenced, true)) save(step.now);
+}
+
+void LocalMembership::set_lost_raft_id(Instant now, uint64_t raft_id) {
+  record_.lost_raft_id = raft_id;
+  save(now);
 }
 
 // Gossip remembers removed nodes only in memory. A worker has no tables, so it uses the leader's

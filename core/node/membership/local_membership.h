@@ -55,9 +55,11 @@ class LocalMembership {
   void set_role(NodeRole role, uint64_t raft_id);
   // A clone of this node has counted `starts`. Returns true if start_count() was raised above it.
   bool raise_start_count(uint64_t starts);
-  // Another board with this identity was first. The record stays as it is until the operator acts,
-  // because it is as valid as the other board's.
+  // Another board with this identity was first. Stores that, unless an earlier start has. The rest of
+  // the record stays until the operator acts, because it is as valid as the other board's.
   void fence(Step& step);
+  // Replaces wire::kAnyRaftId with the ID that the leader has named, which may be 0.
+  void set_lost_raft_id(Instant now, uint64_t raft_id);
 
   // Makes gossip ignore the removed nodes. `tables`: null on a worker.
   void forget_removed(gossip::Gossip& gossip, const state::Tables* tables) const;

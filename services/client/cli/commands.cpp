@@ -63,6 +63,8 @@ constexpr std::array kCommands{
             "Show details of one or more nodes", node_inspect},
     Command{"node update", "", "[OPTIONS] NODE", "Change a node's labels, availability or role",
             node_update},
+    Command{"node unfence", "", "", "Admit this board again after its card was copied",
+            node_unfence},
     Command{"node promote", "", "NODE [NODE...]", "Promote workers to managers", node_promote},
     Command{"node demote", "", "NODE [NODE...]", "Demote managers to workers", node_demote},
     Command{"node reboot", "", "[OPTIONS] NODE [NODE...]", "Reboot boards, one at a time",

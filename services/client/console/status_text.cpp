@@ -65,7 +65,7 @@ std::string headline(const schema::Overview& overview, size_t problems, size_t c
   } else {
     const schema::SelfOverview& self = overview.self;
     text += " on " + self.name + ".";
-    if (!self.is_manager && !self.managers.empty())
+    if (!self.is_manager && !self.managers.empty() && self.reason != Reason::kFenced)
       text += " A worker sees only itself; for the cluster, ask a manager, such as " +
               self.managers.front() + ".";
   }

@@ -50,6 +50,8 @@ struct LocalStatus {
   FloatingStatus floating = {};
   Reason reason = Reason::kNone;  // of `error`
   ClusterId cluster = {};         // empty while inactive
+  uint64_t incarnation = 0;       // 0 while inactive
+  bool has_session = false;       // with the leader
 };
 
 struct InitOptions {
@@ -232,6 +234,9 @@ class MembershipBackend {
   virtual void leave(bool force, Done<void> done) = 0;
   // Errors: kConflict if this node is not locked, kInvalid for a wrong key, kIo, kCorrupt.
   virtual void unlock(std::string key, Done<void> done) = 0;
+  // Removes the fence of this board; the cluster then decides again. Errors: kConflict if it has none,
+  // kUnavailable, kIo, kCorrupt.
+  virtual void unfence(Done<void> done) = 0;
   // Begins the shutdown of this node, or cancels it; repeating a call has no effect. Returns true
   // if there is nothing to wait for, as on a node that is locked or in no cluster.
   virtual bool request_shutdown(bool is_requested) = 0;

@@ -52,6 +52,11 @@ void MembershipController::unlock(std::string key, Done<void> done) {
   handle(membership::UnlockRequested{add(std::move(key), std::move(done))});
 }
 
+void MembershipController::unfence(Done<void> done) {
+  handle(
+      membership::UnfenceRequested{add({}, std::move(done)), status().reason == Reason::kFenced});
+}
+
 bool MembershipController::request_shutdown(bool is_requested) {
   Member* const member = member_.get();
   if (member == nullptr || member->node().has_left()) return true;
@@ -112,6 +117,8 @@ api::LocalStatus MembershipController::status() const {
   status.cluster = member->node().membership().cluster;
   status.address = member->node().membership().address;
   status.is_manager = member->node().tables() != nullptr;
+  status.incarnation = member->node().incarnation();
+  status.has_session = member->node().has_session();
   status.leader = member->node().leader();
   status.floating = member->floating_status();
   status.managers = member->node().managers();

@@ -40,6 +40,7 @@ class MembershipController final : public api::MembershipBackend {
   void join(api::JoinOptions options, Done<void> done) override;
   void leave(bool force, Done<void> done) override;
   void unlock(std::string key, Done<void> done) override;
+  void unfence(Done<void> done) override;
   bool request_shutdown(bool is_requested) override;
 
  private:

@@ -18,12 +18,14 @@ constexpr Duration kDiskRetryInterval = seconds(5);
 // How often `init` looks for the leader's first commits, which take about one sync of the disk.
 constexpr Duration kLeaderPollInterval = milliseconds(5);
 
-// Returns what the disk contains after the batch has been written. Pre: the batch has no entries,
-// and resets the log if there is one.
+// Returns what the disk contains after the batch has been written. Pre: the batch has no entries, and a
+// snapshot only if it replaces the whole log.
 ports::Loaded written(ports::Loaded before, const ports::Batch& batch) {
-  before.entries.clear();
-  before.lost.reset();
-  before.snapshot = batch.snapshot;
+  if (batch.reset_log || batch.snapshot) {
+    before.entries.clear();
+    before.lost.reset();
+    before.snapshot = batch.snapshot;
+  }
   if (batch.hard_state) before.hard_state = *batch.hard_state;
   for (const auto& [name, value] : batch.records) {
     if (value)
@@ -85,6 +87,8 @@ void MembershipSteps::run(membership::Step step, const RequestOptions& options) 
       return end(step, check_force(std::get<api::InitOptions>(options)), kRefused);
     case kForceNewCluster:
       return force_new_cluster();
+    case kUnfence:
+      return unfence();
     case kAnnounceLeave:
       return node_.member.get()->driver().leave();
     case kFlush:
@@ -275,6 +279,18 @@ void MembershipSteps::force_new_cluster() {
         "log entries are corrupt on this node's disk: the new cluster does not have their changes",
         {{"last_index", loaded_.lost->index}});
   }
+  loaded_ = written(std::move(loaded_), *batch);
+  node_.data.store().write(std::move(*batch), [this](const Status& status) { end(kStep, status); });
+}
+
+void MembershipSteps::unfence() {
+  constexpr auto kStep = membership::Step::kUnfence;
+  supervisor_.stop();
+  auto loaded = node_.data.open_store();
+  if (!loaded.ok()) return end(kStep, loaded.error());
+  loaded_ = std::move(*loaded);
+  auto batch = node::LocalNode::unfenced(loaded_);
+  if (!batch.ok()) return end(kStep, batch.error(), membership::Outcome::kRefused);
   loaded_ = written(std::move(loaded_), *batch);
   node_.data.store().write(std::move(*batch), [this](const Status& status) { end(kStep, status); });
 }

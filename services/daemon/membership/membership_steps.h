@@ -41,6 +41,7 @@ class MembershipSteps {
   void roll_back_join();
   Status check_force(const api::InitOptions& options);
   void force_new_cluster();
+  void unfence();
 
   const Resources& node_;
   Report report_;

@@ -188,6 +188,7 @@ void check_clock(const Overview& overview, const NodeOverview& node, const Findi
 
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
   const Findings found(all, "node", node.name, node.id);
+  if (overview.self.reason == Reason::kFenced) return;  // that explains all else
   if (!check_liveness(node, found)) return;
   const bool is_reported = node.id == overview.self.id && !overview.self.error.empty();
   if (node.readings && !is_reported) found.error("node-error", node.readings->error, kJournal);

@@ -17,8 +17,7 @@ using namespace schema;
 
 // Returns the command that helps with an error of this reason.
 std::string_view advice_for(Reason reason, std::string_view otherwise) {
-  if (reason == Reason::kShuttingDown) return "edgeswarm shutdown --cancel";
-  return reason == Reason::kFenced ? "edgeswarm leave --force" : otherwise;
+  return reason == Reason::kShuttingDown ? "edgeswarm shutdown --cancel" : otherwise;
 }
 
 // Checks the node that was asked, and the cluster as a whole.
@@ -35,6 +34,12 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
   if (asked.state == SwarmState::kPending)
     return self.error("no-cluster", "it is still entering a cluster" + with_colon(asked.error),
                       kJournal);
+  if (asked.reason == Reason::kFenced)
+    return self.error(
+        "node-fenced",
+        "fenced, because another board has a copy of the same card. This one may be the original; "
+        "if so, switch the other off, and run this command here. If not, flash it anew",
+        "edgeswarm node unfence");
 
   const std::optional<int64_t> stale_s = overview.stale_s;
   if (stale_s || overview.cluster_reason == Reason::kNoLeader) {

@@ -1,4 +1,6 @@
 """A second board gets a copy of a running board's card. It is fenced, and both sides report it."""
+import pathlib
+import shutil
 import time
 
 import pytest
@@ -96,3 +98,37 @@ def test_cloned_follower(lab):
 def test_cloned_leader(lab):
     """The clone of the leader is fenced, and the leader keeps its role."""
     check_cloned_manager(lab, lab.leader(), "leadcopy")
+
+
+def test_fenced_original(lab):
+    """The copy of a manager starts first. The original keeps its fence and its volumes over a reboot, and one command brings it back."""
+    manager = lab.leader()
+    original = next(lab[name] for name in ("m1", "m2", "m3") if lab[name] is not manager)
+    manager.es("service", "create", "--name", "db", "--constraint", f"node.hostname=={original.name}", "--detach",
+               "--mount", "src=db,dst=/named", "--mount", "dst=/anonymous", *SLEEPER)
+    manager.wait_running("db", 1)
+    volumes = pathlib.Path(original.data_dir, "volumes")
+    rows = [directory / "row" for directory in volumes.glob("*/_data")]
+    assert len(rows) == 2
+    clone = copy_card(lab, original, "first")
+    original.power_off()
+    shutil.copytree(volumes, f"{clone.data_dir}/volumes", symlinks=True)
+    for row in rows:
+        row.write_text("only on the original")
+    clone.start_daemon()
+    wait_for("the copy to be admitted", lambda: manager.nodes().get("first", {}).get("Status") == "Ready", 30)
+    original.power_on()
+    wait_for("the fence", lambda: "edgeswarm node unfence" in original.call("status").stdout, 30)
+    original.expect_refusal("fenced again", "node", "unfence")
+    for board in (lab.boards.pop(clone.name), original):
+        board.power_off()
+    status = original.power_on().call("status")
+    assert status.stdout.startswith("1 problem") and "…" not in status.stdout
+    assert status.returncode != 0 and "may be the original" in " ".join(status.stdout.split())
+    assert not original.shims() and all(row.exists() for row in rows)
+
+    original.es("node", "unfence")
+    lab.wait_ready(lab.boards, 3)
+    (task,) = wait_for("the database", lambda: [one for one in manager.running("db") if one["ID"] in original.task_ids()], 30)
+    assert original.es("exec", task["ID"], "cat", "/named/row") == "only on the original"
+    original.expect_refusal("is not fenced", "node", "unfence")

@@ -49,14 +49,16 @@ def test_clone_is_fenced(lab):
     original.start_daemon()
     lab.wait_ready(MEMBERS, 1)
     clone.kill_daemon()
-    again = start_until_fenced(clone, original)
+    clone.start_daemon()
+    clone.expect_refusal("is fenced", "service", "ls")
+    clone.expect_refusal("fenced again", "node", "unfence")
     assert {name: lab[name].task_ids() for name in MEMBERS} == tasks, (tasks, original.placement("new"))
     original.es("service", "update", "--detach", "--replicas", "6", "new")
     original.wait_running("new", 6)
     assert not clone.task_ids(), "expected no task on the clone"
     lab.boards.pop(clone.name)
     clone.power_off()
-    print(f"noticed after {took:.1f} and {again:.1f} s")
+    print(f"noticed after {took:.1f} s")
 
 
 def test_cold_start(lab):

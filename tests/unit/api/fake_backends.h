@@ -93,6 +93,7 @@ struct FakeMembership final : MembershipBackend {
   void unlock(std::string, Done<void> done) override {
     done(Error{Errc::kConflict, "swarm is not locked"});
   }
+  void unfence(Done<void> done) override { done(conflict("this board is not fenced")); }
   bool request_shutdown(bool is_requested) override {
     shutdowns.push_back(is_requested);
     return shutdowns.size() >= 3;

@@ -60,8 +60,7 @@ TEST_CASE(
     lan.start(clone);
     lan.run(seconds(10));
     CHECK(lan.at(clone).node->fence_reason().has_value());
-    CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") ==
-          1);
+    CHECK(lan.count(clone, "this one is fenced from the cluster. If it is the original") == 1);
     CHECK(lan.count(lan.manager, kLoggedByOriginal) == 1);
     CHECK_FALSE(lan.at(lan.manager).node->fence_reason().has_value());
     CHECK(lan.at(lan.manager).node->leads());

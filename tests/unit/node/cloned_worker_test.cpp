@@ -12,9 +12,8 @@ TEST_CASE(
   lan.start(clone);
   lan.run(seconds(10));
   CHECK(lan.at(clone).node->fence_reason().has_value());
-  CHECK(lan.count(clone, "this one is fenced from the cluster; run `edgeswarm leave --force`") ==
-        1);
-  CHECK(lan.count(lan.manager, "then join it again node=" + kWorkerNode.to_string() +
+  CHECK(lan.count(clone, "this one is fenced from the cluster. If it is the original") == 1);
+  CHECK(lan.count(lan.manager, "on that board node=" + kWorkerNode.to_string() +
                                    " hostname=w1 address=10.0.0.3:2377") == 1);
   CHECK(lan.count(lan.worker, "another board uses a copy of this node's identity") == 1);
   CHECK(lan.at(clone).node->agent().session_check().session == 0);

@@ -10,6 +10,7 @@ Result<int> init(Call& call);
 Result<int> join(Call& call);
 Result<int> join_token(Call& call);
 Result<int> leave(Call& call);
+Result<int> node_unfence(Call& call);
 Result<int> shutdown_node(Call& call);
 Result<int> time_ls(Call& call);
 Result<int> time_set(Call& call);

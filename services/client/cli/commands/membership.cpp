@@ -14,6 +14,8 @@
 #include "services/client/cli/commands/all.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/engine_client.h"
+#include "services/client/progress/admission.h"
+#include "services/client/progress/wait.h"
 #include "services/client/spec/values.h"
 #include "services/shared/json/json.h"
 #include "services/shared/json/write.h"
@@ -79,6 +81,10 @@ std::string address_lines(const std::string& token) {
 
 constexpr size_t kMaxAddresses = 16;      // more than a cluster needs managers
 constexpr size_t kMaxTokenBytes = 4'096;  // must exceed a token with kMaxTokenAddresses addresses
+
+constexpr Duration kUnfenceTimeout = seconds(30);  // covers an election and the leader's challenge
+// An only manager admits itself at once, and then learns of the other board from a worker.
+constexpr Duration kUnfenceSettleTime = seconds(3);
 
 // Returns the first word of a file, or of standard input for "-". Errors: kIo, kInvalid.
 Result<std::string> read_token(const std::string& path) {
@@ -217,6 +223,32 @@ Result<int> leave(Call& call) {
   EngineClient engine(call.endpoint);
   ES_CHECK(engine.post("/swarm/leave" + query({{"force", force ? "1" : ""}})));
   call.console.out("This node left the cluster.\n");
+  return kExitSuccess;
+}
+
+Result<int> node_unfence(Call& call) {
+  Syntax syntax(call, {"node unfence"});
+  if (const auto code = syntax.parse()) return *code;
+
+  EngineClient engine(call.endpoint);
+  ES_CHECK(engine.remove("/edgeswarm/v1/fence"));
+  sleep_for(kUnfenceSettleTime);
+  ES_TRY(const schema::Admission admission, await_admission(engine, kUnfenceTimeout));
+  if (admission.is_fenced)
+    return conflict(
+        "the other board is still on, so this one is fenced again; switch the other off, and "
+        "repeat the command");
+  if (admission.node.empty())
+    return conflict(
+        "the node of this board was removed from the cluster; its volumes are still here. Run "
+        "`edgeswarm leave`, and join it again");
+  if (!admission.is_admitted)
+    return unavailable(
+        "this board is no longer fenced, but no leader has answered yet; start the other managers, "
+        "and run `edgeswarm status`");
+  call.console.out(
+      "This board is in the cluster again.\nFlash the other card anew: after a power cut, it could "
+      "be first again.\n");
   return kExitSuccess;
 }
 

@@ -27,7 +27,7 @@ CommandScope scope_of(const Command& command) {
       {CommandScope::kChangesBoard,
        "init,join,leave,restore,shutdown,swarm unlock,bundle apply,volume create,volume "
        "prune,"
-       "volume rm,volume unfence,image pull,image tag,image prune,image rm"},
+       "volume rm,volume unfence,node unfence,image pull,image tag,image prune,image rm"},
       {CommandScope::kReadsBoard,
        "info,version,image ls,image inspect,image history,image save,"
        "volume ls,volume inspect"},

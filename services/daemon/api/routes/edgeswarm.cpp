@@ -8,6 +8,7 @@
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/metrics.h"
 #include "services/daemon/api/routes/routes.h"
+#include "services/shared/schema/admission.h"
 #include "services/shared/schema/checks.h"
 #include "services/shared/schema/join.h"
 
@@ -29,6 +30,16 @@ void join(const CallPtr& call) {
         const LocalStatus status = call->membership.status();
         call->reply(json::write(schema::JoinResponse{status.node, status.is_manager}));
       }));
+}
+
+void show_admission(const CallPtr& call) {
+  const LocalStatus status = call->membership.status();
+  call->reply(json::write(schema::Admission{status.node, std::to_string(status.incarnation),
+                                            status.has_session, status.reason == Reason::kFenced}));
+}
+
+void remove_fence(const CallPtr& call) {
+  call->membership.unfence(Call::then<void>(call, [call] { call->reply_empty(204); }));
 }
 
 // ?node= selects one of several copies.
@@ -174,6 +185,8 @@ void show_metrics(const CallPtr& call) { call->responder.send(metrics_response(*
 
 constexpr std::array kEdgeswarmRoutes{
     Route{"POST", "/edgeswarm/v1/join", Access::kAnyNode, join},
+    Route{"GET", "/edgeswarm/v1/admission", Access::kAnyNode, show_admission},
+    Route{"DELETE", "/edgeswarm/v1/fence", Access::kAnyNode, remove_fence},
     Route{"POST", "/edgeswarm/v1/volumes/{}/abandon", Access::kManager, abandon_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/move", Access::kManager, move_volume},
     Route{"POST", "/edgeswarm/v1/volumes/{}/promote", Access::kManager, promote_volume},

@@ -163,7 +163,10 @@ void show_local_overview(const CallPtr& call) {
     node.role = status.is_manager ? schema::Role::kManager : schema::Role::kWorker;
     node.state = schema::NodeCondition::kReady;
   }
-  add_local_tasks(*call, node, out.services);
+  if (status.reason == Reason::kFenced)  // its tasks are those of the other board now
+    node.state = schema::NodeCondition::kDisconnected;
+  else
+    add_local_tasks(*call, node, out.services);
   out.overlaps = network_overlaps(*call);
   call->reply(json::write(out));
 }
