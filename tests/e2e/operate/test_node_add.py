@@ -53,6 +53,19 @@ def test_changed_host_key(lab, laptop):
     assert "as a candidate" in laptop.sh(f"{ADD} pi@pi-2")
 
 
+def test_copied_card(lab, laptop):
+    board, data = lab["pi-4"], "/var/lib/edgeswarm"
+    os.link(lab.package, f"{board.directory}/tmp/a.deb")
+    board.sh(f"dpkg -i /tmp/a.deb && systemctl stop edgeswarm && rm -r {data}/*")
+    lab["pi-2"].sh(f"systemctl stop edgeswarm && tar -C {data} -cf /tmp/card.tar . && systemctl start edgeswarm")
+    wait_for("the original", lambda: lab["pi-2"].get("/edgeswarm/v1/admission")["Admitted"], 30)
+    os.link(f"{lab['pi-2'].directory}/tmp/card.tar", f"{board.directory}/tmp/card.tar")
+    board.sh(f"tar -C {data} -xf /tmp/card.tar && systemctl start edgeswarm")
+    assert "flash it anew" in laptop.error_of(f"{ADD} root@pi-4")
+    assert "pi-4" not in laptop.sh("edgeswarm context ls --format '{{.Endpoints}}'")
+    board.es("leave")
+
+
 def test_three_managers_at_once(lab, laptop):
     assert "as a worker" in laptop.sh(f"{ADD} --worker pi@pi-3")
     assert managers(lab["pi-1"]) == ["pi-1"]

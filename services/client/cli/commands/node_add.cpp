@@ -8,6 +8,7 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/remote/board_selection.h"
+#include "services/client/cli/remote/copied_card.h"
 #include "services/client/cli/remote/installation.h"
 #include "services/client/cli/remote/manager_count.h"
 #include "services/client/console/document.h"
@@ -250,6 +251,8 @@ Status NodeAddition::run() {
   ES_TRY(const Membership before,
          check_membership(system.has_edgeswarm ? EngineClient(board_).get("/info").value_or({})
                                                : Json()));
+  if (before != Membership::kNone)
+    ES_CHECK(check_not_copied(call_.console, board_, manager_, context_));
   if (!options_.skips_key && !user_config_directory().empty()) {
     ES_TRY(wanted.key_setting, bundles::key_setting(call_.console, default_key_file()));
   }
@@ -261,6 +264,8 @@ Status NodeAddition::run() {
   ES_TRY(const bool is_healthy, prepare_board(call_.console, url_, system, wanted));
   ES_TRY(const Json info, EngineClient(board_).get("/info"));
   ES_TRY(const Membership membership, check_membership(info));
+  if (before == Membership::kNone && membership != Membership::kNone)  // its daemon was stopped
+    ES_CHECK(check_not_copied(call_.console, board_, manager_, context_));
   ES_TRY(const Membership after, membership != Membership::kNone
                                      ? change_role(membership, text_at(info, "/Swarm/NodeID"))
                                  : manager_.empty() ? create_cluster()
