@@ -448,6 +448,12 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_name(line, "quiescent", yes(has_raft && node->replica()->raft().is_quiescent())));
   ES_CHECK(expect_number(line, "containers", board->runtime().running().size()));
   ES_CHECK(expect_sentence(line, "trouble", condition));
+  ES_CHECK(expect_number(line, "raft_id", node == nullptr ? 0 : node->membership().raft_id));
+  std::string node_name = world_.node_name(board->id());
+  const std::string suffix = board->id().to_string().substr(0, 4);
+  if (node_name.ends_with("-" + suffix))
+    node_name.replace(node_name.size() - suffix.size(), suffix.size(), "ID");
+  ES_CHECK(expect_name(line, "name", node_name));
   std::vector<std::string> volumes;  // without the random end of a name
   for (const auto& [volume, settings] : board->runtime().volumes()) {
     volumes.push_back(settings.set_aside ? volume.substr(0, volume.rfind('-')) : volume);

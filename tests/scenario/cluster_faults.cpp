@@ -281,11 +281,11 @@ Status ClusterScenario::disk(Line& line) {
   return line.finish();
 }
 
-// `save` keeps a copy of the card's content; `restore` and `rot` need a board without power.
+// `save` keeps a copy of the card's content; the others need a board without power.
 Status ClusterScenario::card(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));
-  ES_TRY(const std::string word, line.word("save, restore or rot"));
+  ES_TRY(const std::string word, line.word("save, restore, rot or flash"));
   ES_CHECK(line.finish());
   if (word == "save") {
     cards_[name] = board->disk().content();
@@ -298,7 +298,11 @@ Status ClusterScenario::card(Line& line) {
     board->disk().insert(saved->second);
     return {};
   }
-  if (word != "rot") return invalid("'" + word + "' is none of save, restore and rot");
+  if (word == "flash") {
+    board->wipe();
+    return {};
+  }
+  if (word != "rot") return invalid("'" + word + "' is none of save, restore, rot and flash");
   return board->disk().corrupt_log(0) ? Status()
                                       : invalid("'" + name + "' has no entry to corrupt");
 }

@@ -81,8 +81,27 @@ Status ClusterScenario::join(Line& line) {
   ES_TRY(const NodeRole role, parse_role(role_text.value_or("worker")));
   ES_TRY(const std::string secret, take_token(line, role));
   ES_TRY(const bool refusal, take_refusal(line));
+  ES_TRY(const auto suffix, line.option("suffix"));
   ES_CHECK(line.finish());
+  ES_TRY(sim::Board * board, world_.board(name));
+  board->set_needs_own_name(suffix == "no");
   return check_join_outcome(refusal, world_.join(name, secret));
+}
+
+Status ClusterScenario::rename_board(Line& line) {
+  ES_TRY(const std::string name, line.word("a board"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  ES_TRY(const std::string hostname, line.word("a host name"));
+  board->set_hostname(hostname);
+  return line.finish();
+}
+
+Status ClusterScenario::unfence_board(Line& line) {
+  ES_TRY(const std::string name, line.word("a board"));
+  ES_TRY(sim::Board * board, world_.board(name));
+  if (!board->is_up()) return invalid("the daemon of " + name + " does not run");
+  board->unfence();
+  return line.finish();
 }
 
 // Only a manager's rejection counts as a refusal; other errors fail the line.

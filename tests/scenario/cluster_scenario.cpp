@@ -71,6 +71,8 @@ Status ClusterScenario::run(Line& line) {
       Handler{"restart", &ClusterScenario::restart},
       Handler{"disk", &ClusterScenario::disk},
       Handler{"card", &ClusterScenario::card},
+      Handler{"unfence", &ClusterScenario::unfence_board},
+      Handler{"hostname", &ClusterScenario::rename_board},
       Handler{"copy", &ClusterScenario::copy},
       Handler{"force-new-cluster", &ClusterScenario::force_new_cluster},
       Handler{"upgrade", &ClusterScenario::upgrade},

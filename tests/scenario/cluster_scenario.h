@@ -68,6 +68,8 @@ class ClusterScenario {
   Status card(Line& line);
   Status copy(Line& line);
   Status force_new_cluster(Line& line);
+  Status unfence_board(Line& line);
+  Status rename_board(Line& line);
   Status upgrade(Line& line);
   Status node_reboot(Line& line);
   Status announce_reboot(Line& line);

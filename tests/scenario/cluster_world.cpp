@@ -112,7 +112,8 @@ Status ClusterWorld::join(const std::string& name, const std::string& secret) {
   const sim::Board* leader = cluster_.leader();
   if (!leader) return invalid("nobody leads");
   found->join(leader->index(), secret, NodeAvailability::kActive);
-  return await_joined(*found, [&] { return is_ready(name); });
+  return await_joined(
+      *found, [&] { return found->is_up() && node_state(found->id()) == NodeState::kReady; });
 }
 
 Result<std::string> ClusterWorld::join_secret(NodeRole role) {

@@ -126,6 +126,7 @@ void Board::send_join_request() {
   request.description = description_;
   request.feature_level = feature_level_;
   request.address = address_;
+  request.needs_own_name = needs_own_name_;
   request.availability = joining_->availability;
   Board& manager = peers_(joining_->manager);
   std::string bytes = wire::encode(driver::Envelope{node::Message{request}});
@@ -200,6 +201,10 @@ std::optional<membership::Outcome> Board::run_step(const membership::RunStep& ru
       return kDone;
     case kStartMember:
       return start_member() ? kDone : kFailed;
+    case kUnfence:
+      stop_member();
+      disk_.write_now(node::LocalNode::unfenced(disk_.content()).value());
+      return kDone;
     case kAnnounceLeave:
       driver_->leave();
       return std::nullopt;
@@ -303,6 +308,16 @@ void Board::force_new_cluster() {
   const auto batch = node::LocalNode::forced_new_cluster(disk_.content(), {}, world_.wall());
   ES_ASSERT(batch.ok());
   disk_.write_now(*batch);
+}
+
+void Board::unfence() {
+  lifecycle_->handle(
+      membership::UnfenceRequested{kMembershipRequest, node()->fence_reason().has_value()});
+}
+
+void Board::set_hostname(std::string hostname) {
+  description_.hostname = std::move(hostname);
+  if (driver_) driver_->describe(description_);
 }
 
 void Board::copy_card(const Board& other) {

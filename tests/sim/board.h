@@ -82,6 +82,11 @@ class Board : private ports::Transport,
   void start();        // starts the daemon; powers the board on first
   // `init --force-new-cluster` on this manager. Pre: the daemon does not run.
   void force_new_cluster();
+  // `node unfence`. Pre: is_up().
+  void unfence();
+  void set_hostname(std::string hostname);
+  // Whether its joins are those of `edgeswarm join`, and not unattended ones.
+  void set_needs_own_name(bool needs) { needs_own_name_ = needs; }
   // Replaces this board's card with a copy of the other board's card. Pre: !is_up(), and `other`
   // has a certificate.
   void copy_card(const Board& other);
@@ -255,6 +260,7 @@ class Board : private ports::Transport,
     std::string secret;
     NodeAvailability availability = NodeAvailability::kActive;
   };
+  bool needs_own_name_ = false;
   std::optional<Joining> joining_;
   bool has_join_timer_ = false;  // for the next join request
   std::string join_refusal_;

@@ -276,10 +276,12 @@ void Invariants::check_task(const Task& task) {
 }
 
 // No overcommit: the leader's tables never promise more of a node's resources than it offers, and
-// none of its ports twice.
+// none of its ports twice. No other node has its name.
 void Invariants::check_node(const state::Tables& tables, NodeId id) {
   const auto node = tables.node(id);
   if (!node) return;
+  if (tables.nodes_named(node->description.hostname).size() > 1)
+    report_violation("two nodes have the name " + node->description.hostname);
   Resources promised;
   std::set<PortKey> ports;
   for (const auto& task : tables.tasks_of_node(id)) {
