@@ -6,6 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/assert.h"
 #include "core/base/big_endian.h"
+#include "core/base/text.h"
 #include "core/model/ipv6.h"
 
 namespace es::dns {
@@ -106,6 +107,35 @@ void add_record(std::string& response, uint16_t type, std::string_view data) {
   response += data;
 }
 
+// Returns false if a label is empty or too long.
+bool append_name(std::string& bytes, std::string_view name) {
+  while (!name.empty()) {
+    const auto [label, rest] = cut_at(name, '.');
+    if (label.empty() || label.size() > kMaxLabelBytes) return false;
+    bytes += static_cast<char>(label.size());
+    bytes += label;
+    name = rest;
+  }
+  bytes += '\0';
+  return true;
+}
+
+// Returns the data of the records in the answer section that have this type and size.
+std::vector<std::string_view> answers_in(std::string_view response, uint16_t type, size_t size) {
+  constexpr size_t kRecordHeadBytes = 10;  // type, class, TTL and length
+  std::vector<std::string_view> found;
+  if (response.size() < kHeaderSize) return found;
+  size_t at = kHeaderSize;
+  for (uint16_t i = u16_at(response, 4); i > 0 && skip_name(response, at); --i) at += 4;
+  for (uint16_t i = u16_at(response, 6); i > 0 && skip_name(response, at); --i) {
+    if (at + kRecordHeadBytes > response.size()) break;
+    const bool matches = u16_at(response, at) == type && u16_at(response, at + 8) == size;
+    at += kRecordHeadBytes + u16_at(response, at + 8);
+    if (matches && at <= response.size()) found.push_back(response.substr(at - size, size));
+  }
+  return found;
+}
+
 std::vector<std::string> rdata_of(const Answer& answer) {
   std::vector<std::string> data;
   for (const uint32_t address : answer.addresses) {
@@ -115,15 +145,8 @@ std::vector<std::string> rdata_of(const Answer& answer) {
       append_u32(data.emplace_back(), address);
   }
   if (answer.ptr_name.empty()) return data;
-  std::string& name = data.emplace_back();
-  for (std::string_view rest = answer.ptr_name; !rest.empty();) {
-    const std::string_view label = rest.substr(0, rest.find('.'));
-    ES_ASSERT(!label.empty() && label.size() <= kMaxLabelBytes);
-    name += static_cast<char>(label.size());
-    name += label;
-    rest.remove_prefix(std::min(rest.size(), label.size() + 1));
-  }
-  name += '\0';
+  const bool is_valid = append_name(data.emplace_back(), answer.ptr_name);
+  ES_ASSERT(is_valid);
   return data;
 }
 
@@ -158,20 +181,31 @@ bool skip_name(std::string_view message, size_t& at) {
 }
 
 std::vector<uint32_t> addresses_in(std::string_view response) {
-  constexpr size_t kRecordHeadBytes = 10;  // type, class, TTL and length
   std::vector<uint32_t> addresses;
-  if (response.size() < kHeaderSize) return addresses;
-  size_t at = kHeaderSize;
-  for (uint16_t i = u16_at(response, 4); i > 0 && skip_name(response, at); --i) at += 4;
-  for (uint16_t i = u16_at(response, 6); i > 0 && skip_name(response, at); --i) {
-    if (at + kRecordHeadBytes > response.size()) break;
-    const bool is_address = u16_at(response, at) == kTypeA && u16_at(response, at + 8) == 4;
-    at += kRecordHeadBytes + u16_at(response, at + 8);
-    if (is_address && at <= response.size())
-      addresses.push_back(uint32_t{u16_at(response, at - 4)} << 16 | u16_at(response, at - 2));
-  }
+  for (const std::string_view data : answers_in(response, kTypeA, 4))
+    addresses.push_back(static_cast<uint32_t>(read_big_endian(data)));
   return addresses;
 }
+
+std::vector<std::string> ipv6_addresses_in(std::string_view response) {
+  std::vector<std::string> addresses;
+  for (const std::string_view data : answers_in(response, kTypeAaaa, 16))
+    addresses.push_back(ipv6_text(data));
+  return addresses;
+}
+
+std::optional<std::string> make_query(std::string_view name, uint16_t type) {
+  if (name.empty() || name.size() + 2 > kMaxNameBytes) return std::nullopt;
+  std::string query(kHeaderSize, '\0');
+  query[2] = kFlagRd;
+  set_count(query, 4, 1);
+  if (!append_name(query, name)) return std::nullopt;
+  append_u16(query, type);
+  append_u16(query, kClassIn);
+  return query;
+}
+
+bool is_multicast_name(std::string_view name) { return cut_at(name, '.').second == "local"; }
 
 bool is_query(std::string_view message) {
   return message.size() >= kHeaderSize && (byte_at(message, 2) & kFlagQr) == 0;
@@ -233,6 +267,14 @@ std::string error_response(std::string_view message, Rcode rcode) {
 
 bool has_rcode(std::string_view response, Rcode rcode) {
   return response.size() >= kHeaderSize && (response[3] & 0xf) == static_cast<int>(rcode);
+}
+
+bool is_conclusive(std::string_view response) {
+  return has_rcode(response, Rcode::kNoError) || has_rcode(response, Rcode::kNxDomain);
+}
+
+bool has_truncation_flag(std::string_view response) {
+  return response.size() >= kHeaderSize && (byte_at(response, 2) & kFlagTc) != 0;
 }
 
 }  // namespace es::dns

@@ -1,6 +1,6 @@
 #pragma once
 // The DNS wire format (RFC 1035 §4, with EDNS of RFC 6891), as far as a server needs it that is
-// authoritative for a few names and relays all other queries.
+// authoritative for a few names and relays all other queries, and a client that asks for addresses.
 
 #include <cstddef>
 #include <cstdint>
@@ -59,6 +59,14 @@ bool is_query(std::string_view message);
 
 // Returns the addresses of the A records in the answer section of any message.
 std::vector<uint32_t> addresses_in(std::string_view response);
+// Returns those of the AAAA records, as text.
+std::vector<std::string> ipv6_addresses_in(std::string_view response);
+
+// Builds a query that asks for recursion, with the ID 0. Returns nothing if `name` or one of its
+// labels is empty or too long.
+std::optional<std::string> make_query(std::string_view name, uint16_t type);
+// True for NAME.local. Names with more labels belong to unicast DNS, as for nss-mdns.
+bool is_multicast_name(std::string_view name);
 
 // The RCODE and the answer section of a response.
 struct Answer {
@@ -77,5 +85,8 @@ std::string make_response(std::string_view message, const Query& query, const An
 std::string error_response(std::string_view message, Rcode rcode);
 // True if the header of `response` has this RCODE. Pre: it is not the extended RCODE kBadVers.
 bool has_rcode(std::string_view response, Rcode rcode);
+// True for NOERROR and NXDOMAIN. Any other response says nothing about the name (RFC 8767 §4).
+bool is_conclusive(std::string_view response);
+bool has_truncation_flag(std::string_view response);
 
 }  // namespace es::dns

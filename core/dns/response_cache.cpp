@@ -15,12 +15,15 @@ uint32_t u32_at(std::string_view bytes, size_t at) {
   return uint32_t{u16_at(bytes, at)} << 16 | u16_at(bytes, at + 2);
 }
 
-// NOERROR and NXDOMAIN (RFC 2308), unless truncated.
-bool is_cacheable(std::string_view response) {
-  constexpr char kTcBit = 0x02;
-  const int rcode = response[3] & 0xf;
-  return (response[2] & kTcBit) == 0 && (rcode == static_cast<int>(Rcode::kNoError) ||
-                                         rcode == static_cast<int>(Rcode::kNxDomain));
+// Returns `response` with the ID of `query`, and with `change` applied to each TTL.
+template <class Change>
+std::string reissued(std::string response, std::string_view query, Change change) {
+  response.replace(0, kIdSize, query.substr(0, kIdSize));
+  for (const size_t at : ttl_offsets(response).value_or(std::vector<size_t>())) {
+    const uint32_t ttl = change(u32_at(response, at));
+    for (int i = 0; i < 4; ++i) response[at + i] = static_cast<char>(ttl >> (24 - 8 * i));
+  }
+  return response;
 }
 
 }  // namespace
@@ -45,31 +48,33 @@ std::optional<std::vector<size_t>> ttl_offsets(std::string_view response) {
 }
 
 std::optional<std::string> ResponseCache::find(Instant now, const std::string& key,
-                                               std::string_view id) {
+                                               std::string_view id) const {
   const auto entry = entries_.find(key);
-  if (entry == entries_.end()) return std::nullopt;
-  if (now >= entry->second.expires_at) {
-    entries_.erase(entry);
-    return std::nullopt;
-  }
-  std::string response = entry->second.response;
-  response.replace(0, kIdSize, id.substr(0, kIdSize));
+  if (entry == entries_.end() || now >= entry->second.expires_at) return std::nullopt;
   const auto age_seconds = static_cast<uint32_t>((now - entry->second.stored_at).ms() / 1'000);
-  for (const size_t at : ttl_offsets(response).value_or(std::vector<size_t>())) {
-    const uint32_t ttl_left = u32_at(response, at) - std::min(age_seconds, u32_at(response, at));
-    for (int i = 0; i < 4; ++i) response[at + i] = static_cast<char>(ttl_left >> (24 - 8 * i));
-  }
-  return response;
+  return reissued(entry->second.response, id,
+                  [&](uint32_t ttl) { return ttl - std::min(age_seconds, ttl); });
 }
 
+std::optional<std::string> ResponseCache::find_stale(Instant now, const std::string& key,
+                                                     std::string_view id) const {
+  const auto entry = entries_.find(key);
+  if (entry == entries_.end() || now >= entry->second.expires_at + kMaxStaleTime)
+    return std::nullopt;
+  return reissued(entry->second.response, id,
+                  [](uint32_t ttl) { return std::min(ttl, kStaleTtlSeconds); });
+}
+
+// A response with the TTL 0 expires at once, but is kept: dnsmasq gives that TTL to the names of a LAN.
 void ResponseCache::insert(Instant now, std::string key, std::string_view response) {
-  if (response.size() > kMaxCachedBytes) return;
+  if (!is_conclusive(response)) return;
+  entries_.erase(key);
+  if (response.size() > kMaxCachedBytes || has_truncation_flag(response)) return;
   const auto offsets = ttl_offsets(response);
+  if (!offsets) return;
   // Without a record there is no TTL (RFC 2308 §5).
-  if (!offsets || offsets->empty() || !is_cacheable(response)) return;
-  Duration ttl = kMaxCacheTtl;
+  Duration ttl = offsets->empty() ? Duration() : kMaxCacheTtl;
   for (const size_t at : *offsets) ttl = std::min(ttl, seconds(1) * int64_t{u32_at(response, at)});
-  if (ttl <= Duration()) return;
   if (entries_.size() >= kMaxCachedResponses) {
     entries_.erase(std::ranges::min_element(
         entries_, {}, [](const auto& entry) { return entry.second.expires_at; }));

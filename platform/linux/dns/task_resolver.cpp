@@ -17,7 +17,7 @@ constexpr long kMaxRelayedPerNode = 256;
 constexpr size_t kMaxRelayedBytes = 4'096;
 // Per task; further ones are closed. Each can buffer kMaxReceivedBytes.
 constexpr size_t kMaxTcpConnections = 8;
-// RFC 7766 §6.2.3. Must exceed three upstream timeouts, the longest time for one query.
+// RFC 7766 §6.2.3. Must exceed Upstream::timeout, the longest time for one query.
 constexpr Duration kTcpIdleTimeout = seconds(10);
 // How long a query waits for a starting daemon to learn the names, before it gets SERVFAIL. Must
 // stay below the 5 s timeout of clients (resolv.conf(5)).
@@ -64,6 +64,7 @@ void QueryHandler::relay(std::string_view message, Send send) {
   Upstream upstream = context_.upstream(context_.client);
   std::string key(message.substr(2));  // without the ID
   key += transport_ == Transport::kTcp ? "\nstream\n" : "\ndatagram\n";
+  key += upstream.has_lan ? "lan\n" : "confined\n";
   key += upstream.servers;
   // The same address may be another server for another task.
   if (upstream.open_socket) key += context_.client.to_string();
@@ -73,6 +74,8 @@ void QueryHandler::relay(std::string_view message, Send send) {
   auto done = [this, position, query = std::string(message), key = std::move(key),
                send = std::move(send), relay_token = context_.relay_token](std::string response) {
     context_.cache.insert(context_.loop.now(), key, response);
+    if (!is_conclusive(response))
+      response = context_.cache.find_stale(context_.loop.now(), key, query).value_or(response);
     relayed_.erase(position);
     send(response.empty() ? error_response(query, Rcode::kServFail) : std::move(response));
   };
