@@ -22,7 +22,6 @@ function(system_library name version module)
 endfunction()
 
 system_library(archive 3.7.4 libarchive)
-system_library(cares 1.22 libcares)
 system_library(curl 8.6 libcurl)
 system_library(json 3.11 nlohmann_json)
 system_library(llhttp 9.2 libllhttp)

@@ -101,13 +101,6 @@ tp_directory(llhttp llhttp-${debian_architecture})
 file(GLOB llhttp_archive ${llhttp}/usr/lib/*/libllhttp.a)
 tp_library(llhttp INCLUDE ${llhttp}/usr/include LIBS ${llhttp_archive})
 
-# The mirror has no sources of this version of c-ares.
-tp_directory(cares cares-${debian_architecture})
-file(GLOB cares_archive ${cares}/usr/lib/*/libcares.a)
-file(GLOB cares_include ${cares}/usr/include ${cares}/usr/include/*-linux-*)
-tp_library(trixie_libc SOURCES ${ES_THIRD_PARTY_CONFIG}/trixie_libc.c)
-tp_library(cares INCLUDE ${cares_include} LIBS ${cares_archive} tp_trixie_libc)
-
 # Only for the assembler code of SHA-256, ChaCha20 and Poly1305, which Debian has generated and compiled.
 tp_directory(openssl openssl-${debian_architecture})
 file(GLOB openssl_archive ${openssl}/usr/lib/*/libcrypto.a)

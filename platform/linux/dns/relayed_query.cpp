@@ -1,7 +1,11 @@
 #include "platform/linux/dns/relayed_query.h"
 
+#include <net/if.h>
+
 #include <algorithm>
 
+#include "core/base/text.h"
+#include "core/dns/resolver_config.h"
 #include "core/model/ipv4.h"
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/dns/name_server.h"
@@ -15,11 +19,7 @@ namespace es::dns {
 namespace {
 
 constexpr uint16_t kDnsPort = 53;
-constexpr size_t kMaxServers = 3;  // as MAXNS of resolv.conf(5)
 constexpr size_t kIdSize = 2;
-// Per server. Must stay below the 5 s after which clients retry (resolv.conf(5)), so that the next
-// server is tried before that.
-constexpr Duration kUpstreamTimeout = seconds(2);
 
 constexpr uint16_t kMulticastPort = 5353;
 constexpr uint32_t kMulticastGroup = 0xe00000fb;  // 224.0.0.251
@@ -27,31 +27,27 @@ constexpr uint32_t kMulticastGroup = 0xe00000fb;  // 224.0.0.251
 constexpr int kLanAttempts = 3;
 constexpr Duration kLanTimeout = milliseconds(400);
 
-// Names with more labels belong to unicast DNS, as for nss-mdns.
 std::optional<Query> query_for_lan(std::string_view message) {
   const auto parsed = parse_query(message);
   const Query* const query = std::get_if<Query>(&parsed);
   if (query == nullptr || (query->type != kTypeA && query->type != kTypeAaaa) ||
-      !query->name.ends_with(".local") || std::ranges::count(query->name, '.') != 1)
+      !is_multicast_name(query->name))
     return std::nullopt;
   return *query;
 }
 
-std::vector<SocketAddress> name_servers(std::string_view text, bool is_in_task) {
-  constexpr std::string_view kKeyword = "nameserver";
-  std::vector<SocketAddress> servers;
-  while (!text.empty() && servers.size() < kMaxServers) {
-    std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
-    if (!line.starts_with(kKeyword)) continue;
-    line.remove_prefix(kKeyword.size());
-    const size_t start = line.find_first_not_of(" \t");
-    if (start == 0 || start == std::string_view::npos) continue;
-    line.remove_prefix(start);
-    SocketAddress server{std::string(line.substr(0, line.find_first_of(" \t\r#;"))), kDnsPort};
+std::vector<sockaddr_storage> name_servers(std::string_view text, bool is_in_task) {
+  std::vector<sockaddr_storage> servers;
+  for (const std::string& server : name_servers_in(text)) {
     // A service may name our own address with --dns. The query would loop.
-    if (is_in_task && server.ip == kServerAddress) continue;
-    if (transport::to_native(server).ok()) servers.push_back(std::move(server));
+    if (is_in_task && server == kServerAddress) continue;
+    const auto [ip, zone] = cut_at(server, '%');
+    const auto address = transport::to_native({std::string(ip), kDnsPort});
+    if (!address.ok()) continue;
+    servers.push_back(*address);
+    if (address->ss_family == AF_INET6 && !zone.empty())
+      reinterpret_cast<sockaddr_in6*>(&servers.back())->sin6_scope_id =
+          whole_number<uint32_t>(zone).value_or(if_nametoindex(std::string(zone).c_str()));
   }
   return servers;
 }
@@ -62,6 +58,7 @@ RelayedQuery::RelayedQuery(loop::Loop& loop, Upstream upstream, std::string mess
                            Transport transport, OnResponse done)
     : loop_(loop),
       servers_(name_servers(upstream.servers, upstream.open_socket != nullptr)),
+      server_timeout_(upstream.timeout / std::max<int64_t>(std::ssize(servers_), 2)),
       open_socket_(std::move(upstream.open_socket)),
       message_(std::move(message)),
       id_(message_.substr(0, kIdSize)),
@@ -105,12 +102,12 @@ void RelayedQuery::try_next_server() {
   tcp_.reset();
   received_.clear();
   while (next_ < servers_.size()) {
-    const auto server = transport::to_native(servers_[next_++]);
+    const sockaddr_storage& server = servers_[next_++];
     message_.replace(0, kIdSize, crypto::random_bytes(kIdSize));
     const bool is_sent = transport_ == Transport::kUdp
-                             ? send_datagram(reinterpret_cast<const sockaddr*>(&server.value()))
-                             : connect_stream(server.value());
-    if (is_sent) return timeout_.after(kUpstreamTimeout);
+                             ? send_datagram(reinterpret_cast<const sockaddr*>(&server))
+                             : connect_stream(server);
+    if (is_sent) return timeout_.after(server_timeout_);
   }
   finish({});
 }
@@ -143,7 +140,7 @@ void RelayedQuery::on_datagram(ssize_t size, const char* bytes) {
   if (size < 0) return lan_query_ ? void() : try_next_server();  // ICMP port unreachable
   const std::string_view response(bytes, static_cast<size_t>(size));
   if (response.substr(0, kIdSize) != std::string_view(message_).substr(0, kIdSize)) return;
-  if (!lan_query_) return finish(response);
+  if (!lan_query_) return on_response(response);
   // Small responders omit the question, or set flags that resolvers reject.
   const Answer answer{Rcode::kNoError, addresses_in(response), {}};
   if (!answer.addresses.empty())
@@ -171,7 +168,14 @@ void RelayedQuery::on_written(int status) {
 void RelayedQuery::on_read(ssize_t size, const char* bytes) {
   if (size < 0) return try_next_server();
   received_.append(bytes, static_cast<size_t>(size));
-  if (const auto response = take_framed(received_)) finish(*response);
+  if (const auto response = take_framed(received_)) on_response(*response);
+}
+
+void RelayedQuery::on_response(std::string_view response) {
+  const bool has_failed =
+      has_rcode(response, Rcode::kServFail) || has_rcode(response, Rcode::kRefused);
+  if (has_failed && next_ < servers_.size()) return try_next_server();
+  finish(response);
 }
 
 // Must be the last call: `done_` may destroy this object.

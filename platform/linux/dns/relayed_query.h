@@ -1,7 +1,7 @@
 #pragma once
-// RelayedQuery: a task's query for a name outside the cluster. It is forwarded unchanged (RFC 5625)
-// to one upstream server after the other, until one responds. For NAME.local, the node's LANs are
-// asked first, with a one-shot query of multicast DNS (RFC 6762 §5.1).
+// RelayedQuery: a query of a task or of the daemon for a name outside the cluster. It is forwarded
+// unchanged (RFC 5625) to one upstream server after the other, until one answers. For NAME.local, the
+// node's LANs are asked first, with a one-shot query of multicast DNS (RFC 6762 §5.1).
 
 #include <functional>
 #include <string>
@@ -19,13 +19,16 @@ namespace es::dns {
 
 enum class Transport : uint8_t { kUdp, kTcp };
 
-// The upstream name servers of a task.
+// The upstream name servers of a task, or of the node.
 struct Upstream {
   std::string servers;  // as in resolv.conf(5); the first three count
   // Opens a socket in the task's network namespace, as socket(2) does, for the servers of `--dns`.
   // Empty for the node's own servers, which the task itself may not be able to reach.
   std::function<os::FileHandle(int family, int type)> open_socket = {};
   bool has_lan = false;  // the task may ask the hosts of the node's LANs
+  // The servers share this time. The default is below the 5 s after which clients give up
+  // (resolv.conf(5)), so that they still get a stale response. None has more than half of it.
+  Duration timeout = seconds(4);
 };
 
 class RelayedQuery {
@@ -51,10 +54,12 @@ class RelayedQuery {
   void on_read(ssize_t size, const char* bytes);
   void on_written(int status);
   void on_datagram(ssize_t size, const char* bytes);
+  void on_response(std::string_view response);
   void finish(std::string_view response);
 
   loop::Loop& loop_;
-  const std::vector<SocketAddress> servers_;
+  const std::vector<sockaddr_storage> servers_;
+  const Duration server_timeout_;
   const decltype(Upstream::open_socket) open_socket_;
   std::string message_;   // with an ID of our own
   const std::string id_;  // that the task chose

@@ -4,6 +4,7 @@
 
 #include <cerrno>
 
+#include "core/base/text.h"
 #include "core/model/address.h"
 #include "platform/linux/http_client/tls_backend.h"
 #include "platform/linux/os/os_error.h"
@@ -22,6 +23,7 @@ constexpr size_t kMaxErrorBodyBytes = 256 << 10;
 constexpr size_t kMinProgressBytes = 4 << 10;
 // The longest wait before a cancellation is noticed; as in os::Cancellation.
 constexpr int kPollIntervalMs = 50;
+constexpr Duration kAddressLifetime = minutes(1);  // as in libcurl
 
 Error not_http() { return corrupt("the server's response is not valid HTTP"); }
 
@@ -54,12 +56,6 @@ T get_info(const std::shared_ptr<void>& easy, CURLINFO name) {
   T value = 0;
   curl_easy_getinfo(easy.get(), name, &value);
   return value;
-}
-
-// The time of the lookup also stays 0 on a reused connection, but there the request is sent at once.
-bool is_resolving(const std::shared_ptr<void>& easy) {
-  return get_info<curl_off_t>(easy, CURLINFO_NAMELOOKUP_TIME_T) == 0 &&
-         get_info<long>(easy, CURLINFO_REQUEST_SIZE) == 0;
 }
 
 // libcurl's own sockets would be inherited by the programs that the daemon starts.
@@ -121,9 +117,8 @@ void Download::set_options() {
   set_option(easy_, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>((request_.timeout / 2).ms()));
   set_option(easy_, CURLOPT_SSL_SESSIONID_CACHE, 0L);
   set_option(easy_, CURLOPT_NOSIGNAL, 1L);
-  // A system's libcurl may prefer HTTP/2, and would wait for a thread that is stuck in getaddrinfo.
+  // A system's libcurl may prefer HTTP/2.
   set_option(easy_, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
-  set_option(easy_, CURLOPT_QUICK_EXIT, 1L);
 }
 
 void Download::set_callbacks() {
@@ -148,7 +143,25 @@ void Download::set_callbacks() {
     set_option(easy_, option, static_cast<void*>(this));
 }
 
+// libcurl gets the addresses, so that it never looks up a name itself.
+Status Download::set_addresses() {
+  const Endpoint& first = request_.proxy ? *request_.proxy : request_.server;
+  if (is_numeric_ip(first.host)) return {};
+  if (os::steady_now() >= pool_.addresses_expire_at) {
+    pool_.addresses.clear();
+    pool_.addresses_expire_at = os::steady_now() + kAddressLifetime;
+  }
+  std::vector<std::string>& addresses = pool_.addresses[first.host];
+  if (addresses.empty()) {
+    ES_TRY(addresses, request_.resolver.resolve(first.host, request_.timeout / 4, cancellation_));
+  }
+  addresses_ = make_list({address_of(first) + ":" + joined_with(addresses, ",")});
+  set_option(easy_, CURLOPT_RESOLVE, addresses_.get());
+  return {};
+}
+
 Status Download::read_head() {
+  ES_CHECK(set_addresses());
   ES_TRY(tls_, TlsBackend::attach(easy_.get(), request_));
   const CURLMcode added = curl_multi_add_handle(multi_.get(), easy_.get());
   ES_ASSERT(added == CURLM_OK);
@@ -177,9 +190,6 @@ Status Download::receive() {
   }
   if (waited_ > request_.timeout)
     return Error{Errc::kTimeout, "the server does not answer, or is too slow"};
-  // Many clusters have no uplink, and libcurl has no option to shorten the retries of c-ares.
-  if (waited_ > request_.timeout / 4 && is_resolving(easy_))
-    return error_from(CURLE_COULDNT_RESOLVE_HOST);
   const Instant start = os::steady_now();
   int count = 0;
   CURLMcode code = curl_multi_poll(multi_.get(), nullptr, 0, kPollIntervalMs, nullptr);
@@ -237,10 +247,6 @@ Error Download::error_from(int curl_code) const {
         os::os_error("cannot connect to " + address_of(first), static_cast<int>(code)).message);
   };
   switch (curl_code) {
-    case CURLE_COULDNT_RESOLVE_HOST:
-    case CURLE_COULDNT_RESOLVE_PROXY:
-      return unavailable("cannot find the address of " + first.host +
-                         "; check the name, and the name servers in /etc/resolv.conf");
     case CURLE_COULDNT_CONNECT:
       return cannot_connect(get_info<long>(easy_, CURLINFO_OS_ERRNO));
     case CURLE_OPERATION_TIMEDOUT:

@@ -3,6 +3,7 @@
 // redirects. Blocks, so never use it on the loop's thread.
 
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,6 +22,9 @@ class TlsBackend;
 // A download takes it, and puts it back when the response has ended.
 struct ConnectionPool {
   std::shared_ptr<void> multi;
+  // The addresses by host, so that the requests of one pull share their lookups.
+  std::map<std::string, std::vector<std::string>> addresses;
+  Instant addresses_expire_at;
 };
 
 class Download final : public layers::ByteSource {
@@ -44,6 +48,7 @@ class Download final : public layers::ByteSource {
   Download(const Request& request, ConnectionPool& pool, const os::Cancellation& cancellation);
   void set_options();
   void set_callbacks();
+  Status set_addresses();
   Status read_head();
   Status receive();
   Status on_header(std::string_view line);
@@ -65,6 +70,7 @@ class Download final : public layers::ByteSource {
   std::array<char, 256> error_text_{};
   std::shared_ptr<curl_slist> headers_;
   std::shared_ptr<curl_slist> proxy_headers_;
+  std::shared_ptr<curl_slist> addresses_;
   std::shared_ptr<void> multi_;
   std::shared_ptr<void> easy_;  // last, because it refers to the other members
 };

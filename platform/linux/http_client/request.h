@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/base/time.h"
+#include "platform/linux/dns/resolver.h"
 
 namespace es::http_client {
 
@@ -30,8 +31,9 @@ struct Request {
   std::optional<Endpoint> proxy = {};
   std::vector<std::string> proxy_headers = {};
   // The server must send 4 KiB within each `timeout` spent waiting for it. Connecting may take half
-  // of it, and the lookup of the name, which is a part of that, a quarter.
+  // of it, and the lookup of the name a quarter.
   Duration timeout;
+  dns::Resolver resolver = {};
 };
 
 }  // namespace es::http_client

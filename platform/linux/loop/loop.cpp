@@ -12,12 +12,24 @@ constexpr int kMaxClosingIterations = 1000;
 
 }  // namespace
 
-Loop::Loop() : read_buffer_(new char[kReadBufferSize]) {
-  ES_ASSERT(uv_loop_init(&native_) == 0);
+Loop::Loop() { ES_ASSERT(open().ok()); }
+
+Result<std::unique_ptr<Loop>> Loop::create() {
+  std::unique_ptr<Loop> loop(new Loop(Closed{}));
+  ES_CHECK(loop->open());
+  return loop;
+}
+
+Status Loop::open() {
+  if (const int code = uv_loop_init(&native_); code != 0)
+    return Error{Errc::kIo, std::string("cannot create an event loop: ") + uv_strerror(code)};
   native_.data = this;
+  read_buffer_.reset(new char[kReadBufferSize]);
+  return {};
 }
 
 Loop::~Loop() {
+  if (!read_buffer_) return;
   int iterations = 0;
   while (uv_loop_close(&native_) == UV_EBUSY) {
     ES_ASSERT(++iterations < kMaxClosingIterations);  // a handle outlives the loop

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 
+#include "core/base/result.h"
 #include "core/base/time.h"
 
 namespace es::loop {
@@ -14,6 +15,8 @@ namespace es::loop {
 class Loop {
  public:
   Loop();
+  // For a job, which must survive a lack of descriptors. Errors: kIo.
+  static Result<std::unique_ptr<Loop>> create();
   ~Loop();
   Loop(const Loop&) = delete;
   Loop& operator=(const Loop&) = delete;
@@ -21,8 +24,8 @@ class Loop {
   // Runs until stop(), or until there is nothing to wait for.
   void run();
   void stop();
-  // Runs the loop until `condition` is true. Returns false if `deadline` passes first. For tests
-  // and for shutting down.
+  // Runs the loop until `condition` is true. Returns false if `deadline` passes first. For tests,
+  // jobs with their own loop, and shutting down.
   bool run_until(Instant deadline, const std::function<bool()>& condition);
 
   // CLOCK_MONOTONIC.
@@ -38,8 +41,12 @@ class Loop {
   // Must hold the largest UDP datagram. libuv suggests the same size.
   static constexpr unsigned kReadBufferSize = 64 * 1024;
 
+  struct Closed {};
+  explicit Loop(Closed) {}
+  Status open();
+
   uv_loop_t native_;
-  std::unique_ptr<char[]> read_buffer_;
+  std::unique_ptr<char[]> read_buffer_;  // null until open() has succeeded
 };
 
 }  // namespace es::loop

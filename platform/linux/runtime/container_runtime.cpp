@@ -79,7 +79,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
           },
           options_.log.with_component("network"), options_.has_ipv6),
       resolv_confs_(loop, options_.log),
-      volumes_(loop, options_.volumes_directory, options_.log),
+      volumes_(loop, options_.volumes_directory, options_.log, options_.resolver),
       starts_({loop, volumes_,
                [this](const ports::ContainerConfig& config) { return launch(config); },
                [this](TaskId task, std::string reason) {

@@ -9,6 +9,7 @@
 #include "core/base/log.h"
 #include "core/base/time.h"
 #include "core/model/log_driver.h"
+#include "platform/linux/dns/resolver.h"
 #include "platform/linux/loop/handle.h"
 #include "platform/linux/runtime/devices.h"
 
@@ -37,6 +38,7 @@ struct RuntimeOptions {
   bool has_ipv6 = true;   // the kernel can give containers IPv6 addresses
   int64_t cpu_count = 1;  // determines the weight of the tasks' cgroup
   Logger log;
+  dns::Resolver resolver = {};  // for NFS servers
 };
 
 }  // namespace es::runtime

@@ -1,1 +1,1 @@
-es_module(linux_volumes DEPS base model wire ports linux_layers linux_loop linux_os linux_transport LIBS tp_cares)
+es_module(linux_volumes DEPS base model wire ports linux_dns linux_layers linux_loop linux_os linux_transport)

@@ -39,9 +39,10 @@ bool is_named_volume(const Mount& mount) {
 
 }  // namespace
 
-LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log)
+LocalVolumes::LocalVolumes(loop::Loop& loop, std::string directory, Logger log,
+                           dns::Resolver resolver)
     : loop_(loop),
-      store_(std::move(directory)),
+      store_(std::move(directory), std::move(resolver)),
       log_(std::move(log)),
       scan_timer_(loop, [this] { start_scan(); }),
       results_(loop, loop::Jobs::kMaxJobs),

@@ -24,7 +24,7 @@ class LocalVolumes final : public ports::Volumes {
  public:
   using Listener = std::function<void(std::vector<VolumeSummary>)>;
 
-  LocalVolumes(loop::Loop& loop, std::string directory, Logger log);
+  LocalVolumes(loop::Loop& loop, std::string directory, Logger log, dns::Resolver resolver = {});
   // Waits for the work that was requested.
   ~LocalVolumes() override;
 

@@ -14,7 +14,6 @@
 #include "platform/linux/os/file_handle.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/transport/native_address.h"
-#include "platform/linux/volumes/host_lookup.h"
 
 namespace es::volumes {
 
@@ -58,9 +57,10 @@ bool accepts_connections(const SocketAddress& server) {
 }
 
 // The kernel takes only addresses, and would wait minutes for a server that is off.
-Result<std::string> find_server(const Volume& volume) {
+Result<std::string> find_server(const Volume& volume, const dns::Resolver& resolver) {
   const auto port = static_cast<uint16_t>(std::atoi(volume.flag_value("port").c_str()));
-  ES_TRY(const auto addresses, resolve_host(volume.flag_value("addr")));
+  ES_TRY(const auto addresses,
+         resolver.resolve(volume.flag_value("addr"), seconds(5), os::Cancellation()));
   for (const std::string& address : addresses) {
     if (accepts_connections({address, port == 0 ? kNfsPort : port})) return address;
   }
@@ -69,10 +69,10 @@ Result<std::string> find_server(const Volume& volume) {
 
 }  // namespace
 
-Status mount_nfs(const Volume& volume, const std::string& path) {
+Status mount_nfs(const Volume& volume, const std::string& path, const dns::Resolver& resolver) {
   if (is_mount_point(path)) return {};
   ES_CHECK(os::make_directories(path, 0700));
-  ES_TRY(const std::string address, find_server(volume));
+  ES_TRY(const std::string address, find_server(volume, resolver));
   const std::string given = volume.option("o");
   std::string options = "addr=" + address;
   unsigned long flags = 0;

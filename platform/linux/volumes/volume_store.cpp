@@ -503,7 +503,7 @@ Result<Mount> VolumeStore::attach(Mount mount, const std::string& rootfs,
   mount.read_only = mount.read_only || volume.has_flag("ro");
   if (volume.is_nfs()) {
     mount.source = nfs_path(volume.name);
-    ES_CHECK(mount_nfs(volume, mount.source));
+    ES_CHECK(mount_nfs(volume, mount.source, resolver_));
   }
   if (volume.is_bind() || volume.is_nfs())
     return mount;  // perhaps on a file server that hangs: only the shim accesses it

@@ -28,6 +28,7 @@
 #include "core/model/mount.h"
 #include "core/model/volume.h"
 #include "core/model/volume_copy.h"
+#include "platform/linux/dns/resolver.h"
 #include "platform/linux/volumes/volume_index.h"
 #include "platform/linux/volumes/volume_merge.h"
 
@@ -47,9 +48,11 @@ Status write_stamp(const std::string& directory, uint64_t stamp, WallTime settle
 // For the errors, see core/ports/volumes.h.
 class VolumeStore {
  public:
-  // `directory`: absolute; created with the first volume.
-  explicit VolumeStore(std::string directory)
-      : directory_(std::move(directory)), index_(directory_ + ".index") {}
+  // `directory`: absolute; created with the first volume. `resolver` finds NFS servers.
+  explicit VolumeStore(std::string directory, dns::Resolver resolver = {})
+      : directory_(std::move(directory)),
+        index_(directory_ + ".index"),
+        resolver_(std::move(resolver)) {}
 
   Result<std::vector<Volume>> list() const;
   // Returns all named volumes, by name, or an error: the cluster takes a missing one for removed.
@@ -110,6 +113,7 @@ class VolumeStore {
 
   const std::string directory_;
   const VolumeIndex index_;
+  const dns::Resolver resolver_;
 };
 
 }  // namespace es::volumes

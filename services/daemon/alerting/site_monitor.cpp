@@ -118,6 +118,7 @@ void SiteMonitor::poll() {
   next_poll_at_ = kNever;
   Session* const current = session();
   if (current == nullptr) return remove_history_of_worker(node_);
+  current->lookup.update(node_.member.tables()->cluster()->alerts);
   if (!current->starts && !node_.member.tables()->cluster()->alerts.receivers.empty())
     current->starts.emplace(node_);
   const Instant now = node_.loop.now();

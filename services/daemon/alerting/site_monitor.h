@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "services/daemon/alerting/alert_sender.h"
+#include "services/daemon/alerting/receiver_lookup.h"
 #include "services/daemon/alerting/start_counter.h"
 #include "services/daemon/api/backends.h"
 
@@ -27,11 +28,12 @@ class SiteMonitor final : public api::MonitorBackend {
   // What exists while this node is a manager of one cluster.
   struct Session {
     Session(const Resources& resources, ClusterId id)
-        : cluster(id), replica(resources), sender(resources, replica) {}
+        : cluster(id), replica(resources), sender(resources, replica), lookup(resources) {}
 
     const ClusterId cluster;
     HistoryReplica replica;
     AlertSender sender;
+    ReceiverLookup lookup;
     std::optional<StartCounter> starts;  // only with receivers, because it writes to the card
     // Until a barrier has passed, the changes of the tables are replayed ones.
     std::shared_ptr<bool> is_live = std::make_shared<bool>(false);

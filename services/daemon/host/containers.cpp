@@ -31,6 +31,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
   options_.api_socket = config::socket_in(settings.run_dir);
   options_.oci_runtime = settings.runtime;
   options_.resolve_cdi = cdi::resolve;
+  options_.resolver = settings.registries.resolver;
   options_.shim = shim;
   options_.has_ipv6 = host.description().ipv6_networks;
   options_.cpu_count = host.info().cpu_count;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/base/time.h"
+#include "platform/linux/dns/resolver.h"
 #include "services/shared/registry/url.h"
 
 namespace es::registry {
@@ -17,6 +18,7 @@ struct Settings {
   // Limit for a server that makes no progress (see http_client::Request). Must be long enough
   // for a slow uplink; a stalled download is retried only after it.
   Duration timeout = seconds(30);
+  dns::Resolver resolver = {};
 
   // True if plain HTTP and any certificate are accepted for `url`. As with Docker, this includes
   // the node itself.

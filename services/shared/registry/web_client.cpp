@@ -43,7 +43,8 @@ Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request
                                 .target = request.url.target,
                                 .headers = request.headers,
                                 .form = request.form,
-                                .timeout = settings_.timeout};
+                                .timeout = settings_.timeout,
+                                .resolver = settings_.resolver};
   if (!request.authorization.empty())
     outgoing.headers.push_back("Authorization: " + request.authorization);
   if (proxy) outgoing.proxy = endpoint_of(*proxy);

@@ -26,7 +26,9 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
                  [&flag, &to](const std::string& text) { return flag.apply(text, to); });
   }
   to.registries.proxies = registry::Proxies::from_environment();
-  return syntax.parse();
+  auto parsed = syntax.parse();
+  to.registries.resolver = {to.run_dir, to.data_dir};
+  return parsed;
 }
 
 void declare_config(Syntax& syntax, std::string& path) {

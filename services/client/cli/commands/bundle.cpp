@@ -118,6 +118,7 @@ Status read_apply_settings(const Console& console, const std::string& path,
     if (!problems.empty()) to.config_error = path + ": " + problems[0].message;
   }
   to.settings.registries.proxies = registry::Proxies::from_environment();
+  to.settings.registries.resolver = {to.settings.run_dir, to.settings.data_dir};
   return {};
 }
 
