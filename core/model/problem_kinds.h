@@ -63,6 +63,7 @@ inline constexpr Kind kKinds[] = {
     {"disk-low", kNode, "a disk is running out of space or inodes"},
     {"disk-missing", kNode, "a task runs without a disk that it mounts"},
     {"disk-saturated", kNode, "a disk has been busy all the time for 30 s"},
+    {"nfs-unreachable", kNode, "the NFS server of a running task does not answer"},
     {"memory-low", kNode, "less than 5 % of the memory are free (8 % on a small board)"},
     {"memory-pressure", kNode, "programs have waited for memory 10 % of a minute"},
     {"task-evicted", kNode, "in the last hour, a board had to end a task"},

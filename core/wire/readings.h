@@ -25,6 +25,7 @@ constexpr size_t kMaxCardReadings = 4;
 constexpr size_t kMaxMirrorReadings = 40;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
 constexpr size_t kMaxIncidents = 8;
+constexpr size_t kMaxSilentNfsServers = 4;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
 struct TaskReadings {
@@ -136,6 +137,18 @@ struct Incident {
   bool operator==(const Incident&) const = default;
 };
 
+// An NFS server that a running task has mounted, and that does not answer.
+struct SilentNfsServer {
+  std::string host;  // its name, or else its address
+  std::string address;
+  std::string task;  // one of those that use it: "web.1"
+
+  static constexpr auto kFields = field_list(field(1, "Host", &SilentNfsServer::host),
+                                             field(2, "Address", &SilentNfsServer::address),
+                                             field(3, "Task", &SilentNfsServer::task));
+  bool operator==(const SilentNfsServer&) const = default;
+};
+
 constexpr Duration kSampleInterval = minutes(1);
 constexpr size_t kMaxSamples = 24 * 60;
 
@@ -186,6 +199,7 @@ struct NodeReadings {
   // The names of the volumes of Docker on this board; only with the tasks.
   std::vector<std::string> docker_volumes = {};
   std::vector<CardWrites> card_writes = {};  // empty until the daemon has run for two days
+  std::vector<SilentNfsServer> silent_nfs_servers = {};
   // An address that the node uses without a lease, as "192.168.1.7 on eth0"; empty: none.
   std::string kept_address = {};
 
@@ -211,7 +225,8 @@ struct NodeReadings {
       field(25, "History", &NodeReadings::history),
       field(26, "DockerVolumes", &NodeReadings::docker_volumes),
       field(27, "CardWrites", &NodeReadings::card_writes),
-      field(35, "KeptAddress", &NodeReadings::kept_address));
+      field(35, "KeptAddress", &NodeReadings::kept_address),
+      field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };
 

@@ -98,6 +98,7 @@ class ContainerRuntime final : public ports::Runtime {
   // config.json is beside the plan's directory.
   Result<ExecPlan> plan_exec(TaskId task, const std::string& name) const;
   const cgroup::Tree& cgroups() const { return cgroups_; }
+  const dns::Resolver& resolver() const { return options_.resolver; }
 
  private:
   ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgroup::Tree cgroups,

@@ -175,6 +175,7 @@ class Member final : private driver::Host {
       ports_.post,
       ports_.runtime.cgroups(),
       ports_.data_dir,
+      ports_.runtime.resolver(),
       [this](TaskId task) { return ports_.runtime.bundle_directory(task); }};
   loop::Jobs path_scans_{ports_.post, 1};
   MemberStatistics statistics_;

@@ -4,11 +4,13 @@ namespace es::daemon {
 
 PressureMonitors::PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
                                    const cgroup::Tree& cgroups, const std::string& data_dir,
+                                   const dns::Resolver& resolver,
                                    MountMonitor::BundleDirectory bundle_directory)
     : work_(ports),
       memory_(ports.loop, cgroups, work_),
       wear_(ports.loop, cgroups, work_),
       mounts_(ports.loop, post, data_dir, std::move(bundle_directory), work_),
+      nfs_(post, resolver, work_),
       data_{{ports.loop, post, data_dir, data_dir, work_}, {ports.loop, data_dir, cgroups, work_}},
       volumes_{{ports.loop, post, data_dir + "/volumes", data_dir, work_},
                {ports.loop, data_dir + "/volumes", cgroups, work_}},
@@ -35,6 +37,7 @@ void PressureMonitors::poll_disks() {
   data_.poll();
   if (has_volumes_disk()) volumes_.poll();
   mounts_.poll();
+  nfs_.poll();
   wear_.poll();
 }
 
@@ -68,6 +71,7 @@ void PressureMonitors::add_readings(wire::NodeReadings& readings) {
   if (has_volumes_disk()) readings.volumes_disk = volumes_.readings();
   readings.incidents = work_.incidents();
   mounts_.add_readings(readings);
+  nfs_.add_readings(readings);
   wear_.add_readings(readings);
 }
 

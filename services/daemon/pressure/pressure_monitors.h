@@ -7,6 +7,7 @@
 #include "platform/linux/volumes/disk_probe.h"
 #include "services/daemon/pressure/memory_monitor.h"
 #include "services/daemon/pressure/mount_monitor.h"
+#include "services/daemon/pressure/nfs_monitor.h"
 #include "services/daemon/pressure/saturation_monitor.h"
 #include "services/daemon/pressure/space_monitor.h"
 #include "services/daemon/pressure/wear_monitor.h"
@@ -18,7 +19,7 @@ class PressureMonitors {
   // `cgroups` outlives this object.
   PressureMonitors(const LocalWork::Ports& ports, const loop::Post& post,
                    const cgroup::Tree& cgroups, const std::string& data_dir,
-                   MountMonitor::BundleDirectory bundle_directory);
+                   const dns::Resolver& resolver, MountMonitor::BundleDirectory bundle_directory);
 
   // Call this every 10 s.
   void poll_disks();
@@ -45,6 +46,7 @@ class PressureMonitors {
   MemoryMonitor memory_;
   WearMonitor wear_;
   MountMonitor mounts_;
+  NfsMonitor nfs_;
   Disk data_;
   Disk volumes_;
   const std::string volumes_dir_;

@@ -154,6 +154,13 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
   check_disk(now.data_disk.value_or(disk), "its disk", found);
   if (now.volumes_disk) check_disk(*now.volumes_disk, "the disk of its volumes", found);
   for (const wire::CardWrites& card : now.card_writes) check_wear(card, found);
+  for (const wire::SilentNfsServer& one : now.silent_nfs_servers) {
+    const std::string address = one.host == one.address ? "" : " (" + one.address + ")";
+    found.error(
+        "nfs-unreachable",
+        "the NFS server " + one.host + address + " of task " + one.task + " does not answer",
+        "check that the server is on, and that {} can reach it");
+  }
   check_memory(now, found);
   for (const wire::Incident& one : now.incidents) {
     const std::string when = " " + age_text(Duration{one.age_ns}) + " ago: ";

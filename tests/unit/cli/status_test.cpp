@@ -223,6 +223,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Nodes/0/Readings/Incidents/0": {"Kind": "oom-kill", "Task": "web.1"}})", "oom-kill"},
       {R"({"/Nodes/0/Readings/Incidents/0": {"Kind": "no-disk", "Task": "web.1"}})",
        "disk-missing"},
+      {R"({"/Nodes/0/Readings/SilentNFSServers/0": {"Host": "nas", "Task": "web.1"}})",
+       "!nfs-unreachable"},
       {R"({"/Nodes/0/Readings": {"Time": "2027-01-01T00:00:00Z", "Clock": {"Error": "no chronyd"}}})",
        "clock-error"},
       {R"({"/Nodes/0/Readings/Time": "2027-01-01T00:01:00Z",
