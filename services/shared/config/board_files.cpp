@@ -12,12 +12,17 @@ namespace {
 std::string network_file(const char* devices, int route_metric, const BoardSettings& board,
                          bool is_static) {
   const std::string metric = "Metric=" + std::to_string(route_metric) + "\n";
+  std::string text = std::string("[Match]\nName=") + devices + "\n\n[Network]\n";
+  // Wi-Fi has no IPv6. With it, systemd-resolved takes its own announcement on the cable for that of
+  // another host, and gives up NAME.local. The kernel drops such a packet of IPv4.
+  const bool has_ipv6 = !std::string_view(devices).starts_with("wl");
   // A machine that forwards packets ignores router advertisements by default.
-  std::string text = std::string("[Match]\nName=") + devices + "\n\n[Network]\nIPv6AcceptRA=yes\n";
+  text += has_ipv6 ? "IPv6AcceptRA=yes\n" : "IPv6AcceptRA=no\n";
   for (const std::string& server : board.name_servers) text += "DNS=" + server + "\n";
   if (!is_static)
-    return text + "DHCP=ipv4\nLinkLocalAddressing=yes\n\n[DHCPv4]\nClientIdentifier=mac\nRoute" +
-           metric;
+    return text + "DHCP=ipv4\nLinkLocalAddressing=" + (has_ipv6 ? "yes" : "ipv4") +
+           "\n\n[DHCPv4]\nClientIdentifier=mac\nRoute" + metric;
+  if (!has_ipv6) text += "LinkLocalAddressing=no\n";
   text += "Address=" + board.address + "\n";
   return board.gateway.empty() ? text
                                : text + "\n[Route]\nGateway=" + board.gateway + "\n" + metric;

@@ -150,7 +150,9 @@ TEST_CASE("the static address goes to one device: the radio if Wi-Fi is set") {
   CHECK(has(0, "DHCP=ipv4"));
   CHECK(has(5, "Name=eth0\n"));
   CHECK(has(5, "DNS=10.0.0.53\nAddress=10.0.0.2/24\n\n[Route]\nGateway=10.0.0.1\n"));
-  CHECK(has(1, "DHCP=ipv4\nLinkLocalAddressing=yes\n"));
+  CHECK(has(0, "DHCP=ipv4\nLinkLocalAddressing=yes\n"));
+  CHECK(has(1, "DHCP=ipv4\nLinkLocalAddressing=ipv4\n"));
+  CHECK(has(1, "IPv6AcceptRA=no\n"));
   CHECK(board_files(board).at(2).text.empty());
   board.wifi_ssid = "a\"}";
   board.wifi_password = kOpenWifi;
