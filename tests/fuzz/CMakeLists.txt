@@ -17,6 +17,7 @@ es_fuzz(frame SOURCES platform/linux/transport/frame.cpp LIBS es_wire)
 es_fuzz(log_frame SOURCES platform/linux/runtime/log_frame.cpp LIBS es_base)
 es_fuzz(join_token LIBS es_identity)
 es_fuzz(dns LIBS es_dns)
+es_fuzz(resolver LIBS es_dns)
 es_fuzz(arp LIBS es_model)
 es_fuzz(probe_reply LIBS es_base)
 es_fuzz(netlink

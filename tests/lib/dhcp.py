@@ -39,22 +39,27 @@ def addresses_of(board):
             if one["scope"] == "global" and not one["local"].startswith("169.254.")}
 
 
+def start_dnsmasq(machine, log_path, *options):
+    """Skips the test without the program."""
+    if not os.path.isdir(DNSMASQ):
+        pytest.skip("needs the dnsmasq of `./dev tools e2e`")
+    libraries = ":".join(glob.glob(f"{DNSMASQ}/**/*-linux-gnu", recursive=True))
+    with open(log_path, "a") as log:
+        return machine.start(f"{DNSMASQ}/usr/sbin/dnsmasq", "--no-daemon", "--conf-file=/dev/null", *options,
+                             output=log, environment={"LD_LIBRARY_PATH": libraries})
+
+
 class DhcpServer:
-    """dnsmasq on a machine of the lab, by default the switch. Skips the test without the program."""
+    """dnsmasq on a machine of the lab, by default the switch."""
 
     def __init__(self, lab, machine=None):
-        if not os.path.isdir(DNSMASQ):
-            pytest.skip("needs the dnsmasq of `./dev tools e2e`")
         self._machine, self._files, self._process = machine or lab.lan.machine, os.path.join(lab.directory, "dnsmasq"), None
 
     def start(self, first=100, last=149):
         """It remembers the leases of earlier runs, if they are in this range."""
-        libraries = ":".join(glob.glob(f"{DNSMASQ}/**/*-linux-gnu", recursive=True))
-        with open(self._files + ".log", "a") as log:
-            self._process = self._machine.start(
-                f"{DNSMASQ}/usr/sbin/dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--no-ping", "--dhcp-authoritative",
-                f"--dhcp-leasefile={self._files}.leases", f"--dhcp-range={PREFIX}.{first},{PREFIX}.{last},12h",
-                output=log, environment={"LD_LIBRARY_PATH": libraries})
+        self._process = start_dnsmasq(
+            self._machine, self._files + ".log", "--port=0", "--no-ping", "--dhcp-authoritative",
+            f"--dhcp-leasefile={self._files}.leases", f"--dhcp-range={PREFIX}.{first},{PREFIX}.{last},12h")
         return self
 
     def stop(self):

@@ -1,8 +1,10 @@
 """Tasks on the processor and kernel of a board: images from another node, exec, and volumes on NFS."""
 import pytest
 
-from lib.lan import SWITCH_ADDRESS
+from lib.lan import PREFIX, SWITCH_ADDRESS
+from lib.outages import on
 from lib.programs import SLEEPER
+from lib.status import problems, wait_problem
 from lib.tasks import output_of, start_everywhere
 from lib.waiting import wait_for
 
@@ -11,8 +13,10 @@ mkdir -p /var/lib/nfs/v4recovery /share; touch /var/lib/nfs/etab
 mount -t tmpfs tmpfs /share
 modprobe nfsd; mount -t nfsd nfsd /proc/fs/nfsd
 exportfs -i -o rw,fsid=0,no_root_squash '*:/share'
-rpc.mountd -N 3 >/dev/null 2>&1
-rpc.nfsd -N 3 -p 2049 --grace-time 10 --lease-time 10 1
+echo _rpc:x:9:9::/:/bin/sh >>/etc/passwd
+mount -t tmpfs tmpfs /run; mkdir /run/rpcbind; rpcbind
+rpc.mountd >/dev/null 2>&1
+rpc.nfsd -p 2049 --grace-time 10 --lease-time 10 1
 """
 
 
@@ -24,8 +28,18 @@ def lab(lab):
     return lab
 
 
-def nfs(name, server):
-    return ("--mount", f'src={name},dst=/share,volume-opt=type=nfs,volume-opt=device=:/,"volume-opt=o=addr={server},rw,nfsvers=4.1"')
+@pytest.fixture(scope="module")
+def server(lab):
+    started = lab.lan.machine.run("sh", "-ec", NFS_SERVER, check=False)
+    assert (started.returncode and started.stderr) == 0
+    # A sysfs shows only the connections of the network namespace that has mounted it.
+    lab["w1"].machine.run("sh", "-ec", "mkdir /own; mount -t sysfs sysfs /own; mount --bind /own/kernel/sunrpc /sys/kernel/sunrpc")
+    return lab.lan.machine
+
+
+def nfs(name, server, options=",rw,nfsvers=4.1", path="/"):
+    """The share has the path / in NFS 4, and /share in NFS 3."""
+    return ("--mount", f'src={name},dst=/share,volume-opt=type=nfs,volume-opt=device=:{path},"volume-opt=o=addr={server}{options}"')
 
 
 def test_container(lab):
@@ -40,11 +54,9 @@ def test_container(lab):
     lab["m1"].es("service", "rm", "box")
 
 
-def test_shared(lab):
+def test_shared(lab, server):
     """Two nodes share a volume on NFS, and its removal leaves the files on the server."""
-    server, manager = lab.lan.machine, lab["m1"]
-    started = server.run("sh", "-ec", NFS_SERVER, check=False)
-    assert (started.returncode and started.stderr) == 0
+    manager = lab["m1"]
     for name in ("m1", "w1", "w1"):
         lines = output_of(manager.es, *nfs("shared", SWITCH_ADDRESS), "--constraint", f"node.hostname=={name}",
                           "busybox", "sh", "-c", f"echo {name} >>/share/log; cat /share/log")
@@ -54,3 +66,41 @@ def test_shared(lab):
         assert [path for path in board.mounts() if "/volumes/" in path] == []
     assert server.run("cat", "/share/log").stdout.split() == lines
     assert "does not answer" in output_of(manager.es, *nfs("away", "10.88.0.99"), "busybox", "true")[0]
+
+
+@pytest.mark.parametrize("options, path, version", [("", "/", "4.2"), (",vers=4", "/", "4.2"), ("", "/share", "3")])
+def test_version(lab, server, options, path, version):
+    """A board without rpcbind takes the newest version that has the path."""
+    board = lab["m1"]
+    lines = output_of(board.es, *nfs("any", SWITCH_ADDRESS, options, path), *on("m1"), "busybox", "grep", "/share", "/proc/mounts")
+    assert f",vers={version}," in lines[0]
+    wait_for("the removal", lambda: board.es("volume", "rm", "any"))
+
+
+@pytest.mark.parametrize("path, first", [("/", 200), ("/share", 210)])
+def test_server_moves(lab, server, path, first):
+    """A new task and a running one find the server at its new address, and `status` names it while it is away."""
+    manager, board = lab["m1"], lab["w1"]
+    volume = (*nfs("moving", "nas", ",timeo=100", path), *on("w1"))  # NFS 3 then drops a dead connection after 30 s
+
+    def arrive(number):
+        server.run("ip", "address", "add", f"{PREFIX}.{number}/24", "dev", "br0")
+        board.machine.run("sh", "-c", f"echo {PREFIX}.{number} nas >/etc/hosts")
+
+    def leave(number):
+        server.run("ip", "address", "delete", f"{PREFIX}.{number}/24", "dev", "br0")
+
+    for number in (first, first + 1):
+        arrive(number)
+        assert output_of(manager.es, *volume, "busybox", "touch", f"/share/{number}") == []
+        leave(number)
+    arrive(first + 2)
+    manager.es("service", "create", "-d", "--name", "user", *volume, *SLEEPER)
+    (task,) = manager.wait_running("user", 1)
+    leave(first + 2)
+    assert f"nas ({PREFIX}.{first + 2}) of task user.1" in wait_problem(manager, "nfs-unreachable", "w1")["Cause"]
+    arrive(first + 3)
+    board.es("exec", task["ID"], "touch", f"/share/{first + 3}")
+    wait_for("the end of the problem", lambda: ("nfs-unreachable", "w1") not in problems(manager))
+    manager.es("service", "rm", "user")
+    wait_for("the removal", lambda: board.es("volume", "rm", "moving"))

@@ -55,6 +55,16 @@ TEST_CASE("errors and truncated, malformed or oversized responses are not cached
   CHECK(cache.find(kStart, "key", "ab"));
 }
 
+TEST_CASE("an expired response outlasts failures for days, but not a denial") {
+  ResponseCache cache;
+  cache.insert(kStart, "key", response(3'600));
+  cache.insert(kStart + hours(1), "key", response(20, 2));
+  CHECK(ttl_of(cache.find_stale(kStart + hours(2), "key", "ab").value()) == kStaleTtlSeconds);
+  CHECK_FALSE(cache.find_stale(kStart + kMaxCacheTtl + kMaxStaleTime, "key", "ab"));
+  cache.insert(kStart, "key", error_response(query("example.org"), Rcode::kNxDomain));
+  CHECK(has_rcode(cache.find_stale(kStart, "key", "ab").value(), Rcode::kNxDomain));
+}
+
 TEST_CASE("the number of responses has a limit") {
   ResponseCache cache;
   for (uint16_t i = 0; i <= kMaxCachedResponses; ++i)
