@@ -8,6 +8,7 @@ from lib.lan import PREFIX, SWITCH_ADDRESS
 from lib.outages import power_off_site
 from lib.outside import Outside
 from lib.programs import UDP_ECHO, shell
+from lib.status import problems, wait_problem
 from lib.tasks import enter_netns, start_everywhere, stop
 from lib.traffic import CLIENT
 from lib.waiting import expect_unchanged, wait_for
@@ -129,6 +130,34 @@ def test_partition(lab, floating_address):
     wait_for_cluster(lab)
 
 
+def test_silent_link(lab, floating_address):
+    """A board with a carrier that hears nobody leaves the address alone."""
+    holder = wait_for_holder(lab)
+    deaf = lab["w1" if holder.name == "w2" else "w2"]
+    lab.lan.machine.run("ip", "link", "set", deaf.port, "nomaster")
+    wait_for("the end of its probes", lambda: "hears no other machine" in deaf.es("info"))
+    assert holders(lab) == [holder.name]
+    lab.lan.machine.run("ip", "link", "set", deaf.port, "master", "br0")
+    wait_for_cluster(lab)
+    assert holders(lab) == [holder.name]
+
+
+def test_last_board_without_a_router(lab, floating_address):
+    """The board has no gateway, and has never met the only other machine."""
+    holder = wait_for_holder(lab)
+    last = lab["w1" if holder.name == "w2" else "w2"]
+    others = [board for board in lab.boards.values() if board is not last]
+    last.machine.run("sh", "-ec", "ip route del default; ip neigh flush dev eth0")
+    lab.lan.machine.run("ip", "neigh", "flush", "dev", "br0")
+    for board in others:
+        lab.lan.unplug(board.port)
+    wait_for("the address", lambda: holders(lab) == [last.name], 8)
+    last.machine.run("ip", "route", "add", "default", "via", SWITCH_ADDRESS)
+    for board in others:
+        lab.lan.replug(board.port)
+    wait_for_cluster(lab)
+
+
 def test_site_without_a_manager(lab, floating_address):
     power_off_site(lab)
     lab["w2"].power_on()
@@ -136,6 +165,21 @@ def test_site_without_a_manager(lab, floating_address):
     lab["m1"].power_on()
     lab["w1"].power_on()
     wait_for_cluster(lab)
+
+
+def test_changed_lan(lab, floating_address):
+    """A LAN leaves the floating address for the range of a network. `status` reports both, and its remedies work."""
+    manager = lab["m1"]
+    manager.es("network", "create", "back")
+    manager.machine.run("sh", "-ec", "ip link add lan1 up type veth peer lan2; ip link set lan2 up; ip addr add 192.168.7.9/24 dev lan1")
+    wait_for("the new LAN", lambda: manager.call("swarm", "update", "--floating-addr", "192.168.7.50/24").returncode == 0, 20)
+    manager.machine.run("sh", "-ec", "ip addr flush dev lan1; ip addr add 10.213.0.9/23 dev lan1")
+    assert "10.213.0.0/24 overlaps the LAN 10.213.0.0/23 of m1" in wait_problem(manager, "network-overlap", "back")["Cause"]
+    assert "no running board" in wait_problem(manager, "floating-address-failed")["Cause"]
+    manager.es("swarm", "update", "--floating-addr", ADDRESS + "/24")
+    manager.es("network", "rm", "back")
+    manager.es("network", "create", "back")
+    wait_for("the end of both", lambda: not {kind for kind, _ in problems(manager)} & {"network-overlap", "floating-address-failed"})
 
 
 def test_removal(lab, floating_address):
