@@ -9,6 +9,7 @@ import pytest
 from lib.archives import archive_of_layers, busybox_layer, random_layer
 from lib.backup_disk import EXFAT, YEARLY, ExfatDisk, base_of, number_of
 from lib.backups import COMMAND_TIMEOUT_S, back_up, destroy, extract, inspect, key_flags, read, restore
+from lib.status import problems
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
@@ -46,6 +47,8 @@ def run(lab, warning=""):
     """Returns the new file."""
     result = lab["m1"].call("backup", "run", timeout=COMMAND_TIMEOUT_S)
     assert result.returncode == 0 and warning in result.stderr and ("WARNING" in result.stderr) == bool(warning), result.stderr
+    cause = problems(lab["m1"]).get(("backup-warning", ""), {}).get("Cause", "")
+    assert warning in cause and bool(cause) == bool(warning), cause
     return lab.disk.files()[-1]
 
 

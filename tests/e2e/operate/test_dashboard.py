@@ -164,6 +164,14 @@ def test_markup_is_text(lab, page):
     page.wait_text("#events", "service broken removed")
 
 
+def test_equal_problems_count_once(lab, page):
+    for name in ("twin1", "twin2"):
+        lab["m1"].es("service", "create", "-d", "--name", name, "--constraint", "node.hostname==nobody", *SLEEPER)
+    page.wait_text("#problems", "twin1, twin2: ")
+    wait_for("the count of status", lambda: lab["m1"].call("status").stdout.startswith(page.text("#verdict") + "."))
+    lab["m1"].es("service", "rm", "twin1", "twin2")
+
+
 def test_board_dies_and_returns(lab, page):
     """The page follows by itself."""
     lab["w1"].power_off()

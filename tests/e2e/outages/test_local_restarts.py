@@ -116,6 +116,7 @@ def test_leader_returns(lab):
     lab.wait_ready(lab.boards, 1)
     for name in ("web", "picky"):
         wait_for(f"the restarts of {name}", lambda: manager.tasks(name)[0]["Status"].get("Restarts", {}).get("LocalCount"))
+        assert any(one["Name"] == name and "had no leader" in one["Cause"] for one in manager.json_lines("status", "--since", "1h"))
     for name in ("once", "limited"):
         wait_for(f"the failure of {name}", lambda: [task["Status"]["State"] for task in manager.tasks(name)] == ["failed"])
     expect_unchanged("the tasks", lambda: set(lab["w1"].tasks_with_shims()), 2)
