@@ -14,8 +14,16 @@ constexpr Duration kRebootSettleTime = seconds(10);
 // The tasks of jobs do not count, because their desired state is kComplete.
 uint32_t count_missing_tasks(const state::Draft& draft) {
   return static_cast<uint32_t>(std::ranges::count_if(draft.tasks(), [](const auto& task) {
-    return task->desired_state <= TaskState::kRunning && task->status.state != TaskState::kRunning;
+    return task->desired_state <= TaskState::kRunning && !is_serving(task->status);
   }));
+}
+
+// Tasks without data have moved away, so none may show that the new kernel lacks its modules. The
+// nodes that remain still have their old kernel.
+bool lacks_networks_of_next_target(const state::Draft& draft, const RollingReboot& reboot,
+                                   const Node& node) {
+  const auto next = reboot.targets.size() > 1 ? draft.node(reboot.targets[1].node) : nullptr;
+  return next && next->description.overlay_networks && !node.description.overlay_networks;
 }
 
 RollingReboot with_phase(RollingReboot reboot, RebootPhase phase) {
@@ -111,6 +119,8 @@ RollingReboot advanced_reboot(const state::Draft& draft, const state::Liveness& 
   if (liveness.of(node->id) != NodeState::kReady) return waits(name + " has not returned in time");
   if (boot.id == target.boot_id) return waits(name + " has not rebooted in time");
   if (reboot.phase == RebootPhase::kRebooting) return with_phase(reboot, RebootPhase::kStarting);
+  if (lacks_networks_of_next_target(draft, reboot, *node))
+    return stopped_by(reboot, name + " is back, but its kernel has no overlay networks");
   if (elapsed < kRebootSettleTime || count_missing_tasks(draft) > reboot.missing_tasks)
     return waits(name + " is back, but not all tasks run again");
   return with_next_target(reboot);
