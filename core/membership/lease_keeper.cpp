@@ -11,6 +11,9 @@ constexpr Duration kLeaseProbeInterval = milliseconds(400);
 // A machine that gets the address later need not announce it, so the probes go on.
 constexpr Duration kHolderProbeInterval = seconds(5);
 constexpr Duration kDelayAfterConflict = seconds(30);
+// NetworkManager pauses this long after its DHCP timeout. It takes an address that appears meanwhile
+// for a manual one, and asks again only when that address is gone.
+constexpr Duration kDhcpClientPause = minutes(5);
 
 }  // namespace
 
@@ -22,6 +25,7 @@ LeaseKeeper::Action LeaseKeeper::step(Instant now, const LinkAddresses& link) {
     enter(State::kIdle, kNever);
     return has_routes ? Action::kRemove : Action::kNone;
   }
+  if (state_ != State::kHolding || link.has_dhcp_client) release_at_ = now + kDhcpClientPause;
   switch (state_) {
     case State::kIdle:
       if (!link.has_kept_address) break;
@@ -43,6 +47,10 @@ LeaseKeeper::Action LeaseKeeper::step(Instant now, const LinkAddresses& link) {
     case State::kHolding:
       if (!link.has_kept_address) break;  // another program has removed it
       if (now < deadline_) return Action::kNone;
+      if (release_at_ < now) {
+        enter(State::kWaiting, now + kDhcpTimeout);
+        return Action::kRemove;
+      }
       enter(State::kHolding, now + kHolderProbeInterval);
       return Action::kProbe;
     case State::kYielding:

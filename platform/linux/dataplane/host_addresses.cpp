@@ -3,6 +3,7 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "core/base/big_endian.h"
@@ -119,6 +120,21 @@ Result<std::vector<HostAddress>> routable_addresses() {
       addresses.push_back({device, ip, one->body.ifa_prefixlen, address_origin(*one)});
   }
   return addresses;
+}
+
+bool is_kept_address(uint32_t ip) {
+  return std::ranges::any_of(routable_addresses().value_or({}), [&](const HostAddress& one) {
+    return one.ip == ip && one.origin == AddressOrigin::kKept;
+  });
+}
+
+bool has_dhcp_client(const std::string& device) {
+  const auto sockets = os::read_small_file("/proc/net/packet");
+  if (!sockets.ok()) return true;
+  // These are the columns "Proto" and "Iface". dhcpcd and dhclient use ETH_P_ALL, others ETH_P_IP.
+  const std::string index = std::to_string(if_nametoindex(device.c_str())) + " ";
+  return sockets->find(" 0800   " + index) != std::string::npos ||
+         sockets->find(" 0003   " + index) != std::string::npos;
 }
 
 ArpInterface arp_interface_named(const std::string& device) {

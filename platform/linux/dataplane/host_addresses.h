@@ -27,6 +27,13 @@ struct HostAddress {
 // Omits loopback and link-local addresses, the floating one, and the devices of tasks. Errors: kIo.
 Result<std::vector<HostAddress>> routable_addresses();
 
+// True if `ip` is an address of this host with the origin kKept.
+bool is_kept_address(uint32_t ip);
+
+// False if no program can be asking for a lease on the device. A DHCP client without a lease needs
+// a packet socket; a sniffer also has one.
+bool has_dhcp_client(const std::string& device);
+
 // Returns the name, index and MAC address of a device. The index is 0 if the device is absent, has
 // no carrier, does not use ARP, or is a port of a bridge or bond.
 ArpInterface arp_interface_named(const std::string& device);
