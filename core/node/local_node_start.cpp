@@ -52,7 +52,7 @@ Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports
   ES_TRY(state::Tables tables, Replica::tables_on(loaded));
   if (!tables.cluster() || !tables.node(membership.node))
     return precondition(
-        "cannot force a new cluster: this manager has not received the cluster's state yet");
+        "cannot force a new cluster: this node has not received the cluster's state yet");
   // Other entries after the last change (no-ops, configurations) have an index, too.
   uint64_t last_index = tables.index();
   if (loaded.snapshot) last_index = std::max(last_index, loaded.snapshot->index);
@@ -68,6 +68,8 @@ Result<ports::Batch> only_manager_batch(wire::Membership membership, const ports
   membership.address = self->address;
   if (!address.empty()) membership.initial_ip.clear();
   membership.is_fenced = false;  // the operator has chosen this card
+  membership.role = NodeRole::kManager;
+  membership.lost_raft_id = 0;
   membership.managers = {{self->id, self->manager->raft_id, self->address}};
   membership.gossip_keys = tables.cluster()->gossip_keys;
   ports::Batch batch = Replica::only_member_batch(membership.raft_id, tables, loaded);
@@ -167,8 +169,7 @@ Result<ports::Batch> LocalNode::unfenced(const ports::Loaded& loaded) {
   ports::Batch batch;
   membership->is_fenced = false;
   if (membership->role == NodeRole::kWorker || membership->managers.size() > 2) {
-    batch.reset_log = true;
-    batch.records[kLostRecord] = std::nullopt;
+    // The log stays, unused, until a leader answers, because it may be the last one.
     membership->role = NodeRole::kWorker;
     membership->raft_id = 0;
     membership->lost_raft_id = wire::kAnyRaftId;
@@ -187,7 +188,8 @@ Result<std::optional<wire::Membership>> LocalNode::membership_on(const ports::Lo
 Result<ports::Batch> LocalNode::forced_new_cluster(const ports::Loaded& loaded,
                                                    const SocketAddress& address, WallTime wall) {
   ES_TRY(std::optional<wire::Membership> membership, membership_on(loaded));
-  if (membership && membership->role == NodeRole::kManager)
+  if (membership &&
+      (membership->role == NodeRole::kManager || membership->lost_raft_id == wire::kAnyRaftId))
     return only_manager_batch(std::move(*membership), loaded, address, wall);
   return precondition(
       "only a manager can force a new cluster; this node does not have the cluster's state");

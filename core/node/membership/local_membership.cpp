@@ -131,6 +131,10 @@ void LocalMembership::fence(Step& step) {
 
 void LocalMembership::set_lost_raft_id(Instant now, uint64_t raft_id) {
   record_.lost_raft_id = raft_id;
+  ports::Batch batch;
+  batch.reset_log = true;
+  batch.records[kLostRecord] = std::nullopt;
+  writes_.add(std::move(batch));
   save(now);
 }
 

@@ -58,7 +58,8 @@ class LocalMembership {
   // Another board with this identity was first. Stores that, unless an earlier start has. The rest of
   // the record stays until the operator acts, because it is as valid as the other board's.
   void fence(Step& step);
-  // Replaces wire::kAnyRaftId with the ID that the leader has named, which may be 0.
+  // Replaces wire::kAnyRaftId with the ID that the leader has named, which may be 0, and deletes
+  // Raft's log.
   void set_lost_raft_id(Instant now, uint64_t raft_id);
 
   // Makes gossip ignore the removed nodes. `tables`: null on a worker.

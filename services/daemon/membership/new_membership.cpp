@@ -186,10 +186,12 @@ Result<SocketAddress> check_forced_cluster(const api::InitOptions& options,
                                            const config::Settings& settings,
                                            const state::Tables* tables,
                                            const wire::Membership& self) {
-  if (tables == nullptr || !tables->cluster())
+  const auto cluster = tables != nullptr ? tables->cluster() : nullptr;
+  // After `node unfence`, the state is only on the disk.
+  if (!cluster && self.lost_raft_id != wire::kAnyRaftId)
     return precondition(
         "only a manager can force a new cluster; this node does not have the cluster's state");
-  if (changes_settings(options, *tables->cluster(), self)) {
+  if (changes_settings(options, cluster ? *cluster : Cluster(), self)) {
     return invalid(
         "a forced new cluster keeps the settings of the old one, except --advertise-addr; "
         "change them afterwards with `swarm update` and `node update`");

@@ -244,8 +244,8 @@ Result<int> node_unfence(Call& call) {
         "`edgeswarm leave`, and join it again");
   if (!admission.is_admitted)
     return unavailable(
-        "this board is no longer fenced, but no leader has answered yet; start the other managers, "
-        "and run `edgeswarm status`");
+        "this board is no longer fenced, but no leader has answered yet; start the other managers. "
+        "If they are lost, run `edgeswarm init --force-new-cluster` on a board that was one");
   call.console.out(
       "This board is in the cluster again.\nFlash the other card anew: after a power cut, it could "
       "be first again.\n");
