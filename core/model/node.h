@@ -90,6 +90,11 @@ struct NodeDescription {
   WallTime commit_time = {};  // of the program; it tells builds of one version apart
   SystemDescription system = {};
   BootReport boot = {};
+  // The host name of its board, while another node has that name; `hostname` then has a suffix.
+  // Otherwise empty. Only the leader sets it (core/orchestrator/node_names.h).
+  std::string wanted_name = {};
+
+  const std::string& board_hostname() const { return wanted_name.empty() ? hostname : wanted_name; }
 
   static constexpr auto kFields = field_list(
       field(1, "Hostname", &NodeDescription::hostname),
@@ -112,7 +117,8 @@ struct NodeDescription {
       field(18, "Board", &NodeDescription::board), field(19, "DataPaths", &NodeDescription::paths),
       field(20, "Upgrade", &NodeDescription::upgrade),
       field(21, "CommitTime", &NodeDescription::commit_time),
-      field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot));
+      field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot),
+      field(24, "WantedName", &NodeDescription::wanted_name));
   bool operator==(const NodeDescription&) const = default;
 };
 
@@ -145,15 +151,9 @@ struct Node {
   bool is_unconfirmed = false;
   // Its last registration has announced a shutdown. This only explains why it is down.
   bool is_shut_down = false;
-  // The host name of its board, while another node has that name; description.hostname then has a
-  // suffix (core/orchestrator/node_names.h). Otherwise empty.
-  std::string wanted_name = {};
   // It was admitted, but has never registered. Its board may not have received the reply.
   bool is_joining = false;
 
-  const std::string& board_hostname() const {
-    return wanted_name.empty() ? description.hostname : wanted_name;
-  }
   const std::string& data_ip() const {
     return description.data_ip.empty() ? address.ip : description.data_ip;
   }
@@ -167,8 +167,7 @@ struct Node {
       field(10, "FeatureLevel", &Node::feature_level),
       field(11, "NetworkAddress", &Node::network_address), field(12, "Images", &Node::images),
       field(13, "Devices", &Node::devices), field(20, "Unconfirmed", &Node::is_unconfirmed),
-      field(21, "ShutDown", &Node::is_shut_down), field(24, "WantedName", &Node::wanted_name),
-      field(25, "Joining", &Node::is_joining));
+      field(21, "ShutDown", &Node::is_shut_down), field(25, "Joining", &Node::is_joining));
   bool operator==(const Node&) const = default;
 };
 

@@ -142,7 +142,7 @@ PlaceholderValues placeholder_values(const Task& task, NodeId node_id,
   values.service_name = task.service_name;
   values.service_labels = task.service_labels;
   values.node_id = node_id.to_string();
-  values.node_hostname = node.hostname;
+  values.node_hostname = node.board_hostname();  // the agent knows no suffix
   values.node_architecture = machine_name(node.platform);
   values.node_os = node.platform.os;
   values.task_id = task.id.to_string();

@@ -16,7 +16,7 @@ constexpr size_t kMaxNameStemBytes = 62 - kIdLength;
 // Such a node has never run a task, so it has nothing that its name could give away.
 bool is_earlier_join_of(const Node& holder, const Node& node) {
   return holder.is_joining && holder.address == node.address && holder.spec.name.empty() &&
-         holder.wanted_name.empty();
+         holder.description.wanted_name.empty();
 }
 
 }  // namespace
@@ -41,7 +41,7 @@ Status check_name_is_free(const state::Draft& draft, const Node& node) {
 }
 
 void claim_name(state::Draft& draft, Node& node) {
-  node.wanted_name.clear();
+  node.description.wanted_name.clear();
   const state::Ref<Node> known = draft.node(node.id);
   if (known && known->description.hostname == node.description.hostname) return;
   const state::Ref<Node> holder = holder_of_name(draft, node.description.hostname, node.id);
@@ -54,10 +54,10 @@ void claim_name(state::Draft& draft, Node& node) {
 
 void add_name_suffix(const state::Draft& draft, Node& node) {
   std::string& name = node.description.hostname;
-  node.wanted_name = name;
+  node.description.wanted_name = name;
   for (size_t length = kMinNameSuffixLength; length <= kIdLength; ++length) {
-    name =
-        node.wanted_name.substr(0, kMaxNameStemBytes) + "-" + node.id.to_string().substr(0, length);
+    name = node.description.wanted_name.substr(0, kMaxNameStemBytes) + "-" +
+           node.id.to_string().substr(0, length);
     if (!holder_of_name(draft, name, node.id)) return;
   }
 }
@@ -65,15 +65,16 @@ void add_name_suffix(const state::Draft& draft, Node& node) {
 void remove_name_suffixes(state::Draft& draft, const state::Liveness& liveness) {
   std::vector<NodeId> waiting;
   for (const auto& [id, node] : draft.base().rows<Node>()) {
-    if (node->wanted_name.empty() || node->is_joining) continue;
+    if (node->description.wanted_name.empty() || node->is_joining) continue;
     waiting.insert(liveness.of(id) == NodeState::kReady ? waiting.begin() : waiting.end(), id);
   }
   for (const NodeId id : waiting) {
     const state::Ref<Node> known = draft.node(id);
-    if (!known || known->wanted_name.empty() || holder_of_name(draft, known->wanted_name, id))
+    if (!known || known->description.wanted_name.empty() ||
+        holder_of_name(draft, known->description.wanted_name, id))
       continue;
     Node node = *known;
-    node.description.hostname = std::exchange(node.wanted_name, {});
+    node.description.hostname = std::exchange(node.description.wanted_name, {});
     draft.put(std::move(node));
   }
 }

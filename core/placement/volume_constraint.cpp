@@ -156,9 +156,13 @@ Copies claimed_copies(const Draft& draft, const Service& service, const Task& ta
     if (!copy.has_claim({service.spec.name, task.slot})) return false;
     const Ref<Node> node = draft.node(copy.node_id);
     NodeDescription description = node ? node->description : NodeDescription();
-    description.hostname = copy.hostname;
-    return std::ranges::count(state::bindable_volumes(draft, task, copy.node_id, description),
-                              copy.name) > 0;
+    const auto names_the_copy = [&] {
+      return std::ranges::count(state::bindable_volumes(draft, task, copy.node_id, description),
+                                copy.name) > 0;
+    };
+    if (node && names_the_copy()) return true;
+    description.hostname = copy.hostname;  // the node may be gone, or have another name now
+    return names_the_copy();
   });
 }
 

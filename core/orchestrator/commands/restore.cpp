@@ -54,7 +54,8 @@ state::Liveness confirmed_nodes(const state::Draft& draft) {
 bool suits_manager(const state::Draft& draft, const VolumeCopy& copy, const Node& manager) {
   const auto is_of_namesake = [&](const VolumeCopy& one) {
     const state::Ref<Node> node = draft.node(one.node_id);
-    return (node ? node->board_hostname() : one.hostname) == manager.description.hostname;
+    return (node ? node->description.board_hostname() : one.hostname) ==
+           manager.description.hostname;
   };
   return std::ranges::none_of(draft.copies_named(copy.name), [&](const auto& other) {
     const bool is_better = is_of_namesake(*other) && !is_of_namesake(copy);

@@ -82,7 +82,7 @@ schema::NodeOverview member_overview(const Backends& call, const Node& node, Nod
   const NodeView view = node_view(call, node);
   schema::NodeOverview out = node_overview(node.id, node.description);
   out.address = node.address.ip;
-  out.wanted_name = node.wanted_name;
+  out.wanted_name = node.description.wanted_name;
   out.labels = node.spec.labels;
   out.role = view.is_leader ? schema::Role::kLeader
              : node.manager ? schema::Role::kManager
@@ -108,7 +108,7 @@ schema::SelfOverview self_overview(const Backends& call, const LocalStatus& stat
   schema::SelfOverview out;
   out.id = status.node;
   const auto row = call.cluster.node_row(status.node);
-  const bool has_suffix = row && !row->wanted_name.empty();
+  const bool has_suffix = row && !row->description.wanted_name.empty();
   out.name = has_suffix ? row->description.hostname : call.host.description().hostname;
   out.state = status.state;
   out.is_manager = status.is_manager;
