@@ -160,6 +160,12 @@ void LocalVolumes::set_aside(std::string name, std::string new_name, const SetAs
   });
 }
 
+void LocalVolumes::keep_anonymous() {
+  disk_.start(with_rescan([this] { return store_.keep_anonymous(); }), [this](const Status& kept) {
+    if (!kept.ok()) log_.error("cannot keep the anonymous volumes", {{"error", kept.error()}});
+  });
+}
+
 std::string LocalVolumes::new_transfer_path() {
   return store_.directory_of(kTransfersDirectory) + "/" + std::to_string(os::steady_now().ns) +
          "-" + std::to_string(++transfers_);

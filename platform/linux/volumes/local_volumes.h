@@ -46,6 +46,8 @@ class LocalVolumes final : public ports::Volumes {
   void release(TaskId task);
   // See ports::Runtime::set_volume_aside(). Logs a failure.
   void set_aside(std::string name, std::string new_name, const SetAside& why);
+  // See VolumeStore::keep_anonymous(). Logs a failure.
+  void keep_anonymous();
   // Returns a path on the disk of the volumes for an import or export. It does not exist. What is
   // left there is removed by the next LocalVolumes.
   std::string new_transfer_path();

@@ -447,6 +447,17 @@ Status VolumeStore::set_aside(const std::string& name, const std::string& new_na
   return os::rename_durably(directory_of(name), directory_of(new_name));
 }
 
+Status VolumeStore::keep_anonymous() const {
+  ES_TRY(const std::vector<std::string> all, names());
+  for (const std::string& name : all) {
+    if (!check_volume_name(name).ok()) continue;
+    Result<Volume> volume = read_record(name);
+    if (volume.ok() && volume->labels.erase(kAnonymousLabel) > 0)
+      ES_CHECK(save_volume(directory_of(name), *volume));
+  }
+  return {};
+}
+
 // There are several, because a mount point or an immutable file can make one stay.
 Result<std::string> VolumeStore::empty_trash() const {
   constexpr int kTrashCount = 8;

@@ -64,6 +64,8 @@ class VolumeStore {
   Result<Volume> create(Volume volume) const;
   // See ports::Runtime::set_volume_aside(). If it fails or is interrupted, call it again.
   Status set_aside(const std::string& name, const std::string& new_name, const SetAside& why) const;
+  // Turns each anonymous volume into a named one, so that it outlives its task.
+  Status keep_anonymous() const;
   // Returns the number of bytes that were freed.
   Result<uint64_t> remove(const std::string& name) const;
   // Completes earlier removals, as far as possible. Returns a free path for the next one.

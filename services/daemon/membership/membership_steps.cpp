@@ -286,6 +286,8 @@ void MembershipSteps::force_new_cluster() {
 void MembershipSteps::unfence() {
   constexpr auto kStep = membership::Step::kUnfence;
   supervisor_.stop();
+  // The cluster may have removed the tasks of this board meanwhile.
+  node_.containers.runtime()->volumes().keep_anonymous();
   auto loaded = node_.data.open_store();
   if (!loaded.ok()) return end(kStep, loaded.error());
   loaded_ = std::move(*loaded);

@@ -132,3 +132,7 @@ def test_fenced_original(lab):
     (task,) = wait_for("the database", lambda: [one for one in manager.running("db") if one["ID"] in original.task_ids()], 30)
     assert original.es("exec", task["ID"], "cat", "/named/row") == "only on the original"
     original.expect_refusal("is not fenced", "node", "unfence")
+    manager.es("service", "rm", "db")
+    wait_for("the end of the task", lambda: task["ID"] not in original.task_ids(), 30)
+    original.es("volume", "ls")  # it comes after any removal in the queue of the disk
+    assert all(row.exists() for row in rows)
