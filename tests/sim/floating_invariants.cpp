@@ -9,6 +9,7 @@ namespace es::sim {
 void Invariants::check_floating_address(const std::vector<std::unique_ptr<Board>>& boards,
                                         World& world) {
   constexpr Duration kMaxFloatingLag = seconds(5);
+  constexpr Duration kMaxLoneBoardLag = seconds(7);  // no other board misses the holder
   const Instant now = world.schedule.now();
   const Instant changed_at = std::max(world.segment.changed_at, world.network.changed_at());
   for (const auto& board : boards) {
@@ -31,7 +32,12 @@ void Invariants::check_floating_address(const std::vector<std::unique_ptr<Board>
       continue;
     }
     const Instant since = floating_doubts_.try_emplace(board.get(), now).first->second;
-    if (now < std::max(since, changed_at) + kMaxFloatingLag) continue;
+    const bool is_lone = !holds && std::ranges::none_of(floating_doubts_, [&](const auto& doubt) {
+      return doubt.first != board.get() && now >= doubt.second + kMaxFloatingLag &&
+             board->lan().reaches(doubt.first->lan());
+    });
+    if (now < std::max(since, changed_at) + (is_lone ? kMaxLoneBoardLag : kMaxFloatingLag))
+      continue;
     report_violation(board->name() + (holds ? " shares the floating address with another board"
                                             : " reaches no holder of the floating address"));
   }

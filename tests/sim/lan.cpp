@@ -86,7 +86,7 @@ void LanPort::daemon_died() {
 
 void LanPort::assign(Duration lifetime) {
   const bool is_silent =
-      received_at_ == kNever || segment_.schedule.now() > received_at_ + seconds(3);
+      received_at_ == kNever || segment_.schedule.now() > received_at_ + seconds(5);
   if (lifetime != Duration() && !has(floating_ip_) && is_silent) took_address_in_silence_ = true;
   assigned_ = floating_ip_;
   expires_at_ =

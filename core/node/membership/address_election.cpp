@@ -36,6 +36,9 @@ constexpr Duration kHolderRecoveryTime = seconds(10);
 constexpr Duration kDelayedFramesTime = milliseconds(100);
 // A holder that is cut off must miss the gateway before the others miss it (kHolderTimeout).
 constexpr Duration kGatewayTimeout = milliseconds(1'500);
+// If no other node misses the holder, it must be silent for this long. The machine that this node
+// hears may be on the near side of a stalled link, like a repeater that answers for the gateway.
+constexpr Duration kUnconfirmedHolderTimeout = seconds(6);
 constexpr Duration kSilentLanProbeInterval = seconds(1);
 // A scan covers at most a /24, in this many probe intervals. It ends 6 s after the holder's death.
 constexpr uint32_t kScanPrefixBits = 24;
@@ -104,6 +107,9 @@ void AddressElection::on_neighbour_heard(Instant now) {
 
 // RFC 5227 §2.1.1 makes both of two hosts that probe at once give up. Among nodes, one goes on.
 void AddressElection::on_probe(Step& step, const std::optional<HolderRank>& other) {
+  const bool both_miss_holder =
+      other && !is_assigned() && !holder_.is_within(step.now, kAddressAnnounceInterval * 2);
+  if (both_miss_holder) holder_ = {};
   if (is_probing() && (!other || other->is_accepting || other->beats(probe_rank())))
     wait(step.now, kArpProbeInterval * (kArpProbeCount + 1));
   if (!other || !is_assigned()) return;
@@ -238,7 +244,10 @@ void AddressElection::scan_subnet(Step& step, int round) const {
 }
 
 void AddressElection::probe(Step& step) {
-  if (probes_sent_++ < kArpProbeCount) {
+  // Replies of the holder's kernel have shown that the link works, and that its daemon is dead.
+  const bool may_be_stalled = state_ == State::kProbing && answered_since_ == kNever &&
+                              holder_.is_within(step.now, kUnconfirmedHolderTimeout);
+  if (probes_sent_++ < kArpProbeCount || may_be_stalled) {
     deadline_ = step.now + (state_ == State::kProbing ? kArpProbeInterval : kTakeoverProbeInterval);
     step.out.add(AskNeighbours{ports::Neighbours::kGateway});  // for the first announcement
     return send_probe(step);
@@ -315,7 +324,7 @@ FloatingStatus AddressElection::status(Instant now) const {
         "this node hears no other machine on the LAN, and so does not take the floating address; "
         "check its cable, switch or Wi-Fi";
   } else if (status.holder_ip.empty()) {
-    status.error = "no node holds it; one should take it within 5 s";
+    status.error = "no node holds it; one should take it within 8 s";
   }
   return status;
 }
