@@ -45,6 +45,11 @@ std::vector<std::string> failures_of_peers(Report& report) {
   return listed.ok() ? errors : std::vector<std::string>();
 }
 
+bool has_overlapping_network(EngineClient& engine) {
+  const Json overview = engine.get("/edgeswarm/v1/overview/local").value_or({});
+  return !value_at(overview, "/NetworkOverlaps").empty();
+}
+
 }  // namespace
 
 void check_floating_address(Report& report) {
@@ -66,6 +71,9 @@ void check_data_paths(Report& report) {
     return report.add_note(kDataPathTopic, "not checked: the daemon has no network for tasks now");
 
   std::vector<std::string> errors = result->errors;
+  if (!errors.empty() && has_overlapping_network(report.engine))
+    errors = {
+        "a probe has failed, and a network overlaps a LAN; `edgeswarm status` names the remedy"};
   std::vector<std::string> of_peers = failures_of_peers(report);
   for (int i = 0; i < kMaxPeerPolls && errors.empty() && !of_peers.empty(); ++i) {
     poll(nullptr, 0, kPathPollIntervalMs);

@@ -90,9 +90,9 @@ void check_overlap(const NetworkOverlap& overlap, std::vector<Problem>& all) {
     return found.error("network-overlap",
                        cause + ", and cannot change; give the LAN another range at its router",
                        "or, for a new cluster: edgeswarm init --default-addr-pool RANGE");
-  found.error("network-overlap", cause + "; create the network again, without that subnet",
-              "remove its stack and deploy it again, or detach its services and run: edgeswarm "
-              "network rm {}");
+  found.error("network-overlap",
+              cause + "; remove it, and create or deploy it again without that subnet",
+              "edgeswarm stack rm STACK, or once unused: edgeswarm network rm {}");
 }
 
 // A reboot that has stopped is no problem once its nodes have rebooted in any other way.
