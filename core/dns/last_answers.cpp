@@ -22,10 +22,11 @@ bool LastAnswers::record(Instant now, const std::string& key,
   hosts.insert(hosts.begin(), std::move(answer));
   if (hosts.size() > kMaxLastAnswers) hosts.resize(kMaxLastAnswers);
   if (is_new) return true;
+  // While the site's name server is off, a public secondary denies all names of the LAN.
+  if (addresses.empty()) return false;
 
   const std::vector<std::string> on_card = saved.addresses_of(key);
-  const bool is_still_good =
-      on_card == addresses || std::ranges::find_first_of(on_card, addresses) != on_card.end();
+  const bool is_still_good = std::ranges::find_first_of(on_card, addresses) != on_card.end();
   if (is_still_good || now.ns < hosts.front().next_rewrite_ns) return false;
   hosts.front().next_rewrite_ns = (now + kMinAnswerRewriteInterval).ns;
   return true;

@@ -69,6 +69,8 @@ std::optional<Addresses> look_up_addresses(loop::Loop& loop, const std::string& 
   };
 
   wait_for(ipv4, deadline);
+  // Addresses of IPv6 alone would replace the last answer, and many sites cannot reach them.
+  if (ipv4.response().empty()) return std::nullopt;
   Addresses addresses;
   if (has_rcode(ipv4.response(), Rcode::kNxDomain)) return addresses;
   for (const uint32_t address : addresses_in(ipv4.response()))
@@ -76,8 +78,7 @@ std::optional<Addresses> look_up_addresses(loop::Loop& loop, const std::string& 
   wait_for(ipv6, addresses.empty() ? deadline : earlier(deadline, loop.now() + kIpv6AnswerDelay));
   for (std::string& address : ipv6_addresses_in(ipv6.response()))
     addresses.push_back(std::move(address));
-  if (addresses.empty() && (ipv4.response().empty() || ipv6.response().empty()))
-    return std::nullopt;
+  if (addresses.empty() && ipv6.response().empty()) return std::nullopt;
   return addresses;
 }
 

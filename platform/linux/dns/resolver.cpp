@@ -41,15 +41,15 @@ Result<std::optional<Addresses>> ask_servers(const std::string& name, Duration t
   if (name_servers_in(config).empty()) config += "\nnameserver 127.0.0.1";  // as in resolv.conf(5)
   ES_TRY(const std::unique_ptr<loop::Loop> loop, loop::Loop::create());
   const Instant deadline = loop->now() + timeout;
-  std::vector<std::optional<Addresses>> answers;
-  for (const std::string& full_name : search_names(config, name)) {
-    answers.push_back(look_up_addresses(*loop, config, full_name, deadline, cancellation));
-    ES_CHECK(cancellation.check());
-    if (answers.back() && !answers.back()->empty()) return answers.back();
-  }
   // A unicast server does not know whether a host of multicast DNS exists.
-  if (is_multicast_name(name)) return std::optional<Addresses>();
-  return answers.front();
+  bool is_denied = !is_multicast_name(name);
+  for (const std::string& full_name : search_names(config, name)) {
+    const auto answer = look_up_addresses(*loop, config, full_name, deadline, cancellation);
+    ES_CHECK(cancellation.check());
+    if (answer && !answer->empty()) return answer;
+    if (!answer) is_denied = false;
+  }
+  return is_denied ? std::optional(Addresses()) : std::nullopt;
 }
 
 Result<LastAnswers> read_answers(const std::string& directory) {
@@ -94,8 +94,12 @@ Status keep_answer(const Resolver& resolver, const std::string& name, const Addr
   if (const std::string bytes = wire::encode(answers); bytes != old_bytes)
     ES_CHECK(os::write_file_atomically(resolver.run_dir + kLastAnswersFile, bytes, 0600));
   if (!must_save) return {};
-  return os::write_file_atomically(resolver.data_dir + kLastAnswersFile,
-                                   wire::encode(answers.for_card()), 0600);
+  LastAnswers card = answers.for_card();
+  for (LastAnswer& one : card.hosts) {
+    if (one.addresses.empty())
+      one.addresses = saved.addresses_of(one.key);  // a denial is not saved
+  }
+  return os::write_file_atomically(resolver.data_dir + kLastAnswersFile, wire::encode(card), 0600);
 }
 
 }  // namespace

@@ -105,3 +105,20 @@ def test_last_answer(lab, hooks):
         with name_server(lab):
             assert known() == (False, False)
         assert known() == (False, False)
+
+
+def test_partial_outage(lab, hooks):
+    """The last answer outlasts one for IPv6 alone, and a denial under one of two domains. No denial reaches the card."""
+    board = lab["m1"]
+    with replaced_resolv_conf(board, f"search other lan\nnameserver {SWITCH_ADDRESS}\n"):
+        with name_server(lab, "store.lan"):
+            assert reaches(board, "store")
+        refuse_lan = "--server=/lan/#"
+        for options in ((refuse_lan,), (refuse_lan, "--address=/store.lan/fd00::1", "--server=/store.lan/#")):
+            with name_server(lab, options=options):
+                assert reaches(board, "store")
+        with name_server(lab, "new.lan"):
+            assert not reaches(board, "store")
+            assert reaches(board, "new")
+        board.machine.run("rm", f"{board.run_dir}/host-addresses")
+        assert reaches(board, "store")

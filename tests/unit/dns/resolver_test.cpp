@@ -41,7 +41,7 @@ TEST_CASE("a query is made only for a valid name, and its answer may have IPv6")
   CHECK(joined_with(ipv6_addresses_in(bytes), " ") == "fd00::1");
 }
 
-TEST_CASE("the card gets a new host at once, and its changes once a day") {
+TEST_CASE("the card gets a new host at once, its changes once a day, and no denial") {
   struct Step {
     int hour;
     std::vector<std::string> addresses;
@@ -49,7 +49,8 @@ TEST_CASE("the card gets a new host at once, and its changes once a day") {
   };
   const Step steps[] = {{0, {}, false},     {1, {"a", "b"}, true}, {2, {"b", "c"}, false},
                         {3, {"c"}, true},   {4, {"d"}, false},     {27, {"d"}, true},
-                        {60, {"d"}, false}, {61, {}, true},        {99, {}, false}};
+                        {60, {"d"}, false}, {61, {}, false},       {62, {"d"}, false},
+                        {63, {"e"}, true},  {99, {}, false}};
   LastAnswers memory;
   LastAnswers card;
   for (const Step& step : steps) {
