@@ -53,6 +53,7 @@ Result<std::optional<Addresses>> ask_servers(const std::string& name, Duration t
 }
 
 Result<LastAnswers> read_answers(const std::string& directory) {
+  if (directory.empty()) return unavailable("this copy of the last answers is not used");
   ES_TRY(const std::string bytes, os::read_small_file(directory + kLastAnswersFile));
   return wire::decode<LastAnswers>(bytes);
 }
@@ -63,7 +64,6 @@ std::string answer_key(const std::string& name) {
 }
 
 Addresses last_answer(const Resolver& resolver, const std::string& name) {
-  if (resolver.run_dir.empty()) return {};
   Result<LastAnswers> answers = read_answers(resolver.run_dir);
   if (!answers.ok()) answers = read_answers(resolver.data_dir);
   return answers.ok() ? answers->addresses_of(answer_key(name)) : Addresses();
@@ -82,18 +82,35 @@ Result<os::FileHandle> lock_answers(const std::string& directory,
   return unavailable("cannot lock the last answers in " + directory);
 }
 
+// Adds the hosts that only the card has to the run directory, where the sender of alerts reads them.
+Status load_answers(const Resolver& resolver, const os::Cancellation& cancellation) {
+  ES_TRY(const LastAnswers saved, read_answers(resolver.data_dir));
+  ES_TRY(const os::FileHandle lock, lock_answers(resolver.run_dir, cancellation));
+  LastAnswers answers = read_answers(resolver.run_dir).value_or(LastAnswers());
+  const size_t old_count = answers.hosts.size();
+  for (const LastAnswer& one : saved.hosts) {
+    const bool is_known = std::ranges::count(answers.hosts, one.key, &LastAnswer::key) > 0;
+    if (!is_known && answers.hosts.size() < kMaxLastAnswers) answers.hosts.push_back(one);
+  }
+  if (answers.hosts.size() == old_count) return {};
+  return os::write_file_atomically(resolver.run_dir + kLastAnswersFile, wire::encode(answers),
+                                   0600);
+}
+
 Status keep_answer(const Resolver& resolver, const std::string& name, const Addresses& addresses,
                    const os::Cancellation& cancellation) {
   if (resolver.run_dir.empty()) return {};
   ES_TRY(const os::FileHandle lock, lock_answers(resolver.run_dir, cancellation));
-  const Result<LastAnswers> before = read_answers(resolver.run_dir);
-  const LastAnswers saved = read_answers(resolver.data_dir).value_or(LastAnswers());
-  LastAnswers answers = before.ok() ? *before : saved;
+  // Without the card, the answer counts as saved, so that it does not use up the rewrite of the day.
+  const bool has_card = !resolver.data_dir.empty();
+  const LastAnswers saved = has_card ? read_answers(resolver.data_dir).value_or(LastAnswers())
+                                     : LastAnswers{{LastAnswer{answer_key(name), addresses}}};
+  LastAnswers answers = read_answers(resolver.run_dir).value_or(has_card ? saved : LastAnswers());
   const std::string old_bytes = wire::encode(answers);
   const bool must_save = answers.record(os::steady_now(), answer_key(name), addresses, saved);
   if (const std::string bytes = wire::encode(answers); bytes != old_bytes)
     ES_CHECK(os::write_file_atomically(resolver.run_dir + kLastAnswersFile, bytes, 0600));
-  if (!must_save) return {};
+  if (!must_save || !has_card) return {};
   LastAnswers card = answers.for_card();
   for (LastAnswer& one : card.hosts) {
     if (one.addresses.empty())
@@ -114,10 +131,13 @@ Result<Addresses> Resolver::resolve(const std::string& host, Duration timeout,
       addresses_in_hosts(os::read_small_file("/etc/hosts", kMaxHostsFileBytes).value_or(""), name);
   if (!listed.empty()) return first_of_each_family(listed);
 
+  static_cast<void>(load_answers(*this, cancellation).ok());
   ES_TRY(const std::optional<Addresses> answer, ask_servers(name, timeout, cancellation));
   const Addresses addresses = first_of_each_family(answer ? *answer : last_answer(*this, name));
-  // The lookup must also work on a full or read-only card.
-  if (answer) static_cast<void>(keep_answer(*this, name, addresses, cancellation).ok());
+  // The lookup must also work on a full or read-only card. The card may lack a last answer, if only
+  // the sender of alerts got it.
+  if (answer || !addresses.empty())
+    static_cast<void>(keep_answer(*this, name, addresses, cancellation).ok());
   if (!addresses.empty()) return addresses;
   return unavailable("cannot find the address of " + host + "; check the name, and " +
                      (is_multicast_name(name) ? "that the host is on this LAN"

@@ -178,6 +178,8 @@ void AlertSender::test(const AlertReceiver& receiver, const std::string& version
 void AlertSender::post(const AlertReceiver& receiver, Forms forms, Done<size_t> done) {
   registry::Settings settings = node_.settings.registries;
   settings.timeout = kAlertTimeout;
+  // The alert may be about a card that hangs. ReceiverLookup loads and saves the addresses.
+  settings.resolver.data_dir.clear();
   jobs_.start<size_t>(
       [settings = std::move(settings),
        forms = std::move(forms)](const loop::Job& job) -> Result<size_t> {

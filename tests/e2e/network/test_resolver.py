@@ -1,6 +1,7 @@
 """How the daemon finds hosts outside the cluster, with dnsmasq as the site's name server and after its loss."""
 import contextlib
 import os
+import pathlib
 import socket
 import threading
 
@@ -122,3 +123,24 @@ def test_partial_outage(lab, hooks):
             assert reaches(board, "new")
         board.machine.run("rm", f"{board.run_dir}/host-addresses")
         assert reaches(board, "store")
+
+
+def test_alert_with_a_hung_card(lab, hooks):
+    """The sender of alerts keeps its answer without the file on the card. A FIFO in its place would block it."""
+    board = lab["m1"]
+    paths = [pathlib.Path(lab[name].data_dir, "host-addresses") for name in ("m1", "m2")]
+    for path in paths:
+        path.unlink(missing_ok=True)
+    with name_server(lab, "chat.example"), replaced_resolv_conf(board, RESOLV_CONF), replaced_resolv_conf(lab["m2"], RESOLV_CONF):
+        board.es("alert", "add", "pager", "--url", f"https://chat.example:{PORT}/pager")
+        for path in paths:
+            wait_for("the saved address", path.exists)
+            path.unlink()
+            os.mkfifo(path)
+        for name in ("m1", "m2"):
+            lab[name].machine.run("rm", f"{lab[name].run_dir}/host-addresses")
+        board.es("alert", "test", "pager")
+    board.es("alert", "test", "pager")
+    for path in paths:
+        path.unlink()
+    board.es("alert", "rm", "pager")
