@@ -44,6 +44,17 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
     for (std::string* name : {&card.device, &card.writer})
       *name = shortened(*name, wire::kMaxReadingsErrorBytes);
   }
+  readings.silent_nfs_servers.resize(
+      std::min(readings.silent_nfs_servers.size(), wire::kMaxSilentNfsServers));
+  for (wire::SilentNfsServer& server : readings.silent_nfs_servers) {
+    for (std::string* text : {&server.host, &server.address, &server.task})
+      *text = shortened(*text, wire::kMaxReadingsErrorBytes);
+  }
+  readings.incidents.resize(std::min(readings.incidents.size(), wire::kMaxIncidents));
+  for (wire::Incident& incident : readings.incidents) {
+    for (std::string* text : {&incident.task, &incident.reason})
+      *text = shortened(*text, wire::kMaxReadingsErrorBytes);
+  }
   readings.mirrors.resize(std::min(readings.mirrors.size(), wire::kMaxMirrorReadings));
   for (wire::MirrorReadings& mirror : readings.mirrors) keep_between(mirror.age_ns, 0);
   if (readings.history)

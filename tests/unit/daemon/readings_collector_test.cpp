@@ -6,6 +6,8 @@
 
 #include <optional>
 
+#include "core/base/utf8.h"
+
 namespace es::daemon {
 
 namespace {
@@ -133,6 +135,23 @@ TEST_CASE_FIXTURE(CollectorFixture, "impossible readings become absent") {
   wire::NodeReadings rest;
   rest.memory_total_bytes = 100;
   CHECK(result->value().at(kFirst) == rest);
+}
+
+TEST_CASE_FIXTURE(CollectorFixture, "the readings that become problems are bounded") {
+  const std::string text(4 * wire::kMaxReadingsErrorBytes, 'x');
+  wire::NodeReadings lies;
+  lies.kept_address = text;
+  lies.silent_nfs_servers.assign(99, {text, text, text});
+  lies.incidents.assign(99, {wire::IncidentKind::kEviction, text, text});
+  collect({kFirst}, hours(1));
+  reply(kFirst, lies);
+  const wire::NodeReadings& kept = result->value().at(kFirst);
+  const std::string cut = shortened(text, wire::kMaxReadingsErrorBytes);
+  CHECK(kept.kept_address == cut);
+  CHECK((kept.silent_nfs_servers ==
+         std::vector(wire::kMaxSilentNfsServers, wire::SilentNfsServer{cut, cut, cut})));
+  CHECK((kept.incidents == std::vector(wire::kMaxIncidents,
+                                       wire::Incident{wire::IncidentKind::kEviction, cut, cut})));
 }
 
 TEST_CASE_FIXTURE(CollectorFixture, "the manager measures the delay of a node's time") {
