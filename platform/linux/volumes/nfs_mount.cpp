@@ -79,11 +79,13 @@ bool has_other_address(const os::MountEntry& mounted, const std::string& address
 }
 
 // The table of mounts shows this text, and so keeps the server's name for locate_nfs_server().
+// A name in `device` is dropped, because only `addr` selects the server.
 std::string mount_source(const Volume& volume) {
   const std::string host = volume.flag_value("addr");
   const std::string device = volume.option("device");
   const size_t colon = device.find(":/");
-  return colon == device.npos || is_numeric_ip(host) ? device : host + device.substr(colon);
+  if (colon == device.npos) return device;
+  return (is_numeric_ip(host) ? "" : host) + device.substr(colon);
 }
 
 // Returns 0, or the most telling errno of the attempts.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <set>
 
 #include "core/base/big_endian.h"
@@ -21,6 +22,8 @@ namespace {
 constexpr Duration kNfsConnectTimeout = milliseconds(1'500);
 constexpr Duration kNfsReplyTimeout = seconds(3);
 constexpr Duration kNfsLookupTimeout = seconds(5);
+// While the mounted address works, a silent name server must not delay each start of a task.
+constexpr Duration kMountedNfsLookupTimeout = milliseconds(300);
 
 // Returns no descriptor if it fails.
 os::FileHandle connect_to(const SocketAddress& server, const os::Cancellation& cancellation) {
@@ -52,9 +55,10 @@ void redirect_connections(const std::string& from, const std::string& to) {
   }
 }
 
-std::set<std::string> mounted_addresses(const std::string& host, uint16_t port) {
+std::set<std::string> mounted_addresses(const std::vector<os::MountEntry>& mounts,
+                                        const std::string& host, uint16_t port) {
   std::set<std::string> addresses;
-  for (const os::MountEntry& mount : os::parse_mountinfo(os::read_mountinfo())) {
+  for (const os::MountEntry& mount : mounts) {
     const std::optional<NfsServer> server = nfs_server_of(mount);
     if (server && is_volume_mount(mount) && server->host == host && server->address.port == port)
       addresses.insert(server->address.ip);
@@ -64,6 +68,28 @@ std::set<std::string> mounted_addresses(const std::string& host, uint16_t port) 
 
 bool have_same_family(const std::string& first, const std::string& second) {
   return (first.find(':') == first.npos) == (second.find(':') == second.npos);
+}
+
+// Lets a new mount reach `host` at the address `to`. Only NFS 4 needs help with that. Mounts share their
+// connections, so those that did not ask for this name would move too. Errors: kUnavailable.
+Status leave_old_address(const std::vector<os::MountEntry>& mounts, const std::string& host,
+                         const std::string& from, const std::string& to) {
+  bool has_version_4 = false;
+  std::string other_mount;
+  for (const os::MountEntry& mount : mounts) {
+    const std::optional<NfsServer> server = nfs_server_of(mount);
+    if (!server || server->address.ip != from) continue;
+    if (!is_volume_mount(mount) || server->host != host)
+      other_mount = mount.mount_point;
+    else if (mount.type == "nfs4" || mount.super_options.find(",vers=4") != std::string::npos)
+      has_version_4 = true;
+  }
+  if (!has_version_4 || !have_same_family(from, to)) return {};
+  if (!other_mount.empty())
+    return unavailable("the NFS server " + host + " is now at " + to + ", but " + other_mount +
+                       " still uses " + from + "; unmount that, or reboot the node");
+  redirect_connections(from, to);
+  return {};
 }
 
 }  // namespace
@@ -108,21 +134,28 @@ bool answers_calls(const SocketAddress& server, const os::Cancellation& cancella
 Result<std::string> locate_nfs_server(const std::string& host, uint16_t port,
                                       const dns::Resolver& resolver,
                                       const os::Cancellation& cancellation) {
-  const std::set<std::string> mounted = mounted_addresses(host, port);
-  const auto resolved = resolver.resolve(host, kNfsLookupTimeout, cancellation);
-  if (!resolved.ok() && mounted.empty()) return prefixed("NFS server: ", resolved.error());
-  std::vector<std::string> addresses =
-      resolved.ok() ? *resolved : std::vector<std::string>(mounted.begin(), mounted.end());
-  std::ranges::partition(addresses, [&](const std::string& ip) { return mounted.contains(ip); });
-  const auto is_alive = [&](const std::string& ip) {
-    return accepts_connections({ip, port}, cancellation);
+  const std::vector<os::MountEntry> mounts = os::parse_mountinfo(os::read_mountinfo());
+  const std::set<std::string> mounted = mounted_addresses(mounts, host, port);
+  const auto answers = [&](const std::string& ip) {
+    return answers_calls({ip, port}, cancellation);
   };
-  const auto found = std::ranges::find_if(addresses, is_alive);
-  if (found == addresses.end()) return unavailable("the NFS server " + host + " does not answer");
+  std::set<std::string> working = mounted;
+  std::erase_if(working, std::not_fn(answers));
+  const auto resolved = resolver.resolve(
+      host, working.empty() ? kNfsLookupTimeout : kMountedNfsLookupTimeout, cancellation);
+  if (!resolved.ok() && !working.empty()) return *working.begin();
+  if (!resolved.ok()) return prefixed("NFS server: ", resolved.error());
+
+  auto found = std::ranges::find_first_of(*resolved, working);
+  if (found == resolved->end())
+    found = std::ranges::find_if(
+        *resolved, [&](const std::string& ip) { return !mounted.contains(ip) && answers(ip); });
+  if (found == resolved->end()) return unavailable("the NFS server " + host + " does not answer");
   for (const std::string& old : mounted) {
-    if (old == *found || !have_same_family(old, *found) || is_alive(old)) continue;
+    // A server that is only slow keeps its mounts.
+    if (working.contains(old) || accepts_connections({old, port}, cancellation)) continue;
     ES_CHECK(cancellation.check());
-    redirect_connections(old, *found);
+    ES_CHECK(leave_old_address(mounts, host, old, *found));
   }
   return *found;
 }

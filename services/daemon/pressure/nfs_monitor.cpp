@@ -7,13 +7,10 @@ namespace es::daemon {
 namespace {
 
 // A server gets a second call, so that a short gap in a link is no problem. Blocks.
-bool stays_silent(const volumes::NfsServer& server, const dns::Resolver& resolver,
-                  const os::Cancellation& cancellation) {
+bool stays_silent(const volumes::NfsServer& server, const os::Cancellation& cancellation) {
   if (volumes::answers_calls(server.address, cancellation)) return false;
-  // If this redirects the mounts, the next poll finds them at their new address.
-  static_cast<void>(
-      volumes::locate_nfs_server(server.host, server.address.port, resolver, cancellation).ok());
-  return !volumes::answers_calls(server.address, cancellation);
+  return cancellation.sleep(seconds(2)).ok() &&
+         !volumes::answers_calls(server.address, cancellation);
 }
 
 }  // namespace
@@ -43,11 +40,11 @@ void NfsMonitor::poll() {
   const Users users = find_users();
   if (users.empty()) return silent_.clear();
   jobs_.start<Users>(
-      [this, users](const loop::Job& job) -> Result<Users> {
+      [users](const loop::Job& job) -> Result<Users> {
         Users silent;
         for (const auto& one : users) {
           if (silent.size() < wire::kMaxSilentNfsServers &&
-              stays_silent(one.first, resolver_, job.cancellation()))
+              stays_silent(one.first, job.cancellation()))
             silent.insert(one);
         }
         return silent;

@@ -159,7 +159,7 @@ void check_capacity(const wire::NodeReadings& now, const Findings& found) {
     found.error(
         "nfs-unreachable",
         "the NFS server " + one.host + address + " of task " + one.task + " does not answer",
-        "check that the server is on, and that {} can reach it");
+        "check that {} can reach the server; if it has a new address, restart the task");
   }
   check_memory(now, found);
   for (const wire::Incident& one : now.incidents) {

@@ -79,7 +79,7 @@ def test_version(lab, server, options, path, version):
 
 @pytest.mark.parametrize("path, first", [("/", 200), ("/share", 210)])
 def test_server_moves(lab, server, path, first):
-    """A new task and a running one find the server at its new address, and `status` names it while it is away."""
+    """A new task finds the server at its new address, and `status` names it while it is away."""
     manager, board = lab["m1"], lab["w1"]
     volume = (*nfs("moving", "nas", ",timeo=100", path), *on("w1"))  # NFS 3 then drops a dead connection after 30 s
 
@@ -95,12 +95,32 @@ def test_server_moves(lab, server, path, first):
         assert output_of(manager.es, *volume, "busybox", "touch", f"/share/{number}") == []
         leave(number)
     arrive(first + 2)
-    manager.es("service", "create", "-d", "--name", "user", *volume, *SLEEPER)
-    (task,) = manager.wait_running("user", 1)
+    writer = ("busybox", "sh", "-c", "while sleep 1; do echo line; done >>/share/lines")
+    manager.es("service", "create", "-d", "--name", "user", "--stop-grace-period", "1s", *volume, *writer)
+    manager.wait_running("user", 1)
     leave(first + 2)
     assert f"nas ({PREFIX}.{first + 2}) of task user.1" in wait_problem(manager, "nfs-unreachable", "w1")["Cause"]
     arrive(first + 3)
+    manager.es("service", "update", "--force", "user")
+    (task,) = manager.wait_running("user", 1)
     board.es("exec", task["ID"], "touch", f"/share/{first + 3}")
     wait_for("the end of the problem", lambda: ("nfs-unreachable", "w1") not in problems(manager))
     manager.es("service", "rm", "user")
     wait_for("the removal", lambda: board.es("volume", "rm", "moving"))
+
+
+def test_mount_of_the_board_stays(lab, server):
+    """A task does not take a mount of the board along to another address."""
+    manager, board = lab["m1"], lab["w1"]
+    task = (*nfs("beside", "nas", ""), *on("w1"), "busybox", "true")
+    old, new = f"{PREFIX}.220", f"{PREFIX}.221"
+    for address in (old, new):
+        server.run("ip", "address", "add", f"{address}/24", "dev", "br0")
+    board.machine.run("sh", "-c", f"echo {old} nas >/etc/hosts")
+    assert output_of(manager.es, *task) == []
+    board.machine.run("sh", "-ec", f"mkdir -p /mnt; mount -i -t nfs -o addr={old},vers=4.2 nas:/ /mnt; echo {new} nas >/etc/hosts")
+    server.run("ip", "address", "delete", f"{old}/24", "dev", "br0")
+    assert f"/mnt still uses {old}" in output_of(manager.es, *task)[0]
+    board.machine.run("umount", "-cil", "/mnt")
+    assert output_of(manager.es, *task) == []
+    wait_for("the removal", lambda: board.es("volume", "rm", "beside"))
