@@ -41,6 +41,13 @@ class Lan:
                  f"route add default via {SWITCH_ADDRESS}\n", machine)
         return port
 
+    def add_link(self, machine, device):
+        """Connects a machine once more, without an address."""
+        self._cables += 1
+        port = f"p{self._cables}"
+        self._ip(f"link add {port} type veth peer name {device} netns {machine.pid}\nlink set {port} master br0 up\n")
+        self._ip(f"link set {device} up\n", machine)
+
     def add_tap(self):
         """Adds a port for a virtual machine that runs in the switch's namespace."""
         self._cables += 1

@@ -17,6 +17,7 @@
 
 #include "core/base/big_endian.h"
 #include "core/base/text.h"
+#include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/os/os_error.h"
 
@@ -96,6 +97,10 @@ bool is_wifi_device(const std::string& name) {
 Result<ArpInterface> arp_interface_for(uint32_t ip) {
   const InterfaceList list = list_interfaces();
   if (!list) return os::os_error("cannot list the network interfaces");
+  // A link that gets no lease, while another in its subnet does, may lead nowhere.
+  const auto rank = [](const ArpInterface& one) {
+    return std::pair(is_kept_address(one.own_ip), one.is_wireless);
+  };
   ArpInterface found;
   for (const ifaddrs* one = list.get(); one != nullptr; one = one->ifa_next) {
     const uint32_t own = ipv4_in(one->ifa_addr);
@@ -109,9 +114,8 @@ Result<ArpInterface> arp_interface_for(uint32_t ip) {
     const bool is_usable = (one->ifa_flags & IFF_RUNNING) != 0 && !is_for_tasks(name) &&
                            (one->ifa_flags & (IFF_NOARP | IFF_LOOPBACK | IFF_POINTOPOINT)) == 0;
     if (!is_usable || !subnet.contains(ip)) continue;
-    const bool is_wireless = is_wifi_device(name);
-    if (found.own_ip == 0 || (found.is_wireless && !is_wireless))
-      found = {name, 0, 0, own, subnet, is_wireless};
+    const ArpInterface candidate{name, 0, 0, own, subnet, is_wifi_device(name)};
+    if (found.own_ip == 0 || rank(candidate) < rank(found)) found = candidate;
   }
   for (const ifaddrs* one = list.get(); one != nullptr; one = one->ifa_next) {
     if (found.mac == 0 && found.name == one->ifa_name) found.mac = mac_in(one->ifa_addr);

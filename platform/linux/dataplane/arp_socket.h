@@ -28,8 +28,9 @@ struct ArpInterface {
   bool operator==(const ArpInterface&) const = default;
 };
 
-// Returns the first interface in whose network `ip` lies, a wired one if possible. Errors: kConflict if `ip` is an address
-// of this machine, other than as the floating address; kIo.
+// Returns the best interface in whose network `ip` lies: one with a kept address ranks last, and
+// otherwise a wired one first. Errors: kConflict if `ip` is an address of this machine, other than
+// as the floating address; kIo.
 Result<ArpInterface> arp_interface_for(uint32_t ip);
 
 class ArpSocket {

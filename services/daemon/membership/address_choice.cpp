@@ -34,6 +34,12 @@ std::vector<LocalAddress> ranked_addresses(std::vector<LocalAddress> addresses,
                                            const std::string& initial_ip,
                                            const std::string& known_ip) {
   std::erase_if(addresses, [](const LocalAddress& one) { return one.v6 || !one.is_external(); });
+  // The kernel routes the subnet through that other link, and this one may lead nowhere.
+  std::erase_if(addresses, [all = addresses](const LocalAddress& one) {
+    return one.is_kept && std::ranges::any_of(all, [&](const LocalAddress& other) {
+             return !other.is_kept && other.has_carrier && other.is_on_link(one.ip);
+           });
+  });
   const auto is_better = [&](const LocalAddress& a, const LocalAddress& b) {
     const auto rank = [&](const LocalAddress& one) {
       // All links have the same link-local subnet.

@@ -21,6 +21,7 @@ struct LocalAddress {
   bool is_tunnel = false;          // point-to-point, as that of a VPN
   bool loopback = false;
   bool v6 = false;
+  bool is_kept = false;  // without a lease (docs/decisions/0085)
 
   // False for loopback, and for the bridges of container engines and hypervisors, such as docker0.
   bool is_external() const;
@@ -32,7 +33,7 @@ struct LocalAddress {
 // Returns the external IPv4 addresses, the best first. `initial_ip` is the address with which the
 // node entered its cluster, `known_ip` the one that it has now; both may be empty. The order is:
 // `initial_ip`, its subnet, a carrier, LANs before tunnels before link-local addresses, the default
-// route, `known_ip`.
+// route, `known_ip`. A kept address is omitted if another link serves its subnet.
 std::vector<LocalAddress> ranked_addresses(std::vector<LocalAddress> addresses,
                                            const std::string& initial_ip = {},
                                            const std::string& known_ip = {});

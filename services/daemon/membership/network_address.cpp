@@ -75,13 +75,16 @@ std::vector<LocalAddress> local_addresses() {
   return found;
 }
 
-// Marks the addresses of the default route's interface, and calls ranked_addresses().
+// Marks kept addresses and those of the default route's interface, and calls ranked_addresses().
 std::vector<LocalAddress> candidates_among(std::vector<LocalAddress> addresses,
                                            const std::string& initial_ip = {},
                                            const std::string& known_ip = {}) {
-  // The kernel's table has a line for each task, so it is read only if there is a choice.
+  // The kernel's tables grow with the tasks, so they are read only if there is a choice.
   addresses = ranked_addresses(std::move(addresses), initial_ip, known_ip);
-  if (addresses.size() < 2 || addresses.front().ip == initial_ip) return addresses;
+  if (addresses.size() < 2) return addresses;
+  for (LocalAddress& one : addresses)
+    one.is_kept = dataplane::is_kept_address(parse_ipv4(one.ip).value_or(0));
+  if (addresses.front().ip == initial_ip && !addresses.front().is_kept) return addresses;
   const std::string default_interface = interface_of_default_route();
   for (LocalAddress& one : addresses) one.has_default_route = one.interface == default_interface;
   return ranked_addresses(std::move(addresses), initial_ip, known_ip);

@@ -9,7 +9,7 @@ from lib.status import problems, wait_problem
 from lib.waiting import wait_for
 
 # All boards lose their addresses together, so that the file waits for the 10 s only once.
-KEEPING = ("restarted", "same", "other", "yielding", "leaving", "disabled", "locked")
+KEEPING = ("restarted", "same", "other", "yielding", "leaving", "disabled", "wireless", "locked")
 NOT_KEEPING = ("static", "outside", "taken")
 
 
@@ -17,8 +17,8 @@ def ip(machine, words):
     return machine.run("ip", *words.split()).stdout
 
 
-def lease(board, address):
-    ip(board.machine, f"address replace {address}/24 dev eth0 valid_lft 3600 preferred_lft 3600")
+def lease(board, address, device="eth0"):
+    ip(board.machine, f"address replace {address}/24 dev {device} valid_lft 3600 preferred_lft 3600")
 
 
 def leases_file(board):
@@ -35,7 +35,7 @@ def lab(lab):
         if board.name != "static":
             lease(board, board.ip)
         if board.name != "outside":
-            board.es("init", "--advertise-addr", board.ip, *["--autolock"] * (board.name == "locked"))
+            board.es("init", *["--advertise-addr", board.ip] * (board.name != "wireless"), *["--autolock"] * (board.name == "locked"))
     wait_for("the stored lease", lambda: os.path.exists(leases_file(lab["locked"])))
     lab["locked"].kill_daemon()
     for board in lab.boards.values():
@@ -91,6 +91,18 @@ def test_later_holder(lab):
     """The other machine does not announce the address."""
     ip(lab.lan.machine, f"address add {lab['yielding'].ip}/32 dev br0")
     wait_for_addresses(lab["yielding"], {})
+
+
+def test_lease_on_another_link(lab):
+    """The cable keeps its carrier, but leads nowhere. Wi-Fi gets a lease in the same subnet."""
+    board, leased, floating = lab["wireless"], f"{PREFIX}.121", f"{PREFIX}.50"
+    board.es("swarm", "update", "--floating-addr", f"{floating}/24")
+    wait_for("the floating address on the cable", lambda: floating in ip(board.machine, "address show eth0"), 20)
+    ip(lab.lan.machine, f"link set {board.port} nomaster")
+    lab.lan.add_link(board.machine, "wlan0")
+    lease(board, leased, "wlan0")
+    wait_for("the floating address on Wi-Fi", lambda: floating in ip(board.machine, "address show wlan0"), 20)
+    wait_for("the new address of the node", lambda: board.get("/info")["Swarm"]["NodeAddr"] == leased)
 
 
 def test_leave(lab):

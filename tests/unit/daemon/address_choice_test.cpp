@@ -21,6 +21,8 @@ TEST_CASE("a node prefers its initial address, and takes none that other nodes c
   const LocalAddress compose{"br-0123456789ab", "172.18.0.1", "172.18.0.0/16"};
   const LocalAddress bridged{"br-lan", "10.0.0.2", "10.0.0.0/24"};
   const LocalAddress gadget{"usb0", "10.55.0.1", "10.55.0.0/29"};
+  const LocalAddress kept{
+      .interface = "eth1", .ip = "10.0.0.3", .range = "10.0.0.0/24", .is_kept = true};
   struct Case {
     const char* name;
     std::vector<LocalAddress> addresses;
@@ -40,6 +42,8 @@ TEST_CASE("a node prefers its initial address, and takes none that other nodes c
       {"a new lease", {kWifi, kCable}, "10.0.0.9", "192.168.1.2", "10.0.0.2"},
       {"a lease in a new subnet", {gadget, kWifi}, "10.0.0.2", "10.55.0.1", "192.168.1.2"},
       {"no change without a reason", {gadget, kCable}, "10.9.0.2", "10.0.0.2", "10.0.0.2"},
+      {"a lease before a kept address", {kept, kCable}, "10.0.0.3", "10.0.0.3", "10.0.0.2"},
+      {"but not that of an uplink", {kWifi, kept}, "10.0.0.3", "192.168.1.2", "10.0.0.3"},
       {"a cluster without DHCP", {kWifi, kZeroconf}, "169.254.3.4", "192.168.1.2", "169.254.3.4"},
       {"another link-local address", {kZeroconf, kWifi}, "169.254.9.9", "", "192.168.1.2"},
   };
