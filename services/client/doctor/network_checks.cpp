@@ -1,6 +1,7 @@
 #include <arpa/inet.h>
 
 #include "core/identity/join_token.h"
+#include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/client/console/document.h"
@@ -57,6 +58,24 @@ void check_addresses(Report& report) {
     }
   }
   report.add_results("addresses", errors, "nothing else uses the addresses of this board");
+}
+
+void check_leases(Report& report) {
+  for (const dataplane::HostAddress& one : dataplane::routable_addresses().value_or({})) {
+    if (one.origin != dataplane::AddressOrigin::kKept) continue;
+    const std::string kept = one.device + " keeps " + ipv4_text(one.ip) + " without a lease";
+    if (dataplane::has_dhcp_client(one.device)) {
+      report.add_note("dhcp", kept + ", because no DHCP server answers; check the router");
+      continue;
+    }
+    report.add_result(
+        "dhcp",
+        kept +
+            ", and no DHCP client is asking for one; if NetworkManager has given up, run "
+            "`nmcli connection modify PROFILE ipv4.dhcp-timeout infinity` and `nmcli connection up "
+            "PROFILE`",
+        {});
+  }
 }
 
 // Returns the managers that the daemon knows or, before it has joined, those in the join token.
@@ -119,6 +138,7 @@ void check_network(Report& report) {
   check_ports(report);
   check_firewall(report);
   check_addresses(report);
+  check_leases(report);
   check_managers(report);
   check_nodes(report);
 }

@@ -91,7 +91,9 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   readings.io_pressure = cgroup::read_pressure("io");
   for (const dataplane::HostAddress& one : dataplane::routable_addresses().value_or({})) {
     if (one.origin == dataplane::AddressOrigin::kKept && readings.kept_address.empty())
-      readings.kept_address = ipv4_text(one.ip) + " on " + one.device;
+      readings.kept_address =
+          ipv4_text(one.ip) + " on " + one.device +
+          (dataplane::has_dhcp_client(one.device) ? "" : ", where no DHCP client is asking");
   }
   Member* const member = node.member.get();
   if (member == nullptr) return readings;

@@ -218,9 +218,9 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
                 "on {}: sudo ss -tulpn");
   if (node.readings && !node.readings->kept_address.empty())
     found.warn("address-kept",
-               "no DHCP server answers, so it keeps its last leased address, " +
-                   node.readings->kept_address + "; check the router",
-               "on {}: journalctl -b -g 'dhcp|lease'");
+               "it gets no DHCP lease, and keeps its last address, " + node.readings->kept_address +
+                   "; check the router",
+               "on {}: sudo edgeswarm doctor");
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);

@@ -1,5 +1,6 @@
 """A member keeps its last leased address. Here `ip` plays the DHCP client; outages/test_router.py has real ones."""
 import os
+import socket
 
 import pytest
 
@@ -64,6 +65,18 @@ def test_restart(lab):
     board.start_daemon()
     assert addresses_of(board) == {board.ip: "permanent"}
     assert f"{board.ip} on eth0" in wait_problem(board, "address-kept", board.name)["Cause"]
+
+
+def test_dhcp_client_that_has_given_up(lab):
+    board = lab["restarted"]
+
+    def doctor():
+        return " ".join(board.on_board("doctor", "--config", "/dev/null").stdout.split())
+    assert "no DHCP client" in wait_problem(board, "address-kept", board.name)["Cause"]
+    assert "ipv4.dhcp-timeout infinity" in doctor()
+    with board.machine.in_network(lambda: socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)) as client:
+        client.bind(("eth0", 0x0800))
+        assert "no DHCP server answers" in doctor()
 
 
 def test_same_lease(lab):

@@ -112,7 +112,7 @@ def test_site_outlives_its_dhcp_server(lab, site):
         power_off_site(lab)
         power_on_site(lab)
     for board in boards:
-        assert board.ip in wait_problem(lab["m1"], "address-kept", board.name)["Cause"]
+        assert f"{board.ip} on eth0; check the router" in wait_problem(lab["m1"], "address-kept", board.name)["Cause"]
         assert addresses_of(board) == {board.ip: "permanent"}
 
     with event("the return of the server"):

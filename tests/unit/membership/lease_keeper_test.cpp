@@ -21,11 +21,14 @@ enum class LanEvent {
   kHolder,
   kLowerProbe,
   kHigherProbe,
+  kClient,
+  kNoClient,
 };
 
 void apply_lan_event(LanEvent event, Instant now, LinkAddresses& link, LeaseKeeper& keeper) {
   using enum LanEvent;
   if (event == kCarrier || event == kNoCarrier) link.has_carrier = event == kCarrier;
+  if (event == kClient || event == kNoClient) link.has_dhcp_client = event == kClient;
   if (event == kSameLease) link = {.has_carrier = true, .lease = kOldLease};
   if (event == kOtherLease) link.lease = {8, 24, 1};
   if (event == kStatic) link.static_ip = 9;
@@ -36,14 +39,14 @@ void apply_lan_event(LanEvent event, Instant now, LinkAddresses& link, LeaseKeep
   if (event == kHigherProbe) keeper.on_other_probe(now, 3, 2);
 }
 
-// Boots with a carrier and without an address. Returns the actions of the first 50 s: a "?" for
+// Boots with a carrier and without an address. Returns the actions until `end_s`: a "?" for
 // each probe, "+ADDRESS@SECOND" and "-@SECOND".
-std::string keeper_actions(const std::map<int, LanEvent>& events_by_second) {
+std::string keeper_actions(const std::map<int, LanEvent>& events_by_second, int end_s = 50) {
   using enum LeaseKeeper::Action;
   LeaseKeeper keeper(kOldLease);
   LinkAddresses link{.has_carrier = true};
   std::string actions;
-  for (int tenths = 0; tenths < 500; ++tenths) {
+  for (int tenths = 0; tenths < end_s * 10; ++tenths) {
     const Instant now = Instant() + milliseconds(100) * tenths;
     const bool has_event = tenths % 10 == 0 && events_by_second.contains(tenths / 10);
     if (has_event) apply_lan_event(events_by_second.at(tenths / 10), now, link, keeper);
@@ -86,6 +89,18 @@ TEST_CASE("a link keeps its last leased address") {
     CAPTURE(one.name);
     CHECK(keeper_actions(one.events) == one.actions);
   }
+}
+
+TEST_CASE("the address goes for a moment if no DHCP client has asked for five minutes") {
+  using enum LanEvent;
+  const auto changes = [](const std::map<int, LanEvent>& events) {
+    std::string actions = keeper_actions(events, 700);
+    std::erase(actions, '?');
+    return actions;
+  };
+  CHECK(changes({}) == "+7@11");
+  CHECK(changes({{0, kNoClient}}) == "+7@11-@316+7@327-@632+7@643");
+  CHECK(changes({{0, kNoClient}, {200, kClient}, {450, kNoClient}}) == "+7@11");
 }
 
 TEST_CASE("a lease whose route is not there yet changes nothing that is stored") {
