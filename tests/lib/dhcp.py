@@ -56,10 +56,10 @@ class DhcpServer:
         self._machine, self._files, self._process = machine or lab.lan.machine, os.path.join(lab.directory, "dnsmasq"), None
 
     def start(self, first=100, last=149):
-        """It remembers the leases of earlier runs, if they are in this range."""
+        """As many routers do, it forgets the leases of earlier runs, and pings an address for 3 s before it offers it."""
         self._process = start_dnsmasq(
-            self._machine, self._files + ".log", "--port=0", "--no-ping", "--dhcp-authoritative",
-            f"--dhcp-leasefile={self._files}.leases", f"--dhcp-range={PREFIX}.{first},{PREFIX}.{last},12h")
+            self._machine, self._files + ".log", "--port=0", "--dhcp-authoritative",
+            "--leasefile-ro", f"--dhcp-range={PREFIX}.{first},{PREFIX}.{last},12h")
         return self
 
     def stop(self):

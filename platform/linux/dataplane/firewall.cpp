@@ -30,6 +30,10 @@ constexpr uint32_t kFromTaskMark = 1u << 16;
 constexpr IpRange kLoopbackRange = Subnet{127u << 24, 8};
 constexpr IpRange kIpv6Loopback(0);  // ::/64, which contains ::1
 
+// Before dnsmasq offers an address, it pings it with an IP packet of this size; ping(8) sends 84
+// bytes. After a reply, it would refuse the address even to the board that keeps it.
+constexpr uint32_t kDhcpServerPingBytes = 48;
+
 // nft::kAddresses
 constexpr const char* kNodes = "nodes";
 constexpr const char* kOwnAddresses = "addresses_of_nodes";
@@ -142,6 +146,9 @@ void add_input(const Table& table) {
   if (table.family == Family::kIpv4) {  // the tunnel uses no other
     chain.add(chain.rule().saddr_in(kNodes).vxlan_vni_and_mac(table.rules.tunnel).accept());
     chain.add(chain.rule().vxlan_vni(table.rules.tunnel).drop());
+    for (const uint32_t kept : table.rules.unleased.kept)
+      chain.add(
+          chain.rule().icmp_echo_request(kDhcpServerPingBytes).daddr(Subnet{kept, 32}).drop());
   }
   // Tasks on internal networks cannot reach host services.
   chain.add(chain.rule().iifname(kConfinedDevicePrefix).ct_state_established().accept());
@@ -256,7 +263,7 @@ void add_keep_source(const Table& table, const Chain& chain) {
 
 void add_link_local_snat(const Table& table, const Chain& chain) {
   if (table.family != Family::kIpv4) return;
-  for (const LinkLocalAddress& own : table.rules.link_local) {
+  for (const LinkLocalAddress& own : table.rules.unleased.link_local) {
     nft::Rule rule = chain.rule().ct_mark_any(kFromTaskMark).oifname(own.device + '\0');
     if (!own.is_only) rule.daddr(kLinkLocalSubnet);
     chain.add(rule.snat(own.address));

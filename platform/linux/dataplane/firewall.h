@@ -10,9 +10,9 @@
 
 #include "core/base/result.h"
 #include "platform/linux/dataplane/ip_address.h"
-#include "platform/linux/dataplane/link_local.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/netlink.h"
+#include "platform/linux/dataplane/unleased_addresses.h"
 #include "platform/linux/dataplane/vtep.h"
 
 namespace es::dataplane {
@@ -36,7 +36,7 @@ struct FirewallSpec {
   bool has_ipv6 = false;  // the host has IPv6
   // In these families, the node forwards no other packets, except from the given devices.
   std::map<Family, std::set<std::string>> forwards_only_tasks;
-  std::set<LinkLocalAddress> link_local;
+  UnleasedAddresses unleased;
   uint32_t handed_over = 0;  // the floating address, while it is routed to its next holder
 
   bool operator==(const FirewallSpec&) const = default;

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "core/base/big_endian.h"
-#include "platform/linux/dataplane/link_local.h"
 #include "platform/linux/dataplane/names.h"
 #include "platform/linux/dataplane/netlink/attributes.h"
 #include "platform/linux/dataplane/netlink/route.h"
+#include "platform/linux/dataplane/unleased_addresses.h"
 #include "platform/linux/os/file.h"
 
 namespace es::dataplane {

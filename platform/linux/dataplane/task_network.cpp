@@ -157,7 +157,7 @@ TaskNetwork::TaskNetwork(loop::Loop& loop, std::string directory, OwnServers own
       table_watch_(loop, table_changes(), [this] { static_cast<void>(reconcile().ok()); }),
       tunnel_watch_(loop, device_failures([this](int device) { return overlay_.uses(device); }),
                     [this] { static_cast<void>(reconcile().ok()); }),
-      link_local_(loop, [this] { reconcile_or_log(); }),
+      unleased_(loop, [this] { reconcile_or_log(); }),
       task_routes_(loop, directory_ + ".addresses",
                    std::bind_front(&TaskNetwork::set_up_outside, this), log_),
       forwarding_(loop, directory_ + ".forwarding", has_ipv6,
@@ -178,7 +178,7 @@ FirewallSpec TaskNetwork::wanted_rules() {
   }
   rules.has_ipv6 = has_ipv6_;
   rules.forwards_only_tasks = forwarding_.devices_of_others();
-  rules.link_local = link_local_.current();
+  rules.unleased = unleased_.current();
   rules.handed_over = forwarding_.handed_over();
   return rules;
 }

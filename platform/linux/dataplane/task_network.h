@@ -121,7 +121,7 @@ class TaskNetwork {
   loop::Timer retry_;
   KernelWatch table_watch_;
   KernelWatch tunnel_watch_;
-  LinkLocalAddresses link_local_;
+  UnleasedAddressWatch unleased_;
   TaskRoutes task_routes_;
   Forwarding forwarding_;
   FirewallSpec last_rules_;  // while the node had networks

@@ -118,7 +118,9 @@ def test_site_outlives_its_dhcp_server(lab, site):
     with event("the return of the server"):
         server.start()
         for board in boards:
+            kept = board.ip
             board.wait_for_lease()
+            assert board.ip == kept
     wait_for("the end of our routes", lambda: all(
         " metric 100" in line for line in lab["w1"].machine.run("ip", "route", "show", "match", FLOATING).stdout.splitlines()))
     wait_for("no problems", lambda: not problems(lab["m1"]), 30, 0.5)

@@ -200,6 +200,13 @@ Rule& Rule::tcp_flags_syn() {
       .cmp(NFT_CMP_EQ, bytes_of(syn));
 }
 
+Rule& Rule::icmp_echo_request(uint32_t packet_bytes) {
+  const uint8_t type = 8;  // RFC 792
+  l4proto(IPPROTO_ICMP).load_payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, sizeof type, kRegister);
+  cmp(NFT_CMP_EQ, bytes_of(type));
+  return load_meta(NFT_META_LEN).cmp(NFT_CMP_EQ, bytes_of(packet_bytes));
+}
+
 Rule& Rule::immediate(std::string_view value) {
   return add("immediate", [&] {
     add_u32(message_, NFTA_IMMEDIATE_DREG, kRegister);

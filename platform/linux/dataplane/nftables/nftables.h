@@ -68,6 +68,8 @@ class Rule {
   Rule& dport_set(uint16_t port) { return set_port(kDestinationPort, port); }
   // tcp flags == syn. Pre: l4proto(IPPROTO_TCP).
   Rule& tcp_flags_syn();
+  // icmp type echo-request meta length BYTES. Only for IPv4.
+  Rule& icmp_echo_request(uint32_t packet_bytes);
   // ip saddr set ADDRESS, ip daddr set ADDRESS: NAT without conntrack. Only for IPv4.
   Rule& saddr_set(uint32_t address) { return set_address(kSource, address); }
   Rule& daddr_set(uint32_t address) { return set_address(kDestination, address); }

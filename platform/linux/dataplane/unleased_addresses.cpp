@@ -1,4 +1,4 @@
-#include "platform/linux/dataplane/link_local.h"
+#include "platform/linux/dataplane/unleased_addresses.h"
 
 #include <arpa/inet.h>
 #include <ifaddrs.h>
@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/text.h"
+#include "platform/linux/dataplane/host_addresses.h"
 #include "platform/linux/dataplane/names.h"
 
 namespace es::dataplane {
@@ -42,16 +43,20 @@ std::set<LinkLocalAddress> read_link_local_addresses() {
 
 }  // namespace
 
-LinkLocalAddresses::LinkLocalAddresses(loop::Loop& loop, std::function<void()> changed)
+UnleasedAddressWatch::UnleasedAddressWatch(loop::Loop& loop, std::function<void()> changed)
     : watch_(loop, address_changes(), [this, changed = std::move(changed)] {
         const auto before = std::exchange(current_, std::nullopt);
         if (before != current()) changed();
       }) {}
 
-const std::set<LinkLocalAddress>& LinkLocalAddresses::current() {
+const UnleasedAddresses& UnleasedAddressWatch::current() {
   if (current_) return *current_;
   static_cast<void>(watch_.restart().ok());  // first, or a change could be missed
-  return current_.emplace(read_link_local_addresses());
+  current_ = UnleasedAddresses{read_link_local_addresses(), {}};
+  for (const HostAddress& one : routable_addresses().value_or({})) {
+    if (one.origin == AddressOrigin::kKept) current_->kept.insert(one.ip);
+  }
+  return *current_;
 }
 
 }  // namespace es::dataplane

@@ -1,6 +1,5 @@
 #pragma once
-// The host's IPv4 link-local addresses (RFC 3927). They have the scope "link", and masquerading
-// skips such addresses, so the firewall names them for SNAT.
+// The IPv4 addresses that the host uses in place of a lease. The firewall has rules for them.
 
 #include <compare>
 #include <cstdint>
@@ -16,6 +15,7 @@ namespace es::dataplane {
 
 constexpr Subnet kLinkLocalSubnet{0xa9fe0000, 16};  // 169.254.0.0/16
 
+// RFC 3927. It has the scope "link", which masquerading skips, so the firewall names it for SNAT.
 struct LinkLocalAddress {
   std::string device;
   uint32_t address = 0;
@@ -24,17 +24,24 @@ struct LinkLocalAddress {
   auto operator<=>(const LinkLocalAddress&) const = default;
 };
 
-class LinkLocalAddresses {
+struct UnleasedAddresses {
+  std::set<LinkLocalAddress> link_local;
+  std::set<uint32_t> kept;  // docs/decisions/0085
+
+  bool operator==(const UnleasedAddresses&) const = default;
+};
+
+class UnleasedAddressWatch {
  public:
   // After the first current(), `changed` is called whenever its result has changed.
-  LinkLocalAddresses(loop::Loop& loop, std::function<void()> changed);
+  UnleasedAddressWatch(loop::Loop& loop, std::function<void()> changed);
 
   // Not those on the devices of tasks and tunnels.
-  const std::set<LinkLocalAddress>& current();
+  const UnleasedAddresses& current();
 
  private:
   KernelWatch watch_;
-  std::optional<std::set<LinkLocalAddress>> current_;
+  std::optional<UnleasedAddresses> current_;
 };
 
 }  // namespace es::dataplane
