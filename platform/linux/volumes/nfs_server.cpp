@@ -39,8 +39,7 @@ os::FileHandle connect_to(const SocketAddress& server, const os::Cancellation& c
   return probe;
 }
 
-// A new mount would not help: NFS 4 recognizes the server, and uses its connection to the old address
-// again. Linux has these files since 5.14.
+// Linux has these files since 5.14.
 void redirect_connections(const std::string& from, const std::string& to) {
   const std::string root = "/sys/kernel/sunrpc/xprt-switches/";
   os::DirectoryReader switches(root);
@@ -70,26 +69,11 @@ bool have_same_family(const std::string& first, const std::string& second) {
   return (first.find(':') == first.npos) == (second.find(':') == second.npos);
 }
 
-// Lets a new mount reach `host` at the address `to`. Only NFS 4 needs help with that. Mounts share their
-// connections, so those that did not ask for this name would move too. Errors: kUnavailable.
-Status leave_old_address(const std::vector<os::MountEntry>& mounts, const std::string& host,
-                         const std::string& from, const std::string& to) {
-  bool has_version_4 = false;
-  std::string other_mount;
-  for (const os::MountEntry& mount : mounts) {
-    const std::optional<NfsServer> server = nfs_server_of(mount);
-    if (!server || server->address.ip != from) continue;
-    if (!is_volume_mount(mount) || server->host != host)
-      other_mount = mount.mount_point;
-    else if (mount.type == "nfs4" || mount.super_options.find(",vers=4") != std::string::npos)
-      has_version_4 = true;
-  }
-  if (!has_version_4 || !have_same_family(from, to)) return {};
-  if (!other_mount.empty())
-    return unavailable("the NFS server " + host + " is now at " + to + ", but " + other_mount +
-                       " still uses " + from + "; unmount that, or reboot the node");
-  redirect_connections(from, to);
-  return {};
+bool has_version_4(const std::vector<os::MountEntry>& mounts, const NfsServer& server) {
+  return std::ranges::any_of(mounts, [&](const os::MountEntry& mount) {
+    return mount.super_options.find(",vers=4") != std::string::npos &&
+           nfs_server_of(mount) == server;
+  });
 }
 
 }  // namespace
@@ -131,6 +115,24 @@ bool answers_calls(const SocketAddress& server, const os::Cancellation& cancella
   return connection && stream.write(call).ok() && stream.read_some(reply).value_or(0) > 0;
 }
 
+Status redirect_nfs_volumes(const NfsServer& old, const std::string& new_ip,
+                            const os::Cancellation& cancellation) {
+  const std::string& old_ip = old.address.ip;
+  if (old_ip == new_ip || !have_same_family(old_ip, new_ip)) return {};
+  if (accepts_connections(old.address, cancellation)) return {};
+  ES_CHECK(cancellation.check());
+  for (const os::MountEntry& mount : os::parse_mountinfo(os::read_mountinfo())) {
+    const std::optional<NfsServer> server = nfs_server_of(mount);
+    if (!server || server->address.ip != old_ip) continue;
+    if (!is_volume_mount(mount) || server->host != old.host)
+      return unavailable("the NFS server " + old.host + " is now at " + new_ip + ", but " +
+                         mount.mount_point + " still uses " + old_ip +
+                         "; unmount that, or reboot the node");
+  }
+  redirect_connections(old_ip, new_ip);
+  return {};
+}
+
 Result<std::string> locate_nfs_server(const std::string& host, uint16_t port,
                                       const dns::Resolver& resolver,
                                       const os::Cancellation& cancellation) {
@@ -151,11 +153,10 @@ Result<std::string> locate_nfs_server(const std::string& host, uint16_t port,
     found = std::ranges::find_if(
         *resolved, [&](const std::string& ip) { return !mounted.contains(ip) && answers(ip); });
   if (found == resolved->end()) return unavailable("the NFS server " + host + " does not answer");
-  for (const std::string& old : mounted) {
-    // A server that is only slow keeps its mounts.
-    if (working.contains(old) || accepts_connections({old, port}, cancellation)) continue;
-    ES_CHECK(cancellation.check());
-    ES_CHECK(leave_old_address(mounts, host, old, *found));
+  for (const std::string& ip : mounted) {
+    const NfsServer old{host, {ip, port}};
+    // A new mount of NFS 4 would recognize the server, and use its connection to the old address.
+    if (has_version_4(mounts, old)) ES_CHECK(redirect_nfs_volumes(old, *found, cancellation));
   }
   return *found;
 }

@@ -29,9 +29,13 @@ bool accepts_connections(const SocketAddress& server, const os::Cancellation& ca
 // True if the server replies to a call. One whose disk hangs may still accept connections.
 bool answers_calls(const SocketAddress& server, const os::Cancellation& cancellation);
 
-// Returns the address at which `host` accepts connections, and prefers one that a volume uses already.
-// Volumes whose address of that host is dead are redirected there, also under running tasks. Errors:
-// kUnavailable; those of Resolver.
+// Moves the kernel's connections to `new_ip`, also under running tasks, if the old address is dead.
+// Errors: kUnavailable if that would move any mount but a volume with the same name for its server.
+Status redirect_nfs_volumes(const NfsServer& old, const std::string& new_ip,
+                            const os::Cancellation& cancellation);
+
+// Returns the address at which `host` answers calls, and prefers one that a volume uses already.
+// Redirects the host's volumes of NFS 4 there. Errors: kUnavailable; those of Resolver.
 Result<std::string> locate_nfs_server(const std::string& host, uint16_t port,
                                       const dns::Resolver& resolver,
                                       const os::Cancellation& cancellation);

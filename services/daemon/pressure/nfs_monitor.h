@@ -1,6 +1,6 @@
 #pragma once
 // NfsMonitor: probes the NFS servers of the running tasks, which would otherwise hang without a sign.
-// It looks for a silent server at a new address, because a task that waits for one may not even end.
+// It looks for a silent server at a new address only for a task that is being stopped.
 
 #include <map>
 #include <set>
