@@ -14,6 +14,12 @@ namespace es::scenario {
 
 namespace {
 
+// Replaces the random suffix of a node's name with "ID".
+std::string with_plain_suffix(const std::string& name, NodeId node) {
+  const std::string suffix = "-" + node.to_string().substr(0, 4);
+  return name.ends_with(suffix) ? name.substr(0, name.size() - suffix.size()) + "-ID" : name;
+}
+
 using state::Ref;
 using Tasks = std::vector<Ref<Task>>;
 
@@ -352,7 +358,7 @@ Status ClusterScenario::expect_volume(Line& line) {
   std::string error;
   for (const Ref<VolumeCopy>& copy : tables->copies_named(name)) {
     if (copy->state != CopyState::kBound) continue;
-    nodes.push_back(copy->hostname);
+    nodes.push_back(with_plain_suffix(copy->hostname, copy->node_id));
     for (const VolumeMirror& mirror : copy->mirrors) {
       if (mirror.is_complete && !mirror.is_discarded && tables->node(mirror.node_id))
         mirrors.push_back(tables->node(mirror.node_id)->description.hostname);
@@ -449,11 +455,8 @@ Status ClusterScenario::expect_board(Line& line) {
   ES_CHECK(expect_number(line, "containers", board->runtime().running().size()));
   ES_CHECK(expect_sentence(line, "trouble", condition));
   ES_CHECK(expect_number(line, "raft_id", node == nullptr ? 0 : node->membership().raft_id));
-  std::string node_name = world_.node_name(board->id());
-  const std::string suffix = board->id().to_string().substr(0, 4);
-  if (node_name.ends_with("-" + suffix))
-    node_name.replace(node_name.size() - suffix.size(), suffix.size(), "ID");
-  ES_CHECK(expect_name(line, "name", node_name));
+  ES_CHECK(
+      expect_name(line, "name", with_plain_suffix(world_.node_name(board->id()), board->id())));
   std::vector<std::string> volumes;  // without the random end of a name
   for (const auto& [volume, settings] : board->runtime().volumes()) {
     volumes.push_back(settings.set_aside ? volume.substr(0, volume.rfind('-')) : volume);

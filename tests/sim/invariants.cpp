@@ -390,6 +390,10 @@ void Invariants::check_liveness(const std::vector<std::unique_ptr<Board>>& board
     if (!row || row->is_unconfirmed || row->description.upgrade.state == UpgradeState::kRunning)
       continue;
     if (board->is_up() && board->disk().is_faulty()) continue;
+    // Of the boards with copies of one card, only the admitted one stands for the node.
+    const auto count =
+        std::ranges::count_if(boards, [&](const auto& one) { return one->id() == board->id(); });
+    if (count > 1 && (!board->is_up() || board->node()->fence_reason())) continue;
     // The board may need time to find out that none of the managers that it knew is still a manager
     // (docs/decisions/0005).
     const bool is_discovering =
