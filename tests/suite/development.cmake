@@ -44,7 +44,7 @@ es_test(sim.random.raft ${simulation} ${dev} sim --random --raft --seeds 20000)
 es_test(sim.nodes ${simulation} ${programs}/simulate --nodes 300)
 es_test(mutants.apply COMMAND ${dev} mutants --apply-only)
 
-foreach(file outages.postgresql outages.whole_site outages.failover operate.alerts board.system_update_cuts
+foreach(file outages.postgresql outages.whole_site outages.failover outages.router operate.alerts board.system_update_cuts
     storage.dying_owner storage.rotten_owner storage.dying_mirror storage.sound_cards lifecycle.backup_series)
   set(options_of_${file} FIRST TIMEOUT 1800)
 endforeach()

@@ -197,6 +197,15 @@ def test_from_a_url(lab):
     assert outcome(lab) == ("", systems.version)
 
 
+def test_kept_address_is_no_lease(lab):
+    """A system that gets no lease fails its trial, although the daemon keeps the address."""
+    board = lab["m1"]
+    board.machine.run("ip", "address", "change", f"{board.ip}/24", "dev", "eth0", "valid_lft", "3600", "preferred_lft", "3600")
+    before = begin(lab, fault="no network")
+    error, version = outcome(lab)
+    assert "had no address" in error and version == before
+
+
 def test_card_without_u_boot(lab):
     systems, board = lab.systems, lab["m1"]
     board.loader = "firmware"
