@@ -121,8 +121,8 @@ def test_site_outlives_its_dhcp_server(lab, site):
             kept = board.ip
             board.wait_for_lease()
             assert board.ip == kept
-    wait_for("the end of our routes", lambda: all(
-        " metric 100" in line for line in lab["w1"].machine.run("ip", "route", "show", "match", FLOATING).stdout.splitlines()))
+    wait_for("one default route, and one to the subnet",
+             lambda: len(lab["w1"].machine.run("ip", "route", "show", "match", FLOATING).stdout.splitlines()) == 2)
     wait_for("no problems", lambda: not problems(lab["m1"]), 30, 0.5)
 
     # The switch drops the frames, so the worker keeps its carrier.
