@@ -88,7 +88,13 @@ void AddressElection::send_probe(Step& step) const {
 void AddressElection::receive(Step& step, const ArpPacket& packet, bool is_from_gateway) {
   if (link_.own_ip == 0) return;
   release_if_expired(step);
-  if (is_from_gateway) gateway_heard_at_ = step.now;
+  if (is_from_gateway) {
+    // A holder that was cut off may have a successor. Its term begins anew once they could meet.
+    const bool was_cut_off =
+        gateway_heard_at_ == kNever || step.now > gateway_heard_at_ + kHolderTimeout;
+    if (was_cut_off) held_since_ = step.now + kHealthyHoldDown;
+    gateway_heard_at_ = step.now;
+  }
   if (state_ == State::kListening) on_neighbour_heard(step.now);
   const std::optional<HolderRank> other = rank_in(packet, cluster_, address_.ip);
   if (packet.sender_ip == address_.ip && other)
@@ -273,8 +279,8 @@ void AddressElection::hold(Step& step) {
 void AddressElection::announce(Step& step, Duration next) {
   step.out.add(AssignAddress{kAddressLifetime});
   announced_ = {.priority = priority_, .ip = link_.own_ip};
-  announced_.hears_gateway =
-      gateway_heard_at_ != kNever && step.now < gateway_heard_at_ + kGatewayTimeout;
+  announced_.hears_gateway = step.now >= held_since_ && gateway_heard_at_ != kNever &&
+                             step.now < gateway_heard_at_ + kGatewayTimeout;
   announced_.seniority = seniority_after(step.now - held_since_);
   step.out.add(BroadcastArp{ranked_announcement(cluster_, address_.ip, announced_)});
   step.out.add(AskNeighbours{ports::Neighbours::kGateway});
