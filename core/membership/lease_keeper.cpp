@@ -11,9 +11,9 @@ constexpr Duration kLeaseProbeInterval = milliseconds(400);
 // A machine that gets the address later need not announce it, so the probes go on.
 constexpr Duration kHolderProbeInterval = seconds(5);
 constexpr Duration kDelayAfterConflict = seconds(30);
-// NetworkManager pauses this long after its DHCP timeout. It takes an address that appears meanwhile
-// for a manual one, and asks again only when that address is gone.
-constexpr Duration kDhcpClientPause = minutes(5);
+// With a finite DHCP timeout, NetworkManager pauses for 5 minutes. It would take an address that
+// appears meanwhile for a manual one, and never ask again, not even after that address has gone.
+constexpr Duration kMaxDhcpClientPause = minutes(6);
 
 }  // namespace
 
@@ -23,9 +23,11 @@ LeaseKeeper::Action LeaseKeeper::step(Instant now, const LinkAddresses& link) {
   if (!last_ || !lacks_address) {
     const bool has_routes = state_ == State::kHolding || link.has_kept_address;
     enter(State::kIdle, kNever);
+    pause_ends_at_ = now;
     return has_routes ? Action::kRemove : Action::kNone;
   }
-  if (state_ != State::kHolding || link.has_dhcp_client) release_at_ = now + kDhcpClientPause;
+  if (link.has_dhcp_client) pause_ends_at_ = now + kMaxDhcpClientPause;
+  const bool is_client_paused = !link.has_dhcp_client && now < pause_ends_at_;
   switch (state_) {
     case State::kIdle:
       if (!link.has_kept_address) break;
@@ -38,6 +40,7 @@ LeaseKeeper::Action LeaseKeeper::step(Instant now, const LinkAddresses& link) {
       [[fallthrough]];
     case State::kProbing:
       if (now < deadline_) return Action::kNone;
+      if (is_client_paused) break;
       if (probe_count_++ == kLeaseProbeCount) {
         enter(State::kHolding, now + kHolderProbeInterval);
         return Action::kAssign;
@@ -47,10 +50,6 @@ LeaseKeeper::Action LeaseKeeper::step(Instant now, const LinkAddresses& link) {
     case State::kHolding:
       if (!link.has_kept_address) break;  // another program has removed it
       if (now < deadline_) return Action::kNone;
-      if (release_at_ < now) {
-        enter(State::kWaiting, now + kDhcpTimeout);
-        return Action::kRemove;
-      }
       enter(State::kHolding, now + kHolderProbeInterval);
       return Action::kProbe;
     case State::kYielding:

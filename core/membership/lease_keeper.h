@@ -28,7 +28,7 @@ struct LinkAddresses {
   std::optional<DhcpLease> lease = {};
   uint32_t static_ip = 0;  // 0: none
   bool has_kept_address = false;
-  bool has_dhcp_client = true;  // one that asks for a lease; it matters only with a kept address
+  bool has_dhcp_client = true;  // one that asks for a lease; unused if there is a lease
 };
 
 class LeaseKeeper {
@@ -66,8 +66,8 @@ class LeaseKeeper {
   std::optional<DhcpLease> last_;
   State state_ = State::kIdle;
   Instant deadline_ = kNever;
-  int probe_count_ = 0;          // in kProbing
-  Instant release_at_ = kNever;  // in kHolding, unless a DHCP client asks before
+  int probe_count_ = 0;    // in kProbing
+  Instant pause_ends_at_;  // until then, a DHCP client that has stopped asking may start again
 };
 
 }  // namespace es::membership

@@ -2,6 +2,7 @@
 
 #include "core/identity/join_token.h"
 #include "platform/linux/dataplane/host_addresses.h"
+#include "platform/linux/os/file.h"
 #include "platform/linux/transport/interfaces.h"
 #include "platform/linux/transport/probes.h"
 #include "services/client/console/document.h"
@@ -58,6 +59,21 @@ void check_addresses(Report& report) {
     }
   }
   report.add_results("addresses", errors, "nothing else uses the addresses of this board");
+}
+
+void check_dhcp_timeout(Report& report) {
+  if (!os::exists("/run/NetworkManager")) return;
+  const std::string path = "/usr/lib/NetworkManager/conf.d/edgeswarm.conf";
+  if (os::read_small_file(path).value_or("").find("\nipv4.dhcp-timeout=") == std::string::npos)
+    report.add_note(
+        "dhcp", path +
+                    " sets no ipv4.dhcp-timeout, so this board may have no address for 5 minutes "
+                    "at a time while DHCP fails; install the current package");
+  else if (!transport::has_lan())
+    report.add_note(
+        "dhcp",
+        "NetworkManager pauses for 5 minutes if a profile has its own ipv4.dhcp-timeout; "
+        "see `nmcli connection show PROFILE`");
 }
 
 void check_leases(Report& report) {
@@ -138,6 +154,7 @@ void check_network(Report& report) {
   check_ports(report);
   check_firewall(report);
   check_addresses(report);
+  check_dhcp_timeout(report);
   check_leases(report);
   check_managers(report);
   check_nodes(report);

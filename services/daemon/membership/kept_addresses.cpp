@@ -39,7 +39,7 @@ membership::LinkAddresses addresses_of_link(const dataplane::ArpInterface& inter
     if (one.origin == kLease && !link.lease)
       link.lease = {one.ip, one.prefix_bits, dataplane::default_gateway_of(one.device)};
   }
-  if (link.has_kept_address) link.has_dhcp_client = dataplane::has_dhcp_client(interface.name);
+  if (!link.lease) link.has_dhcp_client = dataplane::has_dhcp_client(interface.name);
   return link;
 }
 

@@ -79,6 +79,12 @@ def test_dhcp_client_that_has_given_up(lab):
         assert "no DHCP server answers" in doctor()
 
 
+def test_network_manager_without_our_settings(lab):
+    script = 'mount -t tmpfs tmpfs /run; mkdir /run/NetworkManager; exec "$@"'
+    result = lab["static"].on_board("doctor", "--config", "/dev/null", before=("unshare", "--mount", "sh", "-ec", script, "sh"))
+    assert "sets no ipv4.dhcp-timeout" in " ".join(result.stdout.split())
+
+
 def test_same_lease(lab):
     """The lease stays, and nothing is written."""
     board = lab["same"]

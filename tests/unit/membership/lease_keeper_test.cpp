@@ -91,16 +91,17 @@ TEST_CASE("a link keeps its last leased address") {
   }
 }
 
-TEST_CASE("the address goes for a moment if no DHCP client has asked for five minutes") {
+TEST_CASE("no address is assigned while the DHCP client pauses") {
   using enum LanEvent;
   const auto changes = [](const std::map<int, LanEvent>& events) {
     std::string actions = keeper_actions(events, 700);
     std::erase(actions, '?');
     return actions;
   };
-  CHECK(changes({}) == "+7@11");
-  CHECK(changes({{0, kNoClient}}) == "+7@11-@316+7@327-@632+7@643");
-  CHECK(changes({{0, kNoClient}, {200, kClient}, {450, kNoClient}}) == "+7@11");
+  CHECK(changes({{0, kNoClient}}) == "+7@11");  // it has never asked
+  CHECK(changes({{5, kNoClient}}) == "+7@361");
+  CHECK(changes({{20, kNoClient}}) == "+7@11");
+  CHECK(changes({{180, kFlush}, {181, kNoClient}, {485, kClient}}) == "+7@11+7@491");
 }
 
 TEST_CASE("a lease whose route is not there yet changes nothing that is stored") {
