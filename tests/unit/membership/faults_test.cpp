@@ -23,13 +23,15 @@ class FaultyNode {
     if (choice == 1 && is_running_) return end_member();
     if (choice > 4 && lifecycle_->step()) return end_step();
     if (!has_started_) return;  // the API is not open yet
-    switch (prng_.below(4)) {
+    switch (prng_.below(5)) {
       case 0:
         return lifecycle_->handle(InitRequested{request(), prng_.chance(1, 2)});
       case 1:
         return lifecycle_->handle(JoinRequested{request()});
       case 2:
         return lifecycle_->handle(LeaveRequested{request(), prng_.chance(1, 2), true});
+      case 3:
+        return lifecycle_->handle(UnfenceRequested{request(), prng_.chance(1, 2)});
       default:
         return lifecycle_->handle(UnlockRequested{request()});
     }
@@ -68,7 +70,9 @@ class FaultyNode {
       if (done->request == start_) (done->status.ok() ? has_started_ : must_exit_) = true;
       if (done->request == join_) CHECK_FALSE(owes_rollback_);
     } else if (const auto* run = std::get_if<RunStep>(&action)) {
-      if (run->step == Step::kErase || run->step == Step::kForceNewCluster) is_running_ = false;
+      if (run->step == Step::kErase || run->step == Step::kForceNewCluster ||
+          run->step == Step::kUnfence)
+        is_running_ = false;
       if (run->step == Step::kRequestAdmission) join_ = run->request;
       if (run->step == Step::kRequestAdmission || run->step == Step::kCreateCluster)
         CHECK_FALSE((has_membership_ || has_marker_ || is_running_));
@@ -100,6 +104,7 @@ class FaultyNode {
         return Outcome::kRefused;
       case kSaveMembership:
       case kForceNewCluster:
+      case kUnfence:
         return prng_.chance(1, 2) ? Outcome::kRefused : Outcome::kFailed;
       case kAwaitLeader:
       case kFlush:
