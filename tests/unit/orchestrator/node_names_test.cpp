@@ -34,7 +34,7 @@ TEST_CASE("of two joins under one name in a batch, only a repeated one takes the
     claim_name(draft, second);
     CHECK((second.description.hostname == "pi") == one.takes_name);
     CHECK((draft.node(first.id)->description.hostname == "pi") != one.takes_name);
-    CHECK(second.board_hostname() == "pi");
+    CHECK(second.description.board_hostname() == "pi");
   }
 }
 
