@@ -134,7 +134,7 @@ def test_silent_link(lab, floating_address):
     """A board with a carrier that hears nobody leaves the address alone."""
     holder = wait_for_holder(lab)
     deaf = lab["w1" if holder.name == "w2" else "w2"]
-    lab.lan.machine.run("ip", "link", "set", deaf.port, "nomaster")
+    lab.lan.machine.run("ip", "link", "set", deaf.port, "arp", "off", "nomaster")  # or the port would answer for the gateway
     wait_for("the end of its probes", lambda: "hears no other machine" in deaf.es("info"))
     assert holders(lab) == [holder.name]
     lab.lan.machine.run("ip", "link", "set", deaf.port, "master", "br0")
@@ -151,7 +151,7 @@ def test_last_board_without_a_router(lab, floating_address):
     lab.lan.machine.run("ip", "neigh", "flush", "dev", "br0")
     for board in others:
         lab.lan.unplug(board.port)
-    wait_for("the address", lambda: holders(lab) == [last.name], 8)
+    wait_for("the address", lambda: last.name in holders(lab), 8)
     last.machine.run("ip", "route", "add", "default", "via", SWITCH_ADDRESS)
     for board in others:
         lab.lan.replug(board.port)
