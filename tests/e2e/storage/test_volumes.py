@@ -126,6 +126,13 @@ def test_refusals(lab):
     assert names(lab["m1"]) == before
 
 
+def test_hung_nfs_server(lab):
+    """A server that only accepts connections is not given to the kernel, whose wait would delay all other volumes."""
+    mount = f"dst=/share,volume-opt=type=nfs,volume-opt=device=:/,volume-opt=o=addr={SWITCH_ADDRESS}"
+    with lab.lan.machine.in_network(lambda: socket.create_server((SWITCH_ADDRESS, 2049))):
+        assert f"{SWITCH_ADDRESS} does not answer" in output_of(lab["m1"].es, "--mount", mount, "busybox", "true")[0]
+
+
 def test_no_prune_without_records(lab):
     """A node that cannot read the records of its tasks prunes nothing."""
     board = lab["m1"]
@@ -134,10 +141,3 @@ def test_no_prune_without_records(lab):
     assert board.call("init", "--force-new-cluster").returncode != 0, "expected a failure"
     output = board.call("volume", "prune", "-a", "-f").stderr
     assert "cannot tell which volumes are in use" in output and "unused" in names(board)
-
-
-def test_hung_nfs_server(lab):
-    """A server that only accepts connections is not given to the kernel, whose wait would delay all other volumes."""
-    mount = f"dst=/share,volume-opt=type=nfs,volume-opt=device=:/,volume-opt=o=addr={SWITCH_ADDRESS}"
-    with lab.lan.machine.in_network(lambda: socket.create_server((SWITCH_ADDRESS, 2049))):
-        assert f"{SWITCH_ADDRESS} does not answer" in output_of(lab["m1"].es, "--mount", mount, "busybox", "true")[0]
