@@ -81,7 +81,7 @@ def test_version(lab, server, options, path, version):
 def test_server_moves(lab, server, path, first):
     """A new task finds the server at its new address, and `status` names it while it is away."""
     manager, board = lab["m1"], lab["w1"]
-    volume = (*nfs("moving", "nas", ",timeo=100", path), *on("w1"))  # NFS 3 then drops a dead connection after 30 s
+    volume = (*nfs("moving", "nas", "", path), *on("w1"))
 
     def arrive(number):
         server.run("ip", "address", "add", f"{PREFIX}.{number}/24", "dev", "br0")
@@ -101,7 +101,7 @@ def test_server_moves(lab, server, path, first):
     leave(first + 2)
     assert f"nas ({PREFIX}.{first + 2}) of task user.1" in wait_problem(manager, "nfs-unreachable", "w1")["Cause"]
     arrive(first + 3)
-    manager.es("service", "update", "--force", "user")
+    manager.es("service", "update", "--force", "user", timeout=300)  # NFS 3 keeps its dead connection for minutes
     (task,) = manager.wait_running("user", 1)
     board.es("exec", task["ID"], "touch", f"/share/{first + 3}")
     wait_for("the end of the problem", lambda: ("nfs-unreachable", "w1") not in problems(manager))
