@@ -14,17 +14,20 @@ struct NamedLans {
   NodeLans lans;
 };
 
-// This node's row may be outdated, because an overlap can cost the quorum.
+// This node's row may be outdated or missing, because an overlap can cost the quorum.
 std::vector<NamedLans> lans_of_live_nodes(const Backends& backends) {
   const NodeDescription& own = backends.host.description();
   const state::Tables* const tables = backends.cluster.tables();
-  if (tables == nullptr) return {{own.hostname, NodeLans(own)}};
   const NodeId self = backends.membership.status().node;
-  std::vector<NamedLans> all;
+  const auto own_row = tables != nullptr ? tables->node(self) : nullptr;
+  std::vector<NamedLans> all{
+      {own_row ? own_row->description.hostname : own.hostname, NodeLans(own)}};
+  if (tables == nullptr) return all;
   for (const auto& [id, node] : tables->rows<Node>()) {
-    if (id == self || backends.cluster.liveness(id) != NodeState::kDown)
-      all.push_back({node->description.hostname, NodeLans(id == self ? own : node->description)});
+    if (id != self && backends.cluster.liveness(id) != NodeState::kDown)
+      all.push_back({node->description.hostname, NodeLans(node->description)});
   }
+  std::ranges::sort(all, {}, &NamedLans::node);
   return all;
 }
 
@@ -42,7 +45,9 @@ std::vector<schema::NetworkOverlap> network_overlaps(const Backends& backends) {
       if (all.back().lan == overlap->lan) all.back().nodes.push_back(node);
     }
   };
-  if (const state::Tables* const tables = backends.cluster.tables()) {
+  // After a restart without a quorum, the tables are those of the last snapshot.
+  const state::Tables* const tables = backends.cluster.tables();
+  if (tables != nullptr && backends.membership.status().leader) {
     for (const auto& [id, network] : tables->rows<Network>()) check(*network);
   } else {
     for (const Network& network : backends.tasks.local_networks()) check(network);

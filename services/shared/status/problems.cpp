@@ -43,11 +43,12 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
 
   const std::optional<int64_t> stale_s = overview.stale_s;
   if (stale_s || overview.cluster_reason == Reason::kNoLeader) {
-    cluster.error("no-quorum",
-                  "no quorum: running tasks go on, but nothing can be changed or moved" +
-                      (stale_s ? "; this data is " + std::to_string(*stale_s) + " s old" : "") +
-                      ". Start, connect or unlock the missing managers",
-                  "only if they are lost for good: edgeswarm init --force-new-cluster");
+    cluster.error(
+        "no-quorum",
+        "no quorum: running tasks go on, but nothing can be changed or moved" +
+            (stale_s ? "; this data is at least " + std::to_string(*stale_s) + " s old" : "") +
+            ". Start, connect or unlock the missing managers",
+        "only if they are lost for good: edgeswarm init --force-new-cluster");
   } else if (overview.cluster_error) {
     cluster.error(
         "cluster-unavailable", "this manager cannot show the cluster: " + *overview.cluster_error,
@@ -79,7 +80,8 @@ void check_membership(const Overview& overview, std::vector<Problem>& all) {
                  "edgeswarm join-token manager");
 }
 
-void check_overlap(const NetworkOverlap& overlap, std::vector<Problem>& all) {
+void check_overlap(const Overview& overview, const NetworkOverlap& overlap,
+                   std::vector<Problem>& all) {
   const Findings found(all, "network", overlap.network);
   const std::string where = overlap.nodes.size() > 3
                                 ? std::to_string(overlap.nodes.size()) + " nodes"
@@ -90,6 +92,11 @@ void check_overlap(const NetworkOverlap& overlap, std::vector<Problem>& all) {
     return found.error("network-overlap",
                        cause + ", and cannot change; give the LAN another range at its router",
                        "or, for a new cluster: edgeswarm init --default-addr-pool RANGE");
+  if (overview.stale_s || overview.cluster_reason == Reason::kNoLeader)
+    return found.error(
+        "network-overlap",
+        cause + ", which can cost the quorum; give the LAN another range at its router",
+        "afterwards: edgeswarm status");
   found.error("network-overlap",
               cause + "; remove it, and create or deploy it again without that subnet",
               "edgeswarm stack rm STACK, or once unused: edgeswarm network rm {}");
@@ -218,7 +225,7 @@ void check_alert(const AlertOverview& alert, std::vector<Problem>& all) {
 void find_problems(Overview& overview) {
   std::vector<Problem> all;
   check_membership(overview, all);
-  for (const NetworkOverlap& overlap : overview.overlaps) check_overlap(overlap, all);
+  for (const NetworkOverlap& overlap : overview.overlaps) check_overlap(overview, overlap, all);
   if (overview.upgrade) check_upgrade(*overview.upgrade, all);
   if (overview.reboot) check_reboot(*overview.reboot, all);
   check_systems(overview, all);
