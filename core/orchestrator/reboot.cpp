@@ -122,7 +122,7 @@ RollingReboot advanced_reboot(const state::Draft& draft, const state::Liveness& 
   if (lacks_networks_of_next_target(draft, reboot, *node))
     return stopped_by(reboot, name + " is back, but its kernel has no overlay networks");
   if (elapsed < kRebootSettleTime || count_missing_tasks(draft) > reboot.missing_tasks)
-    return waits(name + " is back, but not all tasks run again");
+    return waits(name + " is back, but not all tasks run; `edgeswarm status` names them");
   return with_next_target(reboot);
 }
 

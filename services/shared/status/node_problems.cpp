@@ -196,6 +196,13 @@ void check_clock(const Overview& overview, const NodeOverview& node, const Findi
 void check_node(const Overview& overview, const NodeOverview& node, std::vector<Problem>& all) {
   const Findings found(all, "node", node.name, node.id);
   if (overview.self.reason == Reason::kFenced) return;  // that explains all else
+  const bool has_turn = overview.reboot && overview.reboot->phase == RebootPhase::kRebooting &&
+                        overview.reboot->node == node.name;
+  if (has_turn && node.state != NodeCondition::kReady)
+    return found.error("node-down",
+                       "it reboots; leave its power on for up to " + age_text(kRebootTimeout) +
+                           ", and do not abandon its volumes",
+                       "edgeswarm status --watch");
   if (!check_liveness(node, found)) return;
   const bool is_reported = node.id == overview.self.id && !overview.self.error.empty();
   if (node.readings && !is_reported) found.error("node-error", node.readings->error, kJournal);
@@ -219,7 +226,7 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (node.readings && !node.readings->kept_address.empty())
     found.warn("address-kept",
                "it gets no DHCP lease, and keeps its last address, " + node.readings->kept_address +
-                   "; check the router",
+                   "; check the router. A board that runs the DHCP server needs a static address",
                "on {}: sudo edgeswarm doctor");
   check_hardware(node, found);
   check_clock(overview, node, found);

@@ -82,6 +82,8 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Upgrade": {"State": "failed", "Error": "node pi-1: it crashed"}})", "!upgrade-stopped",
        "has stopped: node pi-1: it crashed", "upgrade --rollback"},
       {R"({"/Upgrade": {"State": "running"}})", "upgrade-running"},
+      {R"({"/Reboot": {"Phase": "rebooting", "Node": "pi-1"}, "/Nodes/0/State": "down"})",
+       "!node-down reboot-running", "it reboots"},
       {R"({"/Nodes/0/WantedName": "pi-3"})", "name-taken", "its host name pi-3", "node rm pi-3"},
       {R"({"/Reboot": {"Phase": "starting", "Node": "pi-2"}})", "reboot-running", "turn of pi-2"},
       {R"({"/Reboot": {"Phase": "stopped", "Pending": ["pi-2", "pi-3"], "Error": "it is off"}})",
