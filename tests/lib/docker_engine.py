@@ -11,6 +11,17 @@ from .waiting import wait_for
 NETWORK = "peers"
 
 
+def engine_environment(root, directory):
+    """The start of a command line that finds the programs in `root`. Creates `bin` in the directory."""
+    os.makedirs(os.path.join(directory, "bin"))
+    for name in ("iptables", "ip6tables"):
+        os.symlink(f"{root}/usr/sbin/xtables-nft-multi", f"{directory}/bin/{name}")
+    return [
+        "env", f"PATH={directory}/bin:{root}/usr/sbin:{root}/usr/bin:{os.environ['PATH']}",
+        f"LD_LIBRARY_PATH={root}/usr/lib/{os.uname().machine}-linux-gnu",
+        f"XTABLES_LIBDIR={root}/usr/lib/{os.uname().machine}-linux-gnu/xtables"]
+
+
 class DockerEngines:
     """`root`: an unpacked docker.io with what it needs (toolchains/dev/packages.bash).
 
@@ -20,13 +31,7 @@ class DockerEngines:
     def __init__(self, lab, root, count=2, flags=("--storage-driver", "vfs")):
         self.flags = flags
         self.directory = os.path.join(lab.directory, "docker")
-        os.makedirs(os.path.join(self.directory, "bin"))
-        for name in ("iptables", "ip6tables"):
-            os.symlink(f"{root}/usr/sbin/xtables-nft-multi", f"{self.directory}/bin/{name}")
-        self.environment = [
-            "env", f"PATH={self.directory}/bin:{root}/usr/sbin:{root}/usr/bin:{os.environ['PATH']}",
-            f"LD_LIBRARY_PATH={root}/usr/lib/{os.uname().machine}-linux-gnu",
-            f"XTABLES_LIBDIR={root}/usr/lib/{os.uname().machine}-linux-gnu/xtables"]
+        self.environment = engine_environment(root, self.directory)
         self.machines = {}
         self.processes = []
         for number in range(201, 201 + count):
