@@ -193,6 +193,7 @@ fetch_docker_clients() {
 fetch_e2e_tools() {
   local collections=$EDGESWARM_CACHE/ansible/ansible_collections/community
   ./dev setup ethtool fish groff-base jq tmux zsh "$(uname -m)" # tests make packages, which list the sources of the product
+  ./dev setup python3-hypothesis tini # for tests/differential; Docker needs tini for `init: true`
   command -v ansible-playbook >/dev/null || ./dev setup ansible-core || warn "cannot install Ansible"
   command -v chromium >/dev/null || ./dev setup chromium fonts-dejavu-core || warn "cannot install Chromium"
   fetch_registry || warn "cannot fetch docker-registry"

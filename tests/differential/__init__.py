@@ -1,0 +1,1 @@
+"""The differential test against Docker Compose; see docs/TESTING.md."""

@@ -1,0 +1,124 @@
+"""The accepted differences from Docker Compose. A difference that harms a user is a fault, and gets no row.
+
+Run this file to rewrite docs/differences-from-compose.md.
+"""
+import collections
+import pathlib
+import re
+
+PAGE = pathlib.Path(__file__).parents[2] / "docs/differences-from-compose.md"
+HEAD = """# Differences from Docker Compose
+
+`tests/differential/accepted.py` makes this page from the table of the [test against Compose](TESTING.md#against-docker-compose).
+It lists the differences that are intended. [Keys of Compose files](compose-keys.md) lists what is ignored or refused.
+
+| Difference | Reason |
+|---|---|
+"""
+
+# `kind` is a regular expression for the whole of Difference.kind, which is "ASPECT[ after EVENT]: COMPOSE | EDGESWARM".
+# `applies` gets the Difference, and narrows the row further.
+Row = collections.namedtuple("Row", "kind difference reason applies", defaults=[lambda _: True])
+
+ROWS = (
+    Row(r"data /layer after .*: marks \| -",
+        "A program that starts again has lost what it wrote outside of its volumes. Compose restarts the same container.",
+        "Each start is a new task, which may be on another board. Compose loses these files, too, at each update.",
+        lambda one: one.event in ("crash", "finish", "stop and start", "reboot", "power cut") or has_ended(one)),
+    Row(r"running after (reboot|power cut): 0 \| [12]",
+        "A service that was running returns after a reboot, whatever its `restart`.", "Nobody is on site to start it.",
+        lambda one: one.keys.get("restart") in (None, "no", "on-failure") and not has_ended(one)),
+    Row(r"running after crash: 0 \| [12]",
+        "Without `restart`, a program that fails is started again.", 'Nobody is on site to start it. `restart: "no"` prevents this.',
+        lambda one: "restart" not in one.keys),
+    Row(r"lookup on the first board: 200 \| (200, )?404",
+        "Docker's client finds a container only on the board that runs it.",
+        "The API of containers is that of one node, as in Swarm. `edgeswarm exec` reaches all boards."),
+    Row(r"oom_score_adj: -?\d+ \| 500",
+        "`oom_score_adj` is 500 by default.", "When memory runs out, the kernel must end a task, and not the system.",
+        lambda one: "oom_score_adj" not in one.keys),
+    Row(r"open files: .*",
+        "The default `ulimits` are [fixed](container-environment.md#limits).", "Docker's depend on how its daemon was started.",
+        lambda one: "ulimits" not in one.keys),
+    Row(r"(hostname|variable HOSTNAME): ID \| PROJECT-SERVICE-1(, PROJECT-SERVICE-2)?|reach container:SERVICE: - \| SERVICE",
+        "A service with data has the host name `STACK-SERVICE-NUMBER`, and not the ID of its container.",
+        "Some programs find their data by the host name, and each restart would change an ID.",
+        lambda one: not one.aspect.startswith("reach") or one.aspect.endswith(f":{one.service}")),
+    Row(r"reach \w+:SERVICE: - \| SERVICE",
+        "With `network_mode: bridge`, a service is in the default network of its stack, where names resolve.",
+        "A cluster has no default bridge that spans its boards.",
+        lambda one: any(map(is_bridged, ends_of(one))) and shared_networks(one)),
+    Row(r"peer (service|container|alias|link):itself: own address \| other(, own address)?",
+        "A program that connects to the name of its own service does not see its own address as the peer.",
+        "The name is a virtual address, and the reply must pass the board to be translated back."),
+    Row(r"process after edit keys: new \| same",
+        "An edit that does not concern the container, as of `ports` or `expose`, restarts nothing.",
+        "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose"}),
+    Row(r"process after edit files: same \| new",
+        "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
+        "The files [travel with the stack](differences-from-swarm.md#relative-bind-mounts), so an edit can be rolled back.",
+        lambda one: re.search(r"/mnt/relative(?!-absent)|'configs'|'secrets'", str(one.keys))),
+    Row(r"owner /mnt/relative(-absent|-file)?: 0:0 \| .*|(writable|data) /mnt/relative(-absent)?( after .*)?: - \| (yes|marks)",
+        "A writable relative bind mount belongs to the `user` of its first container, which can therefore write to it.",
+        "The owners on your computer mean nothing on a board.", lambda one: "'user'" in str(one.day)),
+    Row(r"process after edit keys: same \| new",
+        "When a stack begins or ceases to use the host's network, processes or IPC, its other services restart, too.",
+        "They [share a board](compose-files.md#as-compose-or-as-swarm) while it does.",
+        lambda one: uses_the_host(one.day[-2]) != uses_the_host(one.day[-1])),
+    Row(r"mode (/mnt/config|/run/secrets/password): -rw-r--r-- \| -r--r--r--",
+        "A config or secret has the mode 0444 unless `mode` is set. With Compose, it has that of its file.",
+        "This is the default of the Compose specification. It is read-only in both."),
+    Row(r"mode /mnt/tmpfs(-owned: drwxr-xr-x \| drwx------|: drwxr-xr-x \| drwxrwxrwt)|writable /mnt/tmpfs: - \| yes",
+        "A `tmpfs` keeps its mode when the program starts again. Docker may change it to 0755.",
+        "The program needs the same permissions at each start.", lambda one: len(one.day) > 1),
+    Row(r"reach link:SERVICE: - \| SERVICE",
+        "An alias in `links` resolves for all services that share a network with its target.",
+        "It becomes an alias of the target, which they reach by its name anyway.",
+        lambda one: "links" not in one.keys and shared_networks(one)),
+)
+
+
+def ends_of(difference):
+    """The keys of the client and of the server of a connection."""
+    return difference.keys, difference.services[difference.aspect.partition(":")[2]]
+
+
+def is_bridged(keys):
+    return keys.get("network_mode") == "bridge"
+
+
+def shared_networks(difference):
+    client, server = (set(keys.get("networks", ["default"]) if is_bridged(keys) or "network_mode" not in keys else ())
+                      for keys in ends_of(difference))
+    return client & server
+
+
+def uses_the_host(step):
+    return any(keys.get(key) == "host" for keys in step["document"]["services"].values() for key in ("network_mode", "pid", "ipc"))
+
+
+def edited_keys(difference):
+    old, new = difference.day[-2]["document"]["services"][difference.service], difference.keys
+    return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
+
+
+def has_ended(difference):
+    """Whether the step before found the service ended, by an event of its own with no deploy since."""
+    for step in reversed(difference.day[:-1]):
+        if step.get("service") == difference.service:
+            return step["event"] != "crash" or difference.keys.get("restart") == "no"
+        if "service" not in step and step["event"] not in ("reboot", "power cut"):
+            break
+    return False
+
+
+def row_for(difference):
+    return next((row for row in ROWS if re.fullmatch(row.kind, difference.kind) and row.applies(difference)), None)
+
+
+def page():
+    return HEAD + "".join(f"| {row.difference} | {row.reason} |\n" for row in ROWS)
+
+
+if __name__ == "__main__":
+    PAGE.write_text(page())

@@ -1,0 +1,68 @@
+#!/bin/sh
+# The program of each drawn service: program serve SERVICE NUMBER. It answers HTTP at port 800NUMBER, and runs the other
+# functions for the test at port 900NUMBER. They run as its children, so they see what it sees, unlike a command of `exec`.
+
+serve() {
+  read -r PROBE_START </proc/sys/kernel/random/uuid
+  PROBE_TERMINAL=no
+  [ ! -t 1 ] || PROBE_TERMINAL=yes
+  export PROBE_START PROBE_TERMINAL PROBE_SERVICE="$1" PROBE_PID=$$ PROBE_ARGUMENTS="$*"
+  trap 'kill $web $control; exit 0' TERM USR1
+  trap 'kill $web $control; exit 1' USR2
+  httpd -f -p "0.0.0.0:800$2" -h /www &
+  web=$!
+  until nc 127.0.0.1 "800$2" </dev/null; do sleep 0.05; done
+  nc -ll -p "900$2" -e /bin/program obey &
+  control=$!
+  wait
+}
+
+obey() {
+  read -r line
+  eval "$line" 2>/dev/null
+  echo "start=$PROBE_START"
+}
+
+# Leaves the number of a step in each place that can keep it.
+mark() {
+  for directory in /layer /mnt/*; do echo "$1" >"$directory/mark-$PROBE_SERVICE"; done
+}
+
+# Prints KEY=VALUE for what the program sees, and for whom it reaches at each argument, which is LABEL=HOST:PORT.
+look() {
+  for target; do
+    echo "reach ${target%=*}=$(RES_OPTIONS='timeout:1 attempts:1' timeout 3 wget -qO- "http://${target#*=}/cgi-bin/peer")" &
+  done
+  wait
+  env | sed '/^PROBE_/d; s/^/variable /'
+  echo "arguments=$PROBE_ARGUMENTS"
+  echo "terminal=$PROBE_TERMINAL"
+  echo "process 1=$((PROBE_PID == 1))"
+  echo "image=$(cat /version)"
+  echo "hostname=$(hostname)"
+  echo "addresses=$(ip -o -4 address | awk -F '[ /]+' '{ printf "%s ", $4 }')"
+  echo "open files=$(awk '/open files/ { print $4, $5 }' /proc/self/limits)"
+  echo "oom_score_adj=$(cat /proc/self/oom_score_adj)"
+  echo "somaxconn=$(cat /proc/sys/net/core/somaxconn)"
+  echo "shm size=$(stat -fc %b /dev/shm)"
+  echo "device=$(stat -c '%F %t:%T' /dev/meter)"
+  echo "extra host=$(awk '$2 == "meter" { print $1 }' /etc/hosts)"
+  awk '/^search/ { print "dns search=" $2 } /^options.*rotate/ { print "dns option=rotate" }' /etc/resolv.conf
+  sed -En 's/^(Umask|Uid|Gid|Groups|CapEff|CapBnd|NoNewPrivs|Seccomp):/status \1=/p' /proc/self/status
+  for path in /layer /mnt/* /run/secrets/*; do
+    [ -e "$path" ] || continue
+    [ "$path" != /mnt/seeded ] || grep -q " $path " /proc/mounts || continue
+    stat -c 'owner %n=%u:%g
+mode %n=%A' "$path"
+    # A write to an existing file would count as the container's own edit.
+    if [ -f "$path" ]; then
+      echo "content $path=$(cat "$path")"
+      continue
+    fi
+    echo "writable $path=$(touch "$path/.$PROBE_START" && rm "$path/.$PROBE_START" && echo yes)"
+    [ ! -e "$path/file" ] || echo "content $path=$(cat "$path/file")"
+    echo "data $path=$(cd "$path" && grep -H . mark-* | xargs)"
+  done
+}
+
+"$@"
