@@ -1,9 +1,12 @@
 """A Laptop with OpenSSH's client, and FreshBoards, which have systemd, sshd, sudo and dpkg, but no edgeswarm."""
+import contextlib
 import os
 import pathlib
 import shutil
 import stat
 import subprocess
+
+import pytest
 
 from .lab import CACHE, ROOT
 from .namespaces import Machine
@@ -98,6 +101,13 @@ class Laptop:
         result = self.call(line)
         assert result.returncode == 1, (line, result.returncode, result.stdout + result.stderr)
         return result.stderr.strip()
+
+
+def laptop_or_skip(lab):
+    """A context manager for a Laptop. Skips the test if this machine cannot run FreshBoards."""
+    if reason := missing_for_logins():
+        pytest.skip(reason)
+    return contextlib.closing(Laptop(lab))
 
 
 class FreshBoard(SystemdBoard):

@@ -1,7 +1,7 @@
 """`node reboot` from a laptop, of three managers with the Debian package and a real systemd."""
 import pytest
 
-from lib.laptop import FreshBoard, Laptop, missing_for_logins
+from lib.laptop import FreshBoard, laptop_or_skip
 from lib.programs import shell
 from lib.waiting import wait_for
 
@@ -11,18 +11,13 @@ DATABASE = shell("trap 'echo saved >>/data/log; exit' TERM; echo started >>/data
 
 @pytest.fixture(scope="module")
 def laptop(lab):
-    if reason := missing_for_logins():
-        pytest.skip(reason)
-    laptop = Laptop(lab)
-    try:
+    with laptop_or_skip(lab) as laptop:
         laptop.build_package()
         for name in NAMES:
             FreshBoard(lab, name, laptop).power_on()
             laptop.sh(f"edgeswarm node add --package . pi@{name}")
         lab.wait_ready(NAMES, 3)
         yield laptop
-    finally:
-        laptop.close()
 
 
 def armed_owner(lab):

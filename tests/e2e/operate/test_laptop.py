@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 from lib.archives import archive_of_layers, gzip_layer, member, tar_of
-from lib.laptop import PASSWORD, FreshBoard, Laptop, missing_for_logins
+from lib.laptop import PASSWORD, FreshBoard, laptop_or_skip
 from lib.releases import received_bytes
 from lib.waiting import TIMEOUT_SCALE, wait_for
 
@@ -20,15 +20,10 @@ CLUSTER = ["pi-1 Ready Leader", "pi-2 Ready Reachable", "pi-3 Ready"]
 
 @pytest.fixture(scope="module")
 def laptop(lab):
-    if reason := missing_for_logins():
-        pytest.skip(reason)
-    laptop = Laptop(lab)
-    try:
+    with laptop_or_skip(lab) as laptop:
         for name in ("pi-1", "pi-2", "pi-3", "pi-4"):
             FreshBoard(lab, name, laptop).power_on()
         yield laptop
-    finally:
-        laptop.close()
 
 
 def nodes(laptop, client="edgeswarm"):

@@ -3,7 +3,7 @@ import os
 
 import pytest
 
-from lib.laptop import FreshBoard, Laptop, make_key, missing_for_logins
+from lib.laptop import FreshBoard, laptop_or_skip, make_key
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
@@ -13,16 +13,11 @@ ADD = "edgeswarm node add --package ."
 
 @pytest.fixture(scope="module")
 def laptop(lab):
-    if reason := missing_for_logins():
-        pytest.skip(reason)
-    laptop = Laptop(lab)
-    try:
+    with laptop_or_skip(lab) as laptop:
         lab.package = laptop.build_package()
         for name in ("pi-1", "pi-2", "pi-3", "pi-4"):
             FreshBoard(lab, name, laptop).power_on()
         yield laptop
-    finally:
-        laptop.close()
 
 
 def managers(board):
