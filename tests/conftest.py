@@ -31,7 +31,7 @@ def pytest_configure(config):
     os.environ["PATH"] = f"{CACHE}/docker-{client}:{os.environ['PATH']}:/usr/sbin:/sbin:{CACHE}/bin"
     os.environ["ANSIBLE_COLLECTIONS_PATH"] = f"{CACHE}/ansible"
     if client == "oldest":
-        os.environ["DOCKER_API_VERSION"] = "1.40"  # the oldest that the daemon accepts
+        os.environ["DOCKER_API_VERSION"] = "1.40"  # the oldest that has all flags which the tests use
 
 
 def pytest_report_header(config):

@@ -13,11 +13,12 @@
 
 namespace es::daemon::api {
 
-// The newest and the oldest supported version of Docker's API.
+// The newest and the oldest supported version of Docker's API. Traefik 3.0 always asks for the
+// oldest. All versions get the same documents, because clients ignore members that they do not know.
 constexpr int kApiMinor = 47;
-constexpr int kMinApiMinor = 40;
+constexpr int kMinApiMinor = 24;
 constexpr std::string_view kApiVersion = "1.47";
-constexpr std::string_view kMinApiVersion = "1.40";
+constexpr std::string_view kMinApiVersion = "1.24";
 
 // The condition for calling a handler. kLinearizable waits for a read barrier (Raft paper §8).
 enum class Access {

@@ -53,10 +53,10 @@ TEST_CASE("patterns") {
 
 TEST_CASE("versions") {
   CHECK(*without_version("/v1.47/nodes") == "/nodes");
-  CHECK(*without_version("/v1.40/nodes") == "/nodes");
+  CHECK(*without_version("/v1.24/nodes") == "/nodes");
   CHECK(*without_version("/nodes") == "/nodes");
-  CHECK(without_version("/v1.39/nodes").error().message ==
-        "client version 1.39 is too old. Minimum supported API version is 1.40, please upgrade "
+  CHECK(without_version("/v1.23/nodes").error().message ==
+        "client version 1.23 is too old. Minimum supported API version is 1.24, please upgrade "
         "your client to a newer version");
   CHECK(without_version("/v1.48/nodes").error().message ==
         "client version 1.48 is too new. Maximum supported API version is 1.47");

@@ -536,7 +536,7 @@ TEST_CASE("only an archive's body is streamed") {
   ApiFixture it;
   const auto response = std::make_shared<RecordedResponse>();
   for (const std::string target :
-       {"/services/create", "/images/create", "/v1.39/images/load", "/images/load/x"}) {
+       {"/services/create", "/images/create", "/v1.23/images/load", "/images/load/x"}) {
     http::Request head;
     head.method = "POST";
     head.target = *http::parse_target(target);

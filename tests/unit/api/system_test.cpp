@@ -197,7 +197,7 @@ TEST_CASE("version") {
   ApiFixture it;
   const Json version = it.call("GET", "/version")->json();
   CHECK(version["ApiVersion"] == "1.47");
-  CHECK(version["MinAPIVersion"] == "1.40");
+  CHECK(version["MinAPIVersion"] == "1.24");
   CHECK(version["Components"][1]["Name"] == "crun");
   CHECK(version["Components"][1]["Version"] == "1.21");
   CHECK(version["GoVersion"] == "none (written in C++)");
