@@ -81,6 +81,8 @@ class Call : public Backends {
   std::vector<std::string> arguments;
   Logger log;
   Extension* extension = nullptr;  // null if the API has none
+  // The call has come through ReadOnlyApi, so its response must leave out what gives access.
+  bool is_read_only = false;
 };
 
 using CallPtr = std::shared_ptr<Call>;

@@ -136,12 +136,17 @@ std::unique_ptr<http::BodySink> DockerApi::stream(const http::Request& head,
 }
 
 void DockerApi::handle(http::Request request, http::Responder responder) {
+  handle_if(std::move(request), std::move(responder), nullptr);
+}
+
+void DockerApi::handle_if(http::Request request, http::Responder responder, const Admit& admit) {
   const auto call =
       std::make_shared<Call>(backends_, events_, std::move(request), std::move(responder));
   ES_REPLY_TRY(const auto path, call, without_version(call->request.target.path));
   // Without the query and the body, which may have secrets.
   log_.debug("request", {{"method", call->request.method}, {"path", path}});
   const Route* found = route(*call, path);
+  if (admit) ES_REPLY_CHECK(call, admit(found, call));
   if (found == nullptr) return call->fail(no_route_error(call->request.method, path));
   authorize_and_run(*found, call);
 }

@@ -18,6 +18,11 @@ class DockerApi : public http::Handler {
                                          const http::Responder& responder) override;
   void handle(http::Request request, http::Responder responder) override;
 
+  // Decides whether a call may run; an error is its response. `route` is null if none matches.
+  using Admit = std::function<Status(const Route* route, const CallPtr& call)>;
+  // Does what handle() does, but asks `admit` first, unless that is empty.
+  void handle_if(http::Request request, http::Responder responder, const Admit& admit);
+
   // Returns the headers of all responses (http::ServerOptions::common_headers).
   static http::Headers common_headers(const HostBackend& host);
 

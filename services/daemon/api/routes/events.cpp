@@ -56,7 +56,10 @@ bool passes_filters(const Filters& filters, const DockerEvent& event) {
                      });
 }
 
-void write_event(const Watch& watch, const DockerEvent& event) {
+void write_event(const Watch& watch, DockerEvent event) {
+  // The command of an exec may contain a password.
+  if (watch.call->is_read_only && event.action.starts_with("exec_"))
+    event.action = event.action.substr(0, event.action.find(':'));
   if (passes_filters(watch.filters, event))
     watch.call->responder.write(json::print(event_document(event)) + "\n");
 }

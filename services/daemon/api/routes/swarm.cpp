@@ -163,8 +163,11 @@ void inspect_swarm(const CallPtr& call) {
   const auto cluster = call->cluster.tables()->cluster();
   if (!cluster) return call->fail(not_found("no such cluster"));
   Json out = cluster_document(*cluster, tls_info(call->cluster));
-  out["JoinTokens"] = Json{{"Worker", call->cluster.join_token(NodeRole::kWorker)},
-                           {"Manager", call->cluster.join_token(NodeRole::kManager)}};
+  const auto token = [&](NodeRole role) {
+    return call->is_read_only ? "" : call->cluster.join_token(role);
+  };
+  out["JoinTokens"] =
+      Json{{"Worker", token(NodeRole::kWorker)}, {"Manager", token(NodeRole::kManager)}};
   call->reply(out);
 }
 

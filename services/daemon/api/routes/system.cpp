@@ -40,6 +40,8 @@ void ping(const CallPtr& call) {
   const bool is_member = !status.node.empty();
   const std::vector<std::string> managers = possible_managers(status, call->cluster.tables());
   const auto cluster = call->cluster.cluster_row();
+  // Whoever has the proof can pass for a manager, and so get the secrets of a deploy.
+  const bool has_proof = cluster && !call->is_read_only;
   call->responder.send(
       {200,
        {{"Content-Type", "text/plain; charset=utf-8"},
@@ -49,7 +51,7 @@ void ping(const CallPtr& call) {
         {"Swarm", swarm_header(status)},
         {"Edgeswarm-Cluster", is_member ? status.cluster.to_string() : ""},
         {"Edgeswarm-Node", is_member ? status.node.to_string() : ""},
-        {"Edgeswarm-Manager-Proof", cluster ? crypto::manager_proof(cluster->root_ca.key) : ""},
+        {"Edgeswarm-Manager-Proof", has_proof ? crypto::manager_proof(cluster->root_ca.key) : ""},
         {"Edgeswarm-Managers", joined_with(managers, ",")}},
        "OK"});
 }
