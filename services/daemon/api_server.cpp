@@ -40,6 +40,7 @@ Status ApiServer::open() {
   node_.log.info("API listening", {{"path", options.path}});
   options.path.clear();
   task_server_ = std::move(http::Server::open(node_.loop, options, api_)).value();
+  read_only_server_ = std::move(http::Server::open(node_.loop, options, read_only_api_)).value();
   metrics_server_.open();
   return {};
 }
@@ -48,6 +49,7 @@ void ApiServer::close(std::function<void()> done) {
   link_.reset();
   server_->close();
   task_server_->close();
+  read_only_server_->close();
   remote_.close();
   metrics_server_.close();
   on_closed_ = std::move(done);
@@ -55,8 +57,8 @@ void ApiServer::close(std::function<void()> done) {
 }
 
 void ApiServer::poll_close() {
-  if (server_->is_closed() && task_server_->is_closed() && remote_.is_closed() &&
-      metrics_server_.is_closed())
+  if (server_->is_closed() && task_server_->is_closed() && read_only_server_->is_closed() &&
+      remote_.is_closed() && metrics_server_.is_closed())
     return on_closed_();
   close_timer_.after(milliseconds(5));
 }

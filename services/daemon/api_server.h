@@ -8,6 +8,7 @@
 
 #include "services/daemon/alerting/site_monitor.h"
 #include "services/daemon/api/docker_api.h"
+#include "services/daemon/api/read_only_api.h"
 #include "services/daemon/backends/backends.h"
 #include "services/daemon/backup/backup_receiver.h"
 #include "services/daemon/container_api/container_api.h"
@@ -27,7 +28,9 @@ class ApiServer {
   // Starts to listen. Errors: those of http::Server::open().
   Status open();
   // Serves the client that waits at the socket of a task. Pre: open() has succeeded.
-  void accept_from_task(const loop::Handle<uv_pipe_t>& listener) { task_server_->accept(listener); }
+  void accept_from_task(const loop::Handle<uv_pipe_t>& listener, ApiAccess access) {
+    (access == ApiAccess::kFull ? task_server_ : read_only_server_)->accept(listener);
+  }
   // Closes the socket and all connections. Calls `done` in a later turn of the loop.
   void close(std::function<void()> done);
 
@@ -43,12 +46,14 @@ class ApiServer {
   SiteMonitor monitor_{node_, backends_};
   const api::Backends backends_;
   api::DockerApi api_;
+  api::ReadOnlyApi read_only_api_{api_};
   RemoteAccess remote_{node_, tasks_, api_, context_.jobs};
   BackupReceiver backups_{node_};
   MetricsServer metrics_server_;
   std::unique_ptr<http::Server> server_;
-  // With its own limit of connections, so that tasks cannot lock the operator out.
+  // Each has its own limit of connections, so that tasks cannot lock the operator out.
   std::unique_ptr<http::Server> task_server_;
+  std::unique_ptr<http::Server> read_only_server_;
   std::optional<DockerLink> link_;
   std::function<void()> on_closed_;
   loop::Timer close_timer_{node_.loop, [this] { poll_close(); }};

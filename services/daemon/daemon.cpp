@@ -65,7 +65,8 @@ Status Daemon::open_services(std::string_view unlock_key) {
   steps_.emplace(*resources_,
                  [this](const membership::Input& input) { membership_->handle(input); });
   // The loop runs only after the API is open.
-  containers_->set_api_listener([this](const auto& listener) { api_->accept_from_task(listener); });
+  containers_->set_api_listener(
+      [this](const auto& listener, ApiAccess access) { api_->accept_from_task(listener, access); });
   ES_CHECK(membership_->start(data_.has_leave_marker(), data_.vault().is_locked()));
   if (data_.vault().is_locked() && !unlock_key.empty()) {
     membership_->unlock(std::string(unlock_key), [log](const Status& unlocked) {

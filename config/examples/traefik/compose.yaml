@@ -3,7 +3,7 @@
 #
 #   curl -k -H 'Host: app.example' https://FLOATING-ADDRESS/
 #
-# The socket grants Traefik root on the cluster, although the mount is read-only.
+# With :ro, Traefik can change nothing and gets no secret, but it can read the variables and logs of all services.
 services:
   traefik:
     image: traefik:v3.7

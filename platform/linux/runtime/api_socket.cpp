@@ -13,6 +13,7 @@
 #include "platform/linux/os/process.h"
 #include "platform/linux/runtime/shim_program.h"
 #include "platform/linux/runtime/user_database.h"
+#include "platform/linux/volumes/host_paths.h"
 
 namespace es::runtime {
 
@@ -29,15 +30,36 @@ bool has_mount_source(const ports::ContainerConfig& config, const std::string& p
   return std::ranges::count(config.mounts, path, &Mount::source) > 0;
 }
 
+ApiAccess recorded_access(const RuntimeOptions& options, TaskId task) {
+  const std::string record = TaskDirectory(options, task).path() + "/" + kApiReadOnlyFile;
+  return os::exists(record) ? ApiAccess::kReadOnly : ApiAccess::kFull;
+}
+
+bool have_one_inode(const std::string& first, const std::string& second) {
+  struct stat a{}, b{};
+  return stat(first.c_str(), &a) == 0 && stat(second.c_str(), &b) == 0 && a.st_dev == b.st_dev &&
+         a.st_ino == b.st_ino;
+}
+
+// As an ordinary bind mount, a read-only link to the daemon's socket would give the full API.
+bool stands_for_api(const RuntimeOptions& options, Mount mount) {
+  if (is_api_mount(mount, options.api_socket)) return true;
+  if (mount.type != MountType::kBind || !mount.read_only) return false;
+  mount.source = volumes::resolve_local_path(mount.source);
+  return is_api_mount(mount, options.api_socket) ||
+         have_one_inode(mount.source, options.api_socket);
+}
+
 }  // namespace
 
 void map_api_sources(const RuntimeOptions& options, ports::ContainerConfig& config) {
-  const auto is_api = [&](const Mount& mount) { return is_api_mount(mount, options.api_socket); };
-  if (std::ranges::none_of(config.mounts, is_api)) return;
+  const std::string path = api_socket_path(options, config.task);
   for (Mount& mount : config.mounts) {
-    if (is_api(mount))
-      mount.source = api_socket_path(options, config.task);
-    else if (mount.type == MountType::kBind && mount.source == kDockerVolumesPath)
+    if (stands_for_api(options, mount)) mount.source = path;
+  }
+  if (!has_mount_source(config, path)) return;
+  for (Mount& mount : config.mounts) {
+    if (mount.type == MountType::kBind && mount.source == kDockerVolumesPath)
       mount.source = options.volumes_directory;
   }
 }
@@ -51,6 +73,9 @@ Result<os::FileHandle> create_api_socket(const RuntimeOptions& options,
   if (has_mount_source(config, options.volumes_directory))
     ES_CHECK(os::make_directories(options.volumes_directory, 0700));
   ES_TRY(const ContainerUser user, resolve_user_in(config.rootfs, config.user, config.groups));
+  const auto is_writable = [&](const Mount& one) { return one.source == path && !one.read_only; };
+  if (std::ranges::none_of(config.mounts, is_writable))
+    ES_CHECK(TaskDirectory(options, config.task).write(kApiReadOnlyFile, "", 0600));
   // No user of the node can enter the directory, so the file's initial mode is harmless.
   os::FileHandle socket = TaskDirectory::listen_in(directory, kApiSocketFile, kApiBacklog);
   if (!socket || chown(path.c_str(), 0, user.gid) != 0 || chmod(path.c_str(), 0660) != 0)
@@ -68,14 +93,17 @@ os::FileHandle take_api_socket(const RuntimeOptions& options, TaskId task,
   return {};
 }
 
-ApiSocket::ApiSocket(loop::Loop& loop, const RuntimeOptions& options, os::FileHandle socket)
-    : options_(options), listener_(loop.native(), this, loop::init_pipe) {
+ApiSocket::ApiSocket(loop::Loop& loop, const RuntimeOptions& options, TaskId task,
+                     os::FileHandle socket)
+    : options_(options),
+      access_(recorded_access(options, task)),
+      listener_(loop.native(), this, loop::init_pipe) {
   ES_ASSERT(uv_pipe_open(listener_.get(), socket.release()) == 0);
   ES_ASSERT(loop::listen<&ApiSocket::on_client>(listener_, kApiBacklog) == 0);
 }
 
 void ApiSocket::on_client(int status) {
-  if (status == 0 && options_.on_api_client) options_.on_api_client(listener_);
+  if (status == 0 && options_.on_api_client) options_.on_api_client(listener_, access_);
 }
 
 }  // namespace es::runtime

@@ -15,8 +15,8 @@ namespace es::runtime {
 void map_api_sources(const RuntimeOptions& options, ports::ContainerConfig& config);
 
 // Creates the socket; empty if the task does not bind it. `directory` is the task's, open. Only
-// root and the task's primary group can connect. Pre: map_api_sources(). Errors: kIo, kInvalid for
-// an unknown user.
+// root and the task's primary group can connect. The socket is read-only if all its mounts are.
+// Pre: map_api_sources(). Errors: kIo, kInvalid for an unknown user.
 Result<os::FileHandle> create_api_socket(const RuntimeOptions& options,
                                          const ports::ContainerConfig& config,
                                          const os::FileHandle& directory);
@@ -28,13 +28,14 @@ os::FileHandle take_api_socket(const RuntimeOptions& options, TaskId task,
 class ApiSocket {
  public:
   // Passes the clients of `socket` to `options.on_api_client`. `options` outlives this object.
-  ApiSocket(loop::Loop& loop, const RuntimeOptions& options, os::FileHandle socket);
+  ApiSocket(loop::Loop& loop, const RuntimeOptions& options, TaskId task, os::FileHandle socket);
   ApiSocket(ApiSocket&&) = delete;
 
  private:
   void on_client(int status);
 
   const RuntimeOptions& options_;
+  const ApiAccess access_;
   loop::Handle<uv_pipe_t> listener_;
 };
 

@@ -165,7 +165,7 @@ Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& c
   }
   capabilities_[config.task] = bundle.capabilities;
   RunningContainer& container = watch(directory, config.task, stop, {*pid, std::move(process)});
-  container.serve_api(options_, std::move(api_socket));
+  container.serve_api(options_, config.task, std::move(api_socket));
   container.expect_start(std::move(opened.started), options_.start_timeout);
   return !bundle.bind_sources.empty();
 }
@@ -315,7 +315,7 @@ ports::ContainerEvent ContainerRuntime::watch_adopted(const TaskDirectory& direc
   network_.adopt(task, os::copy_descriptor(shim.process, kShimDnsSocket));
   const StopRecord stop = read_stop(directory.path());
   RunningContainer& container = watch(directory, task, stop, std::move(shim));
-  container.serve_api(options_, take_api_socket(options_, task, container.shim_process()));
+  container.serve_api(options_, task, take_api_socket(options_, task, container.shim_process()));
   // If the container is still starting, a later event reports the process id.
   if (!container.resume()) container.expect_start({}, options_.start_timeout);
   return ports::ContainerStarted{container.pid(), read_health(directory.path()),

@@ -36,8 +36,8 @@ class RunningContainer {
   // For a container that already runs. Returns false if it has no `started` record.
   bool resume();
   // Serves the task's API socket as long as this object lives. Does nothing if `socket` is empty.
-  void serve_api(const RuntimeOptions& options, os::FileHandle socket) {
-    if (socket) api_socket_.emplace(loop_, options, std::move(socket));
+  void serve_api(const RuntimeOptions& options, TaskId task, os::FileHandle socket) {
+    if (socket) api_socket_.emplace(loop_, options, task, std::move(socket));
   }
 
   // Sends the stop signal, and SIGKILL after the grace period. Deferred while the container starts.

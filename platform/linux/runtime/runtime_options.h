@@ -8,6 +8,7 @@
 
 #include "core/base/log.h"
 #include "core/base/time.h"
+#include "core/model/api_mount.h"
 #include "core/model/log_driver.h"
 #include "platform/linux/dns/resolver.h"
 #include "platform/linux/loop/handle.h"
@@ -27,7 +28,7 @@ struct RuntimeOptions {
   std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
   std::string api_socket;         // the daemon's; see is_api_mount()
   // A client waits at the API socket of a task. Call uv_accept(), or no further one is reported.
-  std::function<void(const loop::Handle<uv_pipe_t>& listener)> on_api_client;
+  std::function<void(const loop::Handle<uv_pipe_t>& listener, ApiAccess)> on_api_client;
   CdiResolver resolve_cdi = nullptr;  // null: no CDI name is known
   std::string cgroup_parent = "/edgeswarm";
   std::string_view

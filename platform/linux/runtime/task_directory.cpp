@@ -115,9 +115,10 @@ void TaskDirectory::unmount() const {
 void TaskDirectory::shrink() const {
   unmount();
   static_cast<void>(os::remove_tree(runtime_state_path_).ok());
-  for (const char* name : {"config.json", "docker-init", "console", "stop", "shim", "pid",
-                           "exit.tmp", "health", "probe.json", kNameServersFile, kOwnResolvConfFile,
-                           kWrittenResolvConfFile, kOciRuntimeFile, kApiSocketFile})
+  for (const char* name :
+       {"config.json", "docker-init", "console", "stop", "shim", "pid", "exit.tmp", "health",
+        "probe.json", kNameServersFile, kOwnResolvConfFile, kWrittenResolvConfFile, kOciRuntimeFile,
+        kApiSocketFile, kApiReadOnlyFile})
     unlink((path_ + "/" + name).c_str());
 }
 

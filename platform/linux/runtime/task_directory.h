@@ -25,6 +25,8 @@ constexpr const char* kOciRuntimeFile = "runtime";
 
 // In the directory of a task that binds the API (api_socket.h).
 constexpr const char* kApiSocketFile = "docker.sock";
+// This empty file exists if that socket is read-only.
+constexpr const char* kApiReadOnlyFile = "api-read-only";
 
 class TaskDirectory {
  public:

@@ -1,5 +1,6 @@
 #include "platform/linux/volumes/host_paths.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -60,6 +61,35 @@ HostPaths examine_paths(const std::vector<std::string>& paths) {
       found.push_back({path, kind_of(path)});
   }
   return found;
+}
+
+std::string resolve_local_path(const std::string& path) {
+  constexpr int kMaxFollowedLinks = 40;  // as in Linux
+  std::vector<os::MountEntry> may_hang = os::parse_mountinfo(os::read_mountinfo());
+  std::erase_if(may_hang, [](const os::MountEntry& one) {
+    return one.type != "autofs" && !one.type.starts_with("fuse") && !is_network_type(one.type);
+  });
+  std::string resolved;
+  std::string rest = normalized_path(path);
+  for (int link_count = 0; !rest.empty();) {
+    const std::string step = rest.substr(0, rest.find('/', 1));
+    rest.erase(0, step.size());
+    if (step == "/..") {
+      resolved = resolved.substr(0, resolved.rfind('/'));
+      continue;
+    }
+    const std::string next = resolved + step;
+    if (std::ranges::count(may_hang, next, &os::MountEntry::mount_point) > 0) return {};
+    const std::string target = os::link_target(AT_FDCWD, next);
+    if (target.empty()) {
+      resolved = next;
+      continue;
+    }
+    if (++link_count > kMaxFollowedLinks) return {};
+    if (target.starts_with('/')) resolved.clear();
+    rest = normalized_path(target) + rest;
+  }
+  return resolved.empty() ? "/" : resolved;
 }
 
 Status check_has_disk(const std::string& path) {

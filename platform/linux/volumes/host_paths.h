@@ -12,6 +12,11 @@ namespace es::volumes {
 // Follows links, as a mount does. Blocks, but not for a file server that hangs. `paths` are sorted.
 HostPaths examine_paths(const std::vector<std::string>& paths);
 
+// Returns the absolute `path` without links and "..", also if it does not exist. The result is empty
+// if the links form a loop, or if the path enters a mount that may hang: a file server, FUSE or an
+// automount. It does not access such a mount.
+std::string resolve_local_path(const std::string& path);
+
 // Checks that what is written to `path` would not land below the mount point of an absent disk (see
 // os::AbsentDisks). It does not access `path`. Errors: kUnavailable.
 Status check_has_disk(const std::string& path);

@@ -23,7 +23,7 @@ class Containers {
              Logger log);
 
   // See RuntimeOptions::on_api_client. Call it before adopt().
-  void set_api_listener(std::function<void(const loop::Handle<uv_pipe_t>&)> listener) {
+  void set_api_listener(std::function<void(const loop::Handle<uv_pipe_t>&, ApiAccess)> listener) {
     options_.on_api_client = std::move(listener);
   }
 

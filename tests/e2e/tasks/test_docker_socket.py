@@ -114,7 +114,7 @@ def test_other_sources(lab):
                      in "".join(task["Status"].get("Err", "") for task in board.tasks(f"other{number}")))
     finally:
         board.machine.run("umount", "/var/lib")
-    stack = lab.write("stack.yaml", "services: {a: {image: busybox, deploy: {replicas: 0}, volumes: [/run/docker.sock:/s:ro]}}")
+    stack = lab.write("stack.yaml", "services: {a: {image: busybox, deploy: {replicas: 0}, volumes: [/run/docker.sock:/s]}}")
     assert "root on the cluster" in board.call("stack", "deploy", "-d", "-c", stack, "stack").stderr
 
 

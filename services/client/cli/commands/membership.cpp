@@ -208,6 +208,10 @@ Result<int> join_token(Call& call) {
   ES_TRY(const Json swarm, engine.get("/swarm"));
   const std::string token =
       text_at(swarm, role == "worker" ? "/JoinTokens/Worker" : "/JoinTokens/Manager");
+  if (token.empty()) {
+    return precondition(
+        "a socket that is bound read-only (:ro) shows no token; run this command on a manager");
+  }
   call.console.out(quiet ? token + "\n" : join_lines(role, token));
   return kExitSuccess;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/model/api_mount.h"
+#include "core/model/host_path.h"
 
 namespace es::daemon::api {
 
@@ -39,10 +40,23 @@ void complete_platforms(const ports::Images& images, const ServiceSpec* previous
     task.placement.image_platforms = image->platforms;
 }
 
-bool binds_api(const ServiceSpec& spec) {
-  return std::ranges::any_of(spec.task->container.mounts, [](const Mount& mount) {
-    return is_api_mount(mount, "/run/edgeswarm/docker.sock");
-  });
+// Says which mount gives the tasks the full API; nothing if none does.
+std::optional<std::string> full_api_warning(const ServiceSpec& spec) {
+  const std::string socket = "/run/edgeswarm/docker.sock";
+  const std::string power = "root on their node and, on a manager, root on the cluster";
+  for (const Mount& mount : spec.task->container.mounts) {
+    if (is_api_mount(mount, socket) && !mount.read_only) {
+      return "service " + spec.name + " binds docker.sock: this grants its tasks " + power +
+             "; if they only read, add :ro";
+    }
+    if (mount.type == MountType::kBind && !is_api_mount(mount, socket) &&
+        is_within(socket, without_var_run(mount.source))) {
+      return "service " + spec.name + " binds " + mount.source +
+             ", which contains docker.sock: even with :ro, tasks that run as root get " + power +
+             "; give them another user, or bind less";
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace
@@ -67,11 +81,7 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
       if (is_log_option_ignored(name)) warnings.push_back("the log option " + name + " is ignored");
     }
   }
-  if (binds_api(spec)) {
-    warnings.push_back("service " + spec.name +
-                       " binds docker.sock: this grants its tasks root on their node and, on a "
-                       "manager, root on the cluster, even if the mount is read-only");
-  }
+  if (auto warning = full_api_warning(spec)) warnings.push_back(std::move(*warning));
   return warnings;
 }
 
