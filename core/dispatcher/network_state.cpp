@@ -74,6 +74,7 @@ std::optional<wire::NetworkState> endpoint_for(const state::Tables& tables, Node
   if (host && !host->description.ipv6_networks) {
     for (NetworkAddress& one : endpoint->addresses) one.ipv6_prefix = 0;
   }
+  endpoint->needs_masquerade = host && host->id != node && host->description.lacks_policy_routing;
   if (!host) endpoint->is_fallback = false;
   if (endpoint->node != node) endpoint->host_ports.clear();
   if (endpoint->host_ports.empty() && !publishes(tables.service(endpoint->service)))

@@ -93,6 +93,8 @@ struct NodeDescription {
   // The host name of its board, while another node has that name; `hostname` then has a suffix.
   // Otherwise empty. Only the leader sets it (core/orchestrator/node_names.h).
   std::string wanted_name = {};
+  // Its kernel has no routing rules, so its tasks cannot reply to a client of another node directly.
+  bool lacks_policy_routing = false;
 
   const std::string& board_hostname() const { return wanted_name.empty() ? hostname : wanted_name; }
 
@@ -118,7 +120,8 @@ struct NodeDescription {
       field(20, "Upgrade", &NodeDescription::upgrade),
       field(21, "CommitTime", &NodeDescription::commit_time),
       field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot),
-      field(24, "WantedName", &NodeDescription::wanted_name));
+      field(24, "WantedName", &NodeDescription::wanted_name),
+      field(25, "LacksPolicyRouting", &NodeDescription::lacks_policy_routing));
   bool operator==(const NodeDescription&) const = default;
 };
 

@@ -110,6 +110,8 @@ struct Endpoint {
   // It is not `is_running`, but may still answer: it is being stopped, its node has lost the leader,
   // or its health check is only advisory. It gets traffic while its service has no other task.
   bool is_fallback = false;
+  // The receiver must masquerade the clients of published ports, even with source=keep.
+  bool needs_masquerade = false;
 
   bool may_get_traffic() const { return is_running || is_fallback; }
 
@@ -118,7 +120,8 @@ struct Endpoint {
       field(3, "Service", &Endpoint::service), field(4, "Slot", &Endpoint::slot),
       field(5, "Addresses", &Endpoint::addresses), field(6, "IsRunning", &Endpoint::is_running),
       field(7, "HostPorts", &Endpoint::host_ports), field(8, "Hostname", &Endpoint::hostname),
-      field(9, "IsFallback", &Endpoint::is_fallback));
+      field(9, "IsFallback", &Endpoint::is_fallback),
+      field(10, "NeedsMasquerade", &Endpoint::needs_masquerade));
   bool operator==(const Endpoint&) const = default;
 };
 

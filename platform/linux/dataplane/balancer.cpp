@@ -202,7 +202,8 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
       "port-" + std::string(to_string(port.protocol)) + "-" + std::to_string(port.published);
   frontend.port = key_of(port);
   frontend.is_at_localhost = available == Availability::kFree;
-  frontend.keeps_source = port.keeps_source;
+  frontend.keeps_source =
+      port.keeps_source && std::ranges::none_of(tasks, &wire::Endpoint::needs_masquerade);
   frontend.host_range = parse_subnet(port.address).value_or(frontend.host_range);
   for (const wire::Endpoint* task : tasks) {
     const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);

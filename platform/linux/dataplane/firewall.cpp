@@ -233,11 +233,10 @@ void add_return_paths(const Table& table) {
     for (const IpRange& network : table.of_family(table.rules.networks)) {
       inbound.add(inbound.rule().iifname(kOverlayDevice).saddr(network).daddr(range).drop());
     }
-    inbound.add(inbound.rule()
-                    .iifname(kOverlayDevice)
-                    .daddr(range)
-                    .saddr_not(range)
-                    .ct_mark_set_ether_saddr(kReturnMark));
+    nft::Rule from_client = inbound.rule().iifname(kOverlayDevice).daddr(range).saddr_not(range);
+    from_client.ct_mark_set_ether_saddr(kReturnMark);
+    // The reverse path filter, which only IPv4 has, finds the return path by the packet's mark.
+    inbound.add(table.family == Family::kIpv4 ? from_client.meta_mark_set_ct_mark() : from_client);
   }
   // The tunnel's own packets would inherit the mark, and go into the tunnel again.
   const Chain tunnel =

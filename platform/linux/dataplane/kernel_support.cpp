@@ -76,7 +76,11 @@ std::string NetworkSupport::warning() const {
   if (!tasks.ok())
     return "tasks on this node cannot have networks, except host and none: " +
            tasks.error().message;
-  if (overlay.ok()) return {};
+  if (overlay.ok() && policy_routing.ok()) return {};
+  if (overlay.ok())
+    return "tasks on this node do not see the addresses of clients of other nodes, because the "
+           "kernel has no policy routing: " +
+           policy_routing.error().message;
   return "this node cannot use overlay networks or the routing mesh, because the kernel has no "
          "VXLAN: " +
          overlay.error().message;
@@ -96,11 +100,13 @@ NetworkSupport try_networks() {
   const Status tried = NetworkNamespace::run_temporary([&]() -> Status {
     support.tasks = try_tasks();
     support.overlay = request(create_vxlan({kOverlayDevice, {.mac = mac_of(kNode)}, kMtu, kNode}));
+    support.policy_routing =
+        change_routes(add_return_rule(kNode, return_rule_priority()), "cannot add a routing rule");
     support.ipv6 =
         has_ipv6 ? install_sample(kIpv6Prefix) : Status(not_found("this node does not use IPv6"));
     return {};
   });
-  if (!tried.ok()) support.tasks = support.overlay = support.ipv6 = tried;
+  if (!tried.ok()) support.tasks = support.overlay = support.ipv6 = support.policy_routing = tried;
   return support;
 }
 

@@ -10,11 +10,12 @@
 namespace es::dataplane {
 
 struct NetworkSupport {
-  Status tasks;    // can have a network interface of their own, and reach the outside world
-  Status overlay;  // they can also reach tasks on other nodes
-  Status ipv6;     // they can also have IPv6 addresses
+  Status tasks;           // can have a network interface of their own, and reach the outside world
+  Status overlay;         // they can also reach tasks on other nodes
+  Status ipv6;            // they can also have IPv6 addresses
+  Status policy_routing;  // their replies can return through another node (source=keep)
 
-  // One sentence; empty if tasks can reach those on other nodes.
+  // One sentence; empty if the kernel has all that IPv4 needs.
   std::string warning() const;
 };
 // Errors of each member: kIo, kUnsupported. Of `ipv6` also kNotFound: IPv6 is disabled.

@@ -240,7 +240,7 @@ void Overlay::reconcile_return_paths() {
   }
   has_return_rules_ = true;
   if (return_priority_ == 0) return_priority_ = return_rule_priority();
-  for (const Family family : families(has_ipv6_)) {  // the rules below report a kernel without any
+  for (const Family family : families(has_ipv6_)) {  // the rules below report errors
     if (!new_peers_.empty())
       static_cast<void>(routes_.request(add_tunnel_rule(family, return_priority_), "").ok());
   }
@@ -252,10 +252,10 @@ void Overlay::reconcile_return_paths() {
       const Status added = routes_.request(add_return_rule(node, return_priority_),
                                            "cannot route to the clients of published ports");
       // A kernel without routing rules has only one table, where this route would replace the
-      // default one.
+      // default one. The other nodes masquerade their clients for it.
       if (added.ok() || added.error().code == Errc::kConflict)
         routes.push_back(add_return_route(device_, node));
-      else
+      else if (added.error().code != Errc::kUnsupported)
         record_error(added);
     }
   }
@@ -341,6 +341,9 @@ void Overlay::open() {
   if (device_ == 0) return;
   static_cast<void>(os::write_file_atomically(marker_path_, marker, 0600).ok());
   record_error(prepare_device(kOverlayDevice, has_ipv6_));
+  // The return path may be this node's only route to a client, so the reverse path filter must use it.
+  record_error(os::write_small_file(
+      std::string("/proc/sys/net/ipv4/conf/") + kOverlayDevice + "/src_valid_mark", "1"));
   record_error(routes_.request(bring_up(device_), "cannot start the overlay network"));
   if (has_ipv6_)
     record_error(routes_.request(add_ipv6_loopback(device_), "cannot start the overlay network"));

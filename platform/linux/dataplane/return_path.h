@@ -25,7 +25,7 @@ uint32_t return_rule_priority();
 // The policy routing rule that selects this route. Fails with kConflict if it exists.
 Message add_return_rule(const IpAddress& node, uint32_t priority);
 // Keeps packets from the tunnel out of these routes; it must precede the other rules. They have the
-// mark beside wg-quick, and so has the kernel's check of a reply's source with src_valid_mark.
+// mark, too, and so has the kernel's check of a reply's source with src_valid_mark.
 Message add_tunnel_rule(Family family, uint32_t priority);
 Message remove_return_rule(const IpAddress& node);
 // Removes the rules for all nodes. Their routes disappear with the device.

@@ -59,6 +59,7 @@ HostMonitor::HostMonitor(const config::Settings& settings, std::unique_ptr<ports
   description_.task_networks = networks.tasks.ok();
   description_.overlay_networks = networks.overlay.ok();
   description_.ipv6_networks = networks.ipv6.ok();
+  description_.lacks_policy_routing = !networks.policy_routing.ok();
   read_addresses();
   if (std::string warning = networks.warning(); !warning.empty()) warn(std::move(warning));
   description_.resources.cpu_nano =

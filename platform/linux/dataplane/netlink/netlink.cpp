@@ -16,7 +16,7 @@ namespace {
 
 Error error_of(int code, std::string_view what) {
   Error error = os::os_error(std::string(what), code);
-  if (code == EOPNOTSUPP) error.code = Errc::kUnsupported;
+  if (code == EOPNOTSUPP || code == EAFNOSUPPORT) error.code = Errc::kUnsupported;
   if (code == EEXIST) error.code = Errc::kConflict;
   if (code == ENOENT || code == ENODEV || code == ESRCH) error.code = Errc::kNotFound;
   return error;
