@@ -176,7 +176,7 @@ Result<CommandResult> create_service(const CreateService& command, Draft& draft,
   if (is_job(service)) on_job_changed(draft, nullptr, service, context.wall);
   ES_TRY(const size_t bytes, checked_size(service));
   ES_CHECK(reserve_state_bytes(context, static_cast<int64_t>(bytes), state::kMaxStateBytes));
-  CommandResult result{service.id.to_string(), warnings_about(*service.spec.task, draft)};
+  CommandResult result{service.id.to_string(), warnings_about(service.spec, draft)};
   std::ranges::move(mirror_warnings(service.spec), std::back_inserter(result.warnings));
   apply_mirror_labels(draft, nullptr, service);
   mark_superseded_images(draft, service, service);
@@ -211,7 +211,7 @@ Result<CommandResult> roll_back(const Service& before, Draft& draft,
                                        .message = "manually requested rollback"};
   }
   ES_CHECK(reserve_for_service(context, draft, before, after, kMaxStateBytesWithReserve));
-  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  CommandResult result{before.id.to_string(), warnings_about(after.spec, draft)};
   apply_mirror_labels(draft, &before, after);
   draft.put(std::move(after));
   return result;
@@ -238,7 +238,7 @@ Result<CommandResult> change_service(const Service& before, const ServiceSpec& s
                       unbounded_bytes(after.spec) <= unbounded_bytes(before.spec);
   ES_CHECK(reserve_for_service(context, draft, before, after,
                                scales ? kMaxStateBytesWithReserve : state::kMaxStateBytes));
-  CommandResult result{before.id.to_string(), warnings_about(*after.spec.task, draft)};
+  CommandResult result{before.id.to_string(), warnings_about(after.spec, draft)};
   apply_mirror_labels(draft, &before, after);
   std::ranges::move(mirror_warnings(spec), std::back_inserter(result.warnings));
   mark_superseded_images(draft, before, after);

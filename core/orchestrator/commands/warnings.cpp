@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "core/model/dependency.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
@@ -34,6 +35,27 @@ std::string nodes_and_their(const std::vector<std::string>& names) {
     text += (i == 0 ? "" : ", ") + names[i];
   return text + (names.size() > kMaxNodesNamed ? ", …" : "") +
          (names.size() == 1 ? "): its" : "): their");
+}
+
+// Returns an empty text if the tasks see their clients on each node that may run them.
+std::string masquerade_warning(const ServiceSpec& spec, const state::Draft& draft) {
+  if (!spec.endpoint || draft.count<Node>() < 2) return {};
+  std::vector<std::string> ports;
+  for (const PublishedPort& port : spec.endpoint->ports) {
+    if (port.keeps_source && port.mode == PublishMode::kIngress)
+      ports.push_back(std::to_string(port.published != 0 ? port.published : port.target) + "/" +
+                      std::string(to_string(port.protocol)));
+  }
+  if (ports.empty()) return {};
+  for (const state::Ref<Node>& node : draft.nodes()) {
+    if (node->description.lacks_policy_routing &&
+        state::meets_constraints(spec.task->placement.constraints, *node))
+      return "the client's address is not kept at port " + joined_with(ports, ", ") +
+             " while a task runs on " + node->description.hostname +
+             ", whose kernel lacks CONFIG_IP_MULTIPLE_TABLES; exclude that node with a constraint, "
+             "or publish in host mode";
+  }
+  return {};
 }
 
 }  // namespace
@@ -69,6 +91,13 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
       warnings.push_back(use.consequence + nodes_and_their(names) + " " + use.name +
                          " controller is off");
   }
+  return warnings;
+}
+
+std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Draft& draft) {
+  std::vector<std::string> warnings = warnings_about(*spec.task, draft);
+  if (std::string warning = masquerade_warning(spec, draft); !warning.empty())
+    warnings.push_back(std::move(warning));
   return warnings;
 }
 

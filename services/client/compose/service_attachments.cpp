@@ -11,6 +11,7 @@
 #include "services/client/compose/keys.h"
 #include "services/client/compose/service_builder.h"
 #include "services/client/console/document.h"
+#include "services/client/spec/port_text.h"
 #include "services/shared/json/lenient.h"
 
 namespace es::client::compose {
@@ -66,15 +67,35 @@ Result<std::string> long_options(const Value& volume, std::vector<std::string>& 
          (has_no_copy ? ",volume-nocopy" : "");
 }
 
+// Sets source=keep for the ports of `spec` that `text` has published in ingress mode.
+Status keep_source_at(const std::string& text, Json& spec) {
+  ES_TRY(std::vector<Json> published, parse_ports(text));
+  for (Json& port : spec["EndpointSpec"]["Ports"]) {
+    const auto is_this = [&](Json& one) {
+      return one["TargetPort"] == port["TargetPort"] &&
+             one["PublishedPort"] == port["PublishedPort"] && one["Protocol"] == port["Protocol"];
+    };
+    if (port["PublishMode"] == "ingress" && std::ranges::any_of(published, is_this))
+      port["KeepSource"] = true;
+  }
+  return {};
+}
+
 }  // namespace
 
+// A port keeps the client's address unless the file says otherwise. In host mode, it always does.
 Status ServiceBuilder::read_port(const Value& value, const char* flag) {
-  // A port without an address is published at all addresses of both families.
-  if (value.text.starts_with("[::]:")) return set(flag, value.text.substr(5), value);
-  if (value.kind != Value::Kind::kMapping) return read_text(value, flag);
+  if (value.kind == Value::Kind::kSequence) return read_text(value, flag);
+  if (value.kind != Value::Kind::kMapping) {
+    // A port without an address is published at all addresses of both families.
+    const std::string text = value.text.substr(value.text.starts_with("[::]:") ? 5 : 0);
+    ES_CHECK(set(flag, text, value));
+    return text.find("source=") == text.npos ? keep_source_at(text, spec_) : Status();
+  }
   ES_CHECK(check_section(value, "services.ports", project_.warnings));
-  std::string fields = "protocol=tcp" + csv_field("address", value["host_ip"].text) +
-                       csv_field("source", value["x-edgeswarm.source"].text);
+  std::string fields = lowered(value["mode"].text) == "host" ? "source=node" : "source=keep";
+  fields += csv_field("address", value["host_ip"].text) +
+            csv_field("source", value["x-edgeswarm.source"].text);
   for (const char* key : {"target", "published", "protocol", "mode"})
     fields += csv_field(key, lowered(value[key].text));
   return set(flag, fields, value);
