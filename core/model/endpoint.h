@@ -35,7 +35,8 @@ struct PublishedPort {
   // The port on the nodes; 0: the cluster chooses one, in host mode a different one for each task.
   uint32_t published = 0;
   PublishMode mode = PublishMode::kIngress;
-  // Only at the nodes' addresses in this IPv4 range, such as "192.168.1.0/24"; empty: at all.
+  // Only at the nodes' addresses in these IPv4 ranges, such as "127.0.0.1/32,192.168.1.0/24";
+  // empty: at all.
   std::string address = {};
   // Tasks also see the address of a client that has connected to another node.
   bool keeps_source = false;

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/base/ascii.h"
+#include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
 #include "core/model/job_schedule.h"
@@ -209,6 +210,17 @@ Status validate_networks(const std::vector<NetworkAttachmentConfig>& networks) {
   return {};
 }
 
+Status validate_port_ranges(const std::string& text) {
+  constexpr size_t kMaxRanges = 8;  // Each is a firewall rule on every node.
+  if (text.empty()) return {};
+  const auto ranges = split_nonempty(text, ',');
+  const bool has_empty_range = std::ssize(ranges) <= std::ranges::count(text, ',');
+  if (has_empty_range || std::ranges::any_of(ranges, [](auto one) { return !parse_subnet(one); }))
+    return invalid("EndpointSpec: \"" + shortened(text) +
+                   "\" is not a range of IPv4 addresses such as 192.168.1.0/24");
+  return check_counts("a port", {{ranges.size(), kMaxRanges, "addresses"}});
+}
+
 Status validate_endpoint(const ServiceSpec& spec) {
   if (!spec.endpoint) return {};
   const auto& [mode, ports] = *spec.endpoint;
@@ -226,9 +238,7 @@ Status validate_endpoint(const ServiceSpec& spec) {
   for (const PublishedPort& port : ports) {
     if (port.target == 0 || port.target > UINT16_MAX || port.published > UINT16_MAX)
       return invalid("EndpointSpec: ports must be between 1 and 65535");
-    if (!port.address.empty() && !parse_subnet(port.address))
-      return invalid("EndpointSpec: \"" + shortened(port.address) +
-                     "\" is not a range of IPv4 addresses such as 192.168.1.0/24");
+    ES_CHECK(validate_port_ranges(port.address));
     if (port.published != 0 && !published.insert({port.protocol, port.published}).second)
       return invalid("EndpointSpec: duplicate published ports provided");
   }

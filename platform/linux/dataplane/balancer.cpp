@@ -4,6 +4,7 @@
 #include <iterator>
 #include <variant>
 
+#include "core/base/text.h"
 #include "platform/linux/dataplane/nftables/nft_set.h"
 
 namespace es::dataplane {
@@ -42,7 +43,7 @@ void Balancer::Frontend::add(const NetworkAddress& task, uint16_t target_port) {
 
 bool Balancer::Frontend::has(Family family) const {
   return family == Family::kIpv4 ||
-         (host_range.prefix_bits == 0 && std::ranges::any_of(backends, &Backend::has_ipv6));
+         (host_ranges.empty() && std::ranges::any_of(backends, &Backend::has_ipv6));
 }
 
 bool Balancer::Frontend::has_same_elements(const Frontend& next, Family family) const {
@@ -204,7 +205,11 @@ void Balancer::add_port(const PublishedPort& port, ServiceId service,
   frontend.is_at_localhost = available == Availability::kFree;
   frontend.keeps_source =
       port.keeps_source && std::ranges::none_of(tasks, &wire::Endpoint::needs_masquerade);
-  frontend.host_range = parse_subnet(port.address).value_or(frontend.host_range);
+  for (const std::string_view text : split_nonempty(port.address, ',')) {
+    if (const auto range = parse_subnet(text)) frontend.host_ranges.push_back(*range);
+  }
+  if (std::ranges::count(frontend.host_ranges, 0u, &Subnet::prefix_bits) > 0)
+    frontend.host_ranges.clear();
   for (const wire::Endpoint* task : tasks) {
     const auto ingress = std::ranges::find_if_not(task->addresses, is_shared);
     if (ingress == task->addresses.end()) continue;
@@ -284,12 +289,14 @@ void Balancer::add_frontend(const Frontend& frontend, Family family,
 void Balancer::replace_rule(const Frontend& frontend, Family family,
                             std::vector<Message>& messages) {
   messages.push_back(nft::flush_chain(family, frontend.chain));
-  const nft::AnonymousMap backends = add_backends(frontend, family, messages);
-  nft::Rule rule(family, frontend.chain);
-  if (frontend.host_range.prefix_bits != 0) rule.daddr(frontend.host_range);
-  if (backends.has_ports)
-    rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
-  messages.push_back(rule.dnat_round_robin(backends).take());
+  for (size_t i = 0; i < std::max<size_t>(frontend.host_ranges.size(), 1); ++i) {
+    const nft::AnonymousMap backends = add_backends(frontend, family, messages);
+    nft::Rule rule(family, frontend.chain);
+    if (!frontend.host_ranges.empty()) rule.daddr(frontend.host_ranges[i]);
+    if (backends.has_ports)
+      rule.ct_mark_set_bits(kPublishedMark | (frontend.keeps_source ? kKeepsSourceMark : 0));
+    messages.push_back(rule.dnat_round_robin(backends).take());
+  }
 }
 
 nft::AnonymousMap Balancer::add_backends(const Frontend& frontend, Family family,

@@ -87,7 +87,7 @@ class Balancer {
     std::vector<Backend> backends;  // not empty
     bool is_at_localhost = false;
     bool keeps_source = false;
-    Subnet host_range{0, 0};  // these addresses of the node; /0: all
+    std::vector<Subnet> host_ranges;  // these addresses of the node; empty: all
 
     void add(const NetworkAddress& task, uint16_t target_port);
     bool operator==(const Frontend&) const = default;

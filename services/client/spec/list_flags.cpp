@@ -219,10 +219,16 @@ Status add_port(Json& spec, const std::string& text) {
     };
     const std::string address = port["Address"];
     for (const Json& known : ports(spec)) {
-      const std::string other = is_there(known) ? known.value("Address", "") : "";
-      if (!address.empty() && !other.empty() && address != other)
-        return invalid("the port is published at " + other +
-                       " already; it can have only one range of addresses");
+      const std::string others = known.value("Address", "");
+      if (address.empty() || others.empty()) continue;
+      const bool is_listed = std::ranges::count(split_nonempty(others, ','), address) > 0;
+      if (is_there(known))
+        port["Address"] = is_listed ? others : joined_with(std::vector{others, address}, ",");
+      else if (port["PublishedPort"] != 0 &&
+               known.value("PublishedPort", 0) == port["PublishedPort"] &&
+               known.value("Protocol", "tcp") == port.value("Protocol", "tcp"))
+        return invalid("the port has another target or mode at " + others +
+                       "; use the same at all addresses, or publish another port");
     }
     replace_in(ports(spec), is_there, port);
   }

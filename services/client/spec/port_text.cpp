@@ -54,6 +54,8 @@ Result<std::string> to_cidr(std::string_view text) {
 
 // [ADDRESS:][PUBLISHED:]TARGET[/PROTOCOL]
 Result<std::vector<Json>> parse_short(std::string_view text) {
+  if (text.starts_with('['))
+    return invalid("a port cannot be limited to an IPv6 address; give an IPv4 address, or none");
   std::string address;
   if (std::ranges::count(text, ':') == 2) {
     const size_t colon = text.find(':');
