@@ -4,6 +4,7 @@
 
 #include "core/base/ascii.h"
 #include "core/model/placeholders.h"
+#include "core/model/static_address.h"
 #include "core/state/addresses.h"
 
 namespace es::dispatcher {
@@ -135,6 +136,8 @@ std::optional<wire::ServiceEntry> entry_of(const state::Ref<Service>& service) {
     if (!network) continue;
     const auto known = std::ranges::find(vips, *network, &NetworkAddress::network);
     entry.vips.push_back({*network, one.aliases, known == vips.end() ? 0 : known->address});
+    entry.vips.back().is_source = has_static_address(service->spec, entry.vips.back().address) &&
+                                  may_send_from_static_address(service->spec);
   }
   return entry.vips.empty() && entry.ports.empty() ? std::nullopt : std::optional(std::move(entry));
 }

@@ -376,6 +376,13 @@ std::optional<Answer> NameTable::find_ptr(const std::vector<NetworkAddress>& att
       return Answer{Rcode::kNoError, {}, name_of(endpoint)};
   }
   if (range == ranges_.end()) return std::nullopt;
+  for (const auto& [id, entry] : services_) {
+    for (const wire::ServiceVip& vip : entry.vips) {
+      if (vip.is_source && vip.address == address &&
+          address_in(attachments, vip.network) != nullptr)
+        return Answer{Rcode::kNoError, {}, entry.name};
+    }
+  }
   return Answer{Rcode::kNxDomain, {}, {}};
 }
 

@@ -1,5 +1,7 @@
 #include "core/model/static_address.h"
 
+#include <algorithm>
+
 #include "core/base/text.h"
 #include "core/model/stack.h"
 
@@ -27,6 +29,15 @@ std::optional<uint32_t> static_address_in(const Network& network, const Labels& 
       return address;
   }
   return std::nullopt;
+}
+
+bool has_static_address(const ServiceSpec& spec, uint32_t address) {
+  return std::ranges::count(addresses_in(spec.labels, kAddressesLabel), address) > 0;
+}
+
+bool may_send_from_static_address(const ServiceSpec& spec) {
+  if (spec.mode.global || spec.mode.global_job || slot_count_of(spec.mode) > 1) return false;
+  return !spec.update || spec.update->order == UpdateOrder::kStopFirst;
 }
 
 }  // namespace es

@@ -9,6 +9,7 @@
 
 #include "core/base/result.h"
 #include "core/model/network.h"
+#include "core/model/service.h"
 
 namespace es {
 
@@ -23,5 +24,9 @@ Result<std::vector<uint32_t>> parse_address_list(std::string_view text);
 std::vector<uint32_t> addresses_in(const Labels& labels, const char* label);
 // Returns the first address of the service that a host of `network` can have.
 std::optional<uint32_t> static_address_in(const Network& network, const Labels& service_labels);
+bool has_static_address(const ServiceSpec& spec, uint32_t address);
+// Returns true if the service has one task and stops first. Only then does the task send from the
+// static addresses, because a peer that connects back to a sender must reach the same task.
+bool may_send_from_static_address(const ServiceSpec& spec);
 
 }  // namespace es

@@ -78,10 +78,12 @@ struct ServiceVip {
   NetworkId network;
   std::vector<std::string> aliases;  // additional DNS names
   uint32_t address = 0;              // 0: no VIP
+  bool is_source = false;            // it is a static address from which the task also sends
 
   static constexpr auto kFields = field_list(field(1, "Network", &ServiceVip::network),
                                              field(2, "Aliases", &ServiceVip::aliases),
-                                             field(3, "VirtualAddress", &ServiceVip::address));
+                                             field(3, "VirtualAddress", &ServiceVip::address),
+                                             field(4, "IsSource", &ServiceVip::is_source));
   bool operator==(const ServiceVip&) const = default;
 };
 

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/model/dependency.h"
+#include "core/model/static_address.h"
 #include "core/state/constraint.h"
 #include "core/state/reservations.h"
 
@@ -96,6 +97,11 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
 
 std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Draft& draft) {
   std::vector<std::string> warnings = warnings_about(*spec.task, draft);
+  const std::string addresses = label_value(spec.labels, kAddressesLabel);
+  if (!addresses.empty() && !may_send_from_static_address(spec))
+    warnings.push_back(
+        "the service is reached at " + addresses +
+        ", but does not send from it; that needs one replica and the update order stop-first");
   if (std::string warning = masquerade_warning(spec, draft); !warning.empty())
     warnings.push_back(std::move(warning));
   return warnings;

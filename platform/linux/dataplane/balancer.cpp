@@ -179,6 +179,7 @@ void Balancer::add_vip(const wire::ServiceVip& service_vip,
   Frontend frontend;
   frontend.chain = "to-" + ipv4_text(service_vip.address);
   frontend.vip = service_vip.address;
+  frontend.is_static_source = service_vip.is_source;
   for (const wire::Endpoint* task : tasks) {
     for (const NetworkAddress& one : task->addresses) {
       if (one.network != service_vip.network) continue;
@@ -228,8 +229,10 @@ void Balancer::remove_old(const ServiceRules& before, const ServiceRules& after,
     const auto now = std::ranges::find(after.frontends, frontend.chain, &Frontend::chain);
     for (const Backend& backend : frontend.backends) {
       if (!frontend.accepts_udp()) break;
-      if (now == after.frontends.end() || std::ranges::count(now->backends, backend) == 0)
-        stale_.backends.insert(backend.address);
+      if (now != after.frontends.end() && std::ranges::count(now->backends, backend) > 0) continue;
+      stale_.backends.insert(backend.address);
+      // A peer that goes on sending to the static address would never reach the next task.
+      if (frontend.is_static_source) stale_.static_sources.insert(frontend.vip);
     }
     for (const Family family : kFamilies) {
       const bool stays = now != after.frontends.end() && frontend.has_same_elements(*now, family);

@@ -87,6 +87,7 @@ class Balancer {
     std::vector<Backend> backends;  // not empty
     bool is_at_localhost = false;
     bool keeps_source = false;
+    bool is_static_source = false;
     std::vector<Subnet> host_ranges;  // these addresses of the node; empty: all
 
     void add(const NetworkAddress& task, uint16_t target_port);

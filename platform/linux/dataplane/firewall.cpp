@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "platform/linux/dataplane/balancer.h"
@@ -72,6 +73,18 @@ struct Table {
                          [this](const IpRange& range) { return range.first.family == family; });
     return matching;
   }
+  std::span<const StaticSource> static_sources() const {
+    if (family != Family::kIpv4) return {};
+    return rules.static_sources;
+  }
+  // Returns the static addresses of this node's tasks, to which the node has routes.
+  std::set<IpRange> local_static_addresses() const {
+    std::set<IpRange> addresses;
+    for (const StaticSource& source : static_sources()) {
+      if (source.local_task != TaskId()) addresses.insert(Subnet{source.address, 32});
+    }
+    return addresses;
+  }
 };
 
 void add_forward(const Table& table) {
@@ -107,6 +120,8 @@ void add_forward(const Table& table) {
     chain.add_reject(leaving_cluster().iifname(kTaskDevicePrefix));
     chain.add(leaving_cluster().drop());
   }
+  for (const IpRange& address : table.local_static_addresses())
+    chain.add_reject(chain.rule().iifname(kTaskDevicePrefix).daddr(address));
   chain.add(chain.rule().ct_state_established().accept());
   if (table.family == Family::kIpv4) {
     chain.add(chain.rule().iifname(kProbeDevice).oifname(kOverlayDevice).accept());
@@ -164,6 +179,9 @@ void add_output(const Table& table) {
     nft::Rule stale = chain.rule().ct_mark_any(kResetMark).ct_direction_original();
     chain.add(stale.daddr(range).l4proto(IPPROTO_TCP).reject());
   }
+  // DNAT has not replaced the address, so the task does not run.
+  for (const IpRange& address : table.local_static_addresses())
+    chain.add_reject(chain.rule().daddr(address));
   if (table.family != Family::kIpv6) return;
   // With IP_FREEBIND, any user can send from the IPv6 address of a task. The resets that the node
   // sends for its tasks must pass.
@@ -216,6 +234,8 @@ void add_dnat(const Table& table) {
       table.add_chain("from_node", {"nat", nft::Hook::kOutput, kDstNatPriority});
   from_node.add(from_node.rule().daddr_not(loopback).vmap_local_dport(kPublishedPortMap));
   from_node.add(from_node.rule().daddr(loopback).vmap_local_dport(kLocalhostPortMap));
+  for (const IpRange& address : table.local_static_addresses())
+    from_node.add(from_node.rule().daddr(address).vmap_daddr(kVipMap));
 }
 
 // Marks connections from other nodes, so that their replies return through the same node.
@@ -269,6 +289,27 @@ void add_link_local_snat(const Table& table, const Chain& chain) {
   }
 }
 
+void add_static_snat(const Table& table, const Chain& chain) {
+  for (const StaticSource& source : table.static_sources()) {
+    const Subnet own{source.own.address, 32};
+    chain.add(chain.rule().saddr(own).oifname(kTaskDevicePrefix).snat(source.address));
+    if (source.local_task == TaskId()) continue;
+    // The node appears as the gateway of the network, so that a UDP server replies from `own`.
+    const uint32_t gateway = Subnet::around(own.address, source.own.prefix_bits).address + 1;
+    chain.add(chain.rule().daddr(own).ct_status_dnat().fib_saddr_type_local().snat(gateway));
+  }
+}
+
+// Programs in the node's own network see the first static address of a task.
+void add_snat_to_node(const Table& table) {
+  if (table.local_static_addresses().empty()) return;
+  const Chain chain = table.add_chain("to_node", {"nat", nft::Hook::kInput, kSrcNatPriority});
+  for (const StaticSource& source : table.static_sources()) {
+    if (source.local_task != TaskId() && !source.own.is_internal)
+      chain.add(chain.rule().iifname(device_of(source.local_task)).snat(source.address));
+  }
+}
+
 void add_snat(const Table& table) {
   const Chain chain =
       table.add_chain("outbound", {"nat", nft::Hook::kPostRouting, kSrcNatPriority});
@@ -281,6 +322,7 @@ void add_snat(const Table& table) {
   add_keep_source(table, chain);
   // The replies must come back through this node.
   chain.add(chain.rule().oifname(kOverlayDevice).ct_mark_any(kPublishedMark).masquerade());
+  add_static_snat(table, chain);
   // Hairpin: a task would deliver the reply to itself, so the source becomes the gateway of the
   // same network. The task then also replies from the right one of its addresses.
   std::set<IpRange> networks = table.rules.networks;
@@ -329,6 +371,7 @@ std::vector<Message> tables_for(const FirewallSpec& rules, bool has_udp_flows = 
     add_anti_spoofing(table);
     add_dnat(table);
     add_snat(table);
+    add_snat_to_node(table);
     add_return_paths(table);
   }
   return messages;

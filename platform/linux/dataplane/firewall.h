@@ -20,6 +20,16 @@ namespace es::dataplane {
 // Counts the packets that tasks and clients send to other nodes, without the probes.
 constexpr const char* kTunnelCounter = "tunnelled";
 
+// A task that sends from a static address. That address is a VIP, and the node that delivers a
+// packet translates its source, so no route between nodes depends on it. See decision 0091.
+struct StaticSource {
+  uint32_t address = 0;
+  NetworkAddress own;  // of the task, in the same network
+  TaskId local_task;   // empty: it is on another node
+
+  bool operator==(const StaticSource&) const = default;
+};
+
 // Everything on which the rules of the firewall depend.
 struct FirewallSpec {
   std::set<IpRange> networks;   // tasks in the same one reach each other
@@ -33,6 +43,7 @@ struct FirewallSpec {
   std::set<Family> keeps_sources;
   // Addresses of other nodes, in network byte order. Such clients are masqueraded nevertheless.
   std::set<std::string> own_addresses;
+  std::vector<StaticSource> static_sources;
   bool has_ipv6 = false;  // the host has IPv6
   // In these families, the node forwards no other packets, except from the given devices.
   std::map<Family, std::set<std::string>> forwards_only_tasks;

@@ -2,7 +2,11 @@
 // The names that we use in the kernel.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
+
+#include "core/base/id.h"
 
 namespace es::dataplane {
 
@@ -26,6 +30,12 @@ constexpr std::string_view kFloatingLabelSuffix = ":es";
 
 inline bool is_floating_label(std::string_view label) {
   return label.ends_with(kFloatingLabelSuffix);
+}
+
+// Names of devices have at most 15 characters. The start of an ID is random.
+inline std::string device_of(TaskId task, std::string prefix = kTaskDevicePrefix) {
+  constexpr size_t kNameLength = 15;
+  return (std::move(prefix) + task.to_string()).substr(0, kNameLength);
 }
 
 inline bool is_for_tasks(std::string_view device) {

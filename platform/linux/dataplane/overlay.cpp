@@ -102,6 +102,10 @@ void Overlay::update(wire::PeerRecord peer) {
 }
 
 void Overlay::update(const wire::ServiceEntry& service) {
+  if (std::ranges::any_of(service.vips, &wire::ServiceVip::is_source))
+    static_source_services_.insert(service.id);
+  else
+    static_source_services_.erase(service.id);
   const bool was_needed = !keep_source_services_.empty();
   if (std::ranges::any_of(service.ports, &PublishedPort::keeps_source))
     keep_source_services_.insert(service.id);
@@ -113,6 +117,7 @@ void Overlay::update(const wire::ServiceEntry& service) {
 
 void Overlay::forget(wire::NetworkStateId state_id) {
   keep_source_services_.erase(ServiceId{state_id.bits});
+  static_source_services_.erase(ServiceId{state_id.bits});
   ranges_.erase(NetworkId{state_id.bits});
   if (const auto peer = peers_.extract(NodeId{state_id.bits})) forget_peer(peer.mapped());
   encrypted_.forget(NodeId{state_id.bits});
@@ -301,7 +306,21 @@ FirewallSpec Overlay::rules() const {
     rules.own_addresses.insert(bytes_of(peer.ip));
     for (const std::string& ip : peer.own_addresses) rules.own_addresses.insert(bytes_of(ip));
   }
+  for (const ServiceId id : static_source_services_) add_static_sources(*names_.service(id), rules);
   return rules;
+}
+
+// A task sends before it counts as running, and while it stops.
+void Overlay::add_static_sources(const wire::ServiceEntry& service, FirewallSpec& rules) const {
+  for (const wire::ServiceVip& vip : service.vips) {
+    if (!vip.is_source) continue;
+    for (const wire::Endpoint* task : names_.tasks_of(service.id)) {
+      const auto own = std::ranges::find(task->addresses, vip.network, &NetworkAddress::network);
+      if (own != task->addresses.end())
+        rules.static_sources.push_back(
+            {vip.address, *own, task->node == here_.id ? task->id : TaskId()});
+    }
+  }
 }
 
 uint32_t Overlay::mtu_of(NetworkId network) const {

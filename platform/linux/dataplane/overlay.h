@@ -69,6 +69,7 @@ class Overlay {
   void forget_peer(const wire::PeerRecord& peer);
   void forget_routes(const wire::Endpoint& task);
   void forget_unknown_routes();
+  void add_static_sources(const wire::ServiceEntry& service, FirewallSpec& rules) const;
   void open();
   void close();
   void add_routes();
@@ -87,8 +88,9 @@ class Overlay {
   wire::PeerRecord here_;
   NetlinkSocket routes_{NETLINK_ROUTE};
   EncryptedTunnel encrypted_;
-  std::set<ServiceId> keep_source_services_;  // with source=keep
-  bool has_return_rules_ = true;              // perhaps of an earlier daemon
+  std::set<ServiceId> static_source_services_;  // see wire::ServiceVip::is_source
+  std::set<ServiceId> keep_source_services_;    // with source=keep
+  bool has_return_rules_ = true;                // perhaps of an earlier daemon
 
   uint32_t return_priority_ = 0;  // of those rules; 0: not chosen yet
 

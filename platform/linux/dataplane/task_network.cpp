@@ -30,12 +30,6 @@ constexpr const char* kInner = "eth0";
 constexpr IpAddress kGateways[] = {kTaskGateway, {uint64_t{0xfe80} << 48, 1}};  // fe80::1
 constexpr Mac kGatewayMac{0x02, 0x65, 0x73, 0x00, 0x00, 0x01};
 
-// Names of devices have at most 15 characters. The start of an ID is random.
-std::string device_of(TaskId task, std::string prefix = kTaskDevicePrefix) {
-  constexpr size_t kNameLength = 15;
-  return (std::move(prefix) + task.to_string()).substr(0, kNameLength);
-}
-
 bool exists(const std::string& device) { return if_nametoindex(device.c_str()) != 0; }
 
 bool is_confined(TaskId task) { return exists(device_of(task, kConfinedDevicePrefix)); }
@@ -215,6 +209,10 @@ void TaskNetwork::reconcile_or_log() {
 // for everybody.
 Status TaskNetwork::install_all() {
   ES_CHECK(install_rules());
+  std::set<std::pair<uint32_t, TaskId>> static_addresses;
+  for (const StaticSource& source : installed_->static_sources)
+    static_addresses.emplace(source.address, source.local_task);
+  task_routes_.set_static_addresses(std::move(static_addresses));
   if (has_state_) ES_CHECK(install_routes());
   return forwarding_.start();
 }

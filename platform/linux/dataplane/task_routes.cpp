@@ -7,6 +7,7 @@
 
 #include "core/wire/codec.h"
 #include "core/wire/network.h"
+#include "platform/linux/dataplane/netlink/route.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 
@@ -41,6 +42,33 @@ void TaskRoutes::adopt(TaskId task, const std::string& device) {
 void TaskRoutes::forget(TaskId task) {
   std::erase_if(tasks_, [&](const auto& one) { return one.second == task; });
   unlink(path_of(task).c_str());
+  route_static_addresses();  // Its successor may have the same one.
+}
+
+void TaskRoutes::set_static_addresses(std::set<std::pair<uint32_t, TaskId>> addresses) {
+  if (addresses == static_addresses_) return;
+  if (!tasks_.empty() && watch_.has_changes()) restore();
+  for (const auto& [device, task] : tasks_) {
+    for (const auto& old : static_addresses_) {
+      if (old.second != task || addresses.contains(old)) continue;
+      static_cast<void>(change_routes(remove_route(old.first), "").ok());
+      static_cast<void>(watch_.restart().ok());  // That was no other program.
+    }
+  }
+  static_addresses_ = std::move(addresses);
+  route_static_addresses();
+}
+
+void TaskRoutes::route_static_addresses() const {
+  for (const auto& [address, owner] : static_addresses_) {
+    for (const auto& [device, task] : tasks_) {
+      if (task != owner) continue;
+      const Status added =
+          change_routes(add_route(device, address, IpAddress(kTaskGateway)), ipv4_text(address));
+      if (!added.ok())
+        log_.error("cannot route to a static address", {{"task", task}, {"error", added.error()}});
+    }
+  }
 }
 
 Status TaskRoutes::keep(TaskId task, const std::string& device) {
@@ -50,7 +78,9 @@ Status TaskRoutes::keep(TaskId task, const std::string& device) {
   else if (watch_.has_changes())
     restore();
   if (const auto index = static_cast<int>(if_nametoindex(device.c_str()))) tasks_[index] = task;
-  return install_saved(task, device);
+  ES_CHECK(install_saved(task, device));
+  route_static_addresses();
+  return {};
 }
 
 Status TaskRoutes::install_saved(TaskId task, const std::string& device) const {
@@ -74,6 +104,7 @@ void TaskRoutes::restore() {
       log_.error("cannot restore the routes to a task",
                  {{"task", task}, {"error", installed.error()}});
   }
+  route_static_addresses();
 }
 
 }  // namespace es::dataplane

@@ -4,7 +4,9 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "core/base/id.h"
@@ -31,17 +33,22 @@ class TaskRoutes {
   void adopt(TaskId task, const std::string& device);
   // Call this before the device is deleted. No effect if the task is unknown.
   void forget(TaskId task);
+  // Keeps a route to each of these static addresses while its task has a device, and removes the
+  // earlier ones. The kernel needs a route before it translates a packet of the node's programs.
+  void set_static_addresses(std::set<std::pair<uint32_t, TaskId>> addresses);
 
  private:
   Status keep(TaskId task, const std::string& device);
   Status install_saved(TaskId task, const std::string& device) const;
   void restore();
+  void route_static_addresses() const;
   std::string path_of(TaskId task) const { return directory_ + "/" + task.to_string(); }
 
   const std::string directory_;
   const Install install_;
   const Logger log_;
   std::map<int, TaskId> tasks_;  // by the index of their device
+  std::set<std::pair<uint32_t, TaskId>> static_addresses_;
   bool has_seen_loss_ =
       false;  // not only an overrun of notifications, which our own routes can cause
   KernelWatch watch_;

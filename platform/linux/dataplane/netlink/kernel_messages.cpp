@@ -26,6 +26,10 @@ namespace es::dataplane {
 
 namespace {
 
+uint32_t ipv4_destination_of(std::string_view tuple) {
+  return ntohl(native<uint32_t>(attribute(attribute(tuple, CTA_TUPLE_IP), CTA_IP_V4_DST)));
+}
+
 bool is_udp(std::string_view tuple) {
   const std::string_view number = attribute(attribute(tuple, CTA_TUPLE_PROTO), CTA_PROTO_NUM);
   return !number.empty() && static_cast<uint8_t>(number[0]) == IPPROTO_UDP;
@@ -236,6 +240,7 @@ std::vector<std::string> find_conntrack_entries(const ConntrackFilter& stale,
     if (stale.tasks.contains(source_of(reply)) || stale.clients.contains(source_of(original)) ||
         (!has_reply && stale.unreplied.contains(source_of(reply))) ||
         (is_udp(reply) && (stale.backends.contains(source_of(reply)) ||
+                           stale.static_sources.contains(ipv4_destination_of(reply)) ||
                            stale.ports.contains(source_port_of(reply)))))
       found.emplace_back(original);
   }

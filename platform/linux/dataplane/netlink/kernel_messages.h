@@ -74,8 +74,9 @@ struct ConntrackFilter {
   std::set<uint16_t> ports;     // UDP flows to these newly published ports
   // Unreplied flows of any protocol to these tasks, whose node is lost.
   std::set<uint32_t> unreplied = {};
-  std::set<uint32_t> tasks = {};    // all flows to these tasks
-  std::set<uint32_t> clients = {};  // all flows from these tasks
+  std::set<uint32_t> tasks = {};           // all flows to these tasks
+  std::set<uint32_t> clients = {};         // all flows from these tasks
+  std::set<uint32_t> static_sources = {};  // UDP flows whose source was translated to these
 };
 
 // Returns the original tuple (CTA_TUPLE_ORIG) of each matching entry in a conntrack dump.
