@@ -18,7 +18,25 @@ NetworkAddress address_in(const Network& network, uint32_t address) {
           network.ipv6_prefix};
 }
 
+bool has_given_up(const state::Draft& draft, const Service& service, uint32_t address) {
+  const state::Ref<Service> before = draft.base().service(service.id);
+  return before && has_static_address(before->spec, address) &&
+         !has_static_address(service.spec, address);
+}
+
 AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
+  const auto reserve = [&](const ServiceSpec& spec) {
+    for (const uint32_t address : addresses_in(spec.labels, kAddressesLabel))
+      static_.insert(address);
+  };
+  for (const state::Ref<Service>& service : draft.services()) {
+    reserve(service->spec);
+    if (service->previous_spec) reserve(*service->previous_spec);  // for a rollback
+  }
+  for (const state::Ref<StackRelease>& release : draft.all<StackRelease>()) {
+    if (is_under_way(release->phase)) std::ranges::for_each(release->services, reserve);
+    for (const PrunedService& pruned : release->trial.pruned) reserve(pruned.spec);
+  }
   draft.each_change([&]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Task> || std::is_same_v<T, Node> ||
                   std::is_same_v<T, Service>) {
@@ -27,6 +45,12 @@ AddressPool::AddressPool(const state::Draft& draft) : base_(draft.base()) {
                             [&](const auto& one) { released_.insert({one.network, one.address}); });
       if (altered.after)
         state::each_address(*altered.after, [&](const auto& one) {
+          if constexpr (std::is_same_v<T, Service>) {
+            if (has_given_up(draft, *altered.after, one.address)) {
+              static_.insert(one.address);
+              return;
+            }
+          }
           allocated_.insert({one.network, one.address});
         });
     }
@@ -50,7 +74,7 @@ std::optional<uint32_t> AddressPool::allocate(const Network& network, uint32_t l
   uint32_t next = last < first_usable || last >= last_usable ? first_usable : last + 1;
   for (uint32_t i = 0; i < count; ++i) {
     const Key candidate{network.id, next};
-    if (next != network.spec.gateway && !is_allocated(candidate) &&
+    if (next != network.spec.gateway && !is_allocated(candidate) && !static_.contains(next) &&
         std::ranges::count(reserved, next) == 0) {
       allocated_.insert(candidate);
       return next;

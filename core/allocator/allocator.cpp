@@ -88,6 +88,18 @@ void add_services_without_vip(const Draft& draft, const std::vector<Ref<Task>>& 
   }
 }
 
+// After a rollback, a service may ask for an address that another one releases only later.
+void add_services_without_static_address(const Draft& draft, std::vector<Ref<Service>>& services) {
+  for (const Ref<Service>& service : draft.services()) {
+    const auto is_missing = [&](uint32_t address) {
+      return std::ranges::count(service->endpoint.vips, address, &NetworkAddress::address) == 0;
+    };
+    if (std::ranges::any_of(addresses_in(service->spec.labels, kAddressesLabel), is_missing) &&
+        std::ranges::count(services, service->id, &Service::id) == 0)
+      services.push_back(service);
+  }
+}
+
 uint32_t highest_in_use(const Draft& draft, const Network& network) {
   const auto used = draft.base().addresses().find(network.id);
   return used == draft.base().addresses().end() ? 0 : used->second.rbegin()->first;
@@ -128,11 +140,13 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
   std::vector<Ref<Node>> nodes;
   std::vector<Ref<Service>> services;
   std::vector<Ref<Task>> tasks;
+  bool may_release_vip = false;
   draft.each_change([&]<class T>(const state::Altered<T>& altered) {
     if constexpr (std::is_same_v<T, Node>) {
       if (altered.after) nodes.push_back(altered.after);
     } else if constexpr (std::is_same_v<T, Service>) {
       if (altered.after) services.push_back(altered.after);
+      if (altered.before) may_release_vip = true;
     } else if constexpr (std::is_same_v<T, Task>) {
       if (altered.after && needs_address(*altered.after)) tasks.push_back(altered.after);
     }
@@ -143,6 +157,7 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
   }
   const Ref<Network> ingress = ensure_ingress(draft, prng);
   add_services_without_vip(draft, tasks, services);
+  if (may_release_vip) add_services_without_static_address(draft, services);
   std::erase_if(nodes, [](const Ref<Node>& node) { return node->network_address.address != 0; });
   if (nodes.empty() && services.empty() && tasks.empty()) return;
 
@@ -176,8 +191,8 @@ void Allocator::run(Draft& draft, Prng& prng, WallTime wall) {
   }
 }
 
-// A service keeps its VIPs. In a network without a free address, it has none, and its name resolves
-// to its tasks.
+// A service keeps its VIPs, except a static one that it no longer asks for. In a network without a
+// free address, it has none, and its name resolves to its tasks.
 ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& pool,
                                              const Service& service) {
   ServiceEndpoint endpoint{{}, choose_ports(draft, service)};
@@ -186,7 +201,7 @@ ServiceEndpoint Allocator::allocate_endpoint(const Draft& draft, AddressPool& po
     const auto kept = std::ranges::find(before, network->id, &NetworkAddress::network);
     std::optional<uint32_t> address = static_address_in(*network, service.spec.labels);
     if (address && !pool.take(*network, *address)) address.reset();
-    if (!address && kept != before.end()) {
+    if (!address && kept != before.end() && !has_given_up(draft, service, kept->address)) {
       endpoint.vips.push_back(*kept);
     } else if (address || (address = allocate_address(draft, pool, *network))) {
       NetworkAddress& vip = endpoint.vips.emplace_back(address_in(*network, *address));

@@ -196,6 +196,7 @@ Result<CommandResult> roll_back(const Service& before, Draft& draft,
   ES_CHECK(check_dependencies(draft, *before.previous_spec));
   if (before.previous_spec->endpoint)
     ES_CHECK(allocator::check_ports(draft, before.id, *before.previous_spec->endpoint));
+  ES_CHECK(allocator::check_static_addresses(draft, before.id, *before.previous_spec));
   Service after = before;
   std::swap(after.spec, *after.previous_spec);
   std::swap(after.spec_version, after.previous_spec_version);

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "core/allocator/ports.h"
+#include "core/base/text.h"
+#include "core/model/static_address.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/releases/history.h"
@@ -143,6 +145,29 @@ Status take_ports(Draft& draft, const CommandContext& context, const StackReleas
   return {};
 }
 
+// Takes the static addresses of `spec` from each other service of the stack for which
+// gives_up(service, address).
+template <class GivesUp>
+Status take_addresses(Draft& draft, const CommandContext& context, const StackRelease& release,
+                      const ServiceSpec& spec, GivesUp gives_up) {
+  if (!spec.labels.contains(kAddressesLabel)) return {};
+  for (const Ref<Service>& other : services_of(draft, release.stack)) {
+    if (other->spec.name == spec.name) continue;
+    const std::vector<uint32_t> addresses = addresses_in(other->spec.labels, kAddressesLabel);
+    std::vector<std::string> kept;
+    for (const uint32_t address : addresses) {
+      if (!has_static_address(spec, address) || !gives_up(*other, address))
+        kept.push_back(ipv4_text(address));
+    }
+    if (kept.size() == addresses.size()) continue;
+    ServiceSpec rest = other->spec;
+    rest.labels[kAddressesLabel] = joined_with(kept, ",");
+    if (kept.empty()) rest.labels.erase(kAddressesLabel);
+    ES_CHECK(change_with_undo(draft, context, release, *other, rest, false));
+  }
+  return {};
+}
+
 // Returns the test for take_ports(): true if the release takes the port from that service.
 auto gives_up_in(const StackRelease& release) {
   return [&release](const Service& other, const PublishedPort& port) {
@@ -210,6 +235,11 @@ Result<CommandResult> apply_service(Draft& draft, const CommandContext& context,
   ServiceSpec spec = without_ports_of_others(draft, release, index);
   const ServicePlan& plan = release.plans[index];
   ES_CHECK(take_ports(draft, context, release, spec, gives_up_in(release)));
+  ES_CHECK(
+      take_addresses(draft, context, release, spec, [&](const Service& other, uint32_t address) {
+        const auto next = std::ranges::find(release.services, other.spec.name, &ServiceSpec::name);
+        return next == release.services.end() || !has_static_address(*next, address);
+      }));
   CommandResult result;
   if (!draft.service_by_name(spec.name)) {
     ES_TRY(result, add_service(draft, context, release, spec));
@@ -249,8 +279,12 @@ Status claim_ports(Draft& draft, const CommandContext& context, const StackRelea
   return {};
 }
 
-Status take_ports_back(Draft& draft, const CommandContext& context, const StackRelease& release,
-                       const ServiceSpec& old) {
+Status take_endpoint_back(Draft& draft, const CommandContext& context, const StackRelease& release,
+                          const ServiceSpec& old) {
+  ES_CHECK(take_addresses(draft, context, release, old, [](const Service& other, uint32_t) {
+    return other.rollout && other.rollout->stage != RolloutStage::kRolledBack &&
+           other.rollout->undo != UndoAction::kNone && !keeps_new_version(other.rollout->undo);
+  }));
   return take_ports(
       draft, context, release, old, [](const Service& other, const PublishedPort& port) {
         if (!other.rollout || keeps_new_version(other.rollout->undo)) return false;

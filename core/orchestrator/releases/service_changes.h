@@ -34,10 +34,10 @@ Result<CommandResult> apply_service(state::Draft& draft, const CommandContext& c
 Status claim_ports(state::Draft& draft, const CommandContext& context, const StackRelease& release,
                    size_t index);
 
-// Takes the ports of `old`, to which a failed release returns, from the services that go back, too.
-// Errors: those of change_service().
-Status take_ports_back(state::Draft& draft, const CommandContext& context,
-                       const StackRelease& release, const ServiceSpec& old);
+// Takes the ports and static addresses of `old`, to which a failed release returns, from the
+// services that go back, too. Errors: those of change_service().
+Status take_endpoint_back(state::Draft& draft, const CommandContext& context,
+                          const StackRelease& release, const ServiceSpec& old);
 
 // Returns what a failure of the release would do to the service now.
 UndoAction undo_action(const state::Draft& draft, const StackRelease& release,

@@ -84,7 +84,7 @@ class ReleaseUndo {
 
   Status roll_back_service(const Service& service) {
     if (service.previous_spec)
-      ES_CHECK(take_ports_back(draft_, context_, release_, *service.previous_spec));
+      ES_CHECK(take_endpoint_back(draft_, context_, release_, *service.previous_spec));
     ES_CHECK(roll_back(*draft_.service(service.id), draft_, context_));
     edit_service(draft_, service.id, [](Service& after) {
       after.previous_spec.reset();
@@ -122,7 +122,7 @@ class ReleaseUndo {
 
   Status restore(const PrunedService& pruned) {
     if (draft_.service_by_name(pruned.spec.name) || has_successor(pruned.spec)) return {};
-    ES_CHECK(take_ports_back(draft_, context_, release_, pruned.spec));
+    ES_CHECK(take_endpoint_back(draft_, context_, release_, pruned.spec));
     ES_CHECK(create_service({pruned.spec}, draft_, context_));
     Service service = *draft_.service_by_name(pruned.spec.name);
     draft_.remove(std::exchange(service.id, pruned.id));

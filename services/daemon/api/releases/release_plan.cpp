@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/static_address.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/state/constraint.h"
 #include "core/state/volume_bindings.h"
@@ -31,8 +32,13 @@ std::vector<std::string> network_differences(const Network& network, const Netwo
   const auto gateway_of = [&](const NetworkSpec& one) {
     return one.gateway != 0 ? one.gateway : network.subnet.address + 1;
   };
+  // The loader derives this label from the services, which may change.
+  const auto labels_in = [](NetworkSpec one) {
+    one.labels.erase(kReservedAddressesLabel);
+    return one.labels;
+  };
   const std::pair<const char*, bool> keys[] = {
-      {"labels", wanted.labels != spec.labels},
+      {"labels", labels_in(wanted) != labels_in(spec)},
       {"attachable", wanted.attachable != spec.attachable},
       {"internal", wanted.internal != spec.internal},
       {"enable_ipv6", wanted.ipv6 != spec.ipv6},
