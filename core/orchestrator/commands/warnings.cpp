@@ -59,9 +59,7 @@ std::string masquerade_warning(const ServiceSpec& spec, const state::Draft& draf
   return {};
 }
 
-}  // namespace
-
-std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft& draft) {
+std::vector<std::string> task_warnings(const TaskSpec& task, const state::Draft& draft) {
   const Resources& limits = task.resources.limits;
   const bool reserves_memory = task.resources.reservations.memory_bytes > 0;
   struct Use {
@@ -95,8 +93,10 @@ std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft
   return warnings;
 }
 
+}  // namespace
+
 std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Draft& draft) {
-  std::vector<std::string> warnings = warnings_about(*spec.task, draft);
+  std::vector<std::string> warnings = task_warnings(*spec.task, draft);
   const std::string addresses = label_value(spec.labels, kAddressesLabel);
   if (!addresses.empty() && !may_send_from_static_address(spec))
     warnings.push_back(

@@ -5,14 +5,12 @@
 #include <string>
 #include <vector>
 
-#include "core/model/task_spec.h"
+#include "core/model/service.h"
 #include "core/state/draft.h"
 
 namespace es::orchestrator {
 
 // Returns one sentence per warning.
-std::vector<std::string> warnings_about(const TaskSpec& task, const state::Draft& draft);
-// Returns the same for the tasks of a service, and what its ports and addresses cannot do.
 std::vector<std::string> warnings_about(const ServiceSpec& spec, const state::Draft& draft);
 
 }  // namespace es::orchestrator

@@ -223,11 +223,13 @@ std::string crash_loop_suffix(const Json& service) {
   return number_at(service, "/ServiceStatus/CrashLoopingTasks") > 0 ? " (crash loop)" : "";
 }
 
-// Omits host-mode ports, which `service ps` shows with their nodes.
+// Omits host-mode ports, which `service ps` shows with their nodes, and source=keep, which every
+// port of a stack has.
 Json ingress_ports(const Json& ports) {
   Json found = Json::array();
   for (const Json& port : ports) {
-    if (text_at(port, "/PublishMode") != "host") found.push_back(port);
+    if (text_at(port, "/PublishMode") != "host" && port.is_object())
+      found.emplace_back(port).erase("KeepSource");
   }
   return found;
 }
