@@ -92,6 +92,10 @@ std::string name_of(const Backends& backends, NetworkId id) {
 
 Json network_settings(const Backends& backends, const Task& task) {
   Json ports = Json::object();
+  // Without a label that names the port, Traefik takes the lowest of these.
+  if (const auto image = backends.storage.images().find(task.spec->container.image)) {
+    for (const std::string& exposed : image->config.exposed_ports) ports[exposed] = nullptr;
+  }
   for (const PublishedPort& port : task.host_ports) {
     const std::string key =
         std::to_string(port.target) + "/" + std::string(to_string(port.protocol));
