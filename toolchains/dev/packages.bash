@@ -159,11 +159,11 @@ fetch_zig() {
     { command -v micromamba >/dev/null && micromamba create -q -y -p "$EDGESWARM_CACHE/zig" -c conda-forge zig=0.15.2; }
 }
 
-# Traefik for x86-64. The checksum is that of the program.
+# Traefik for x86-64. Arguments: directory in the cache, version and build, checksum of the program.
 fetch_traefik() {
-  local directory=$EDGESWARM_CACHE/traefik sha256=d7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158
+  local directory=$EDGESWARM_CACHE/$1 sha256=$3
   [[ ! -x $directory/traefik ]] || return 0
-  fetch_from_conda traefik=3.7.1=h1266ff2_0 traefik "$directory.new" &&
+  fetch_from_conda "traefik=$2" traefik "$directory.new" &&
     sha256sum --check --status <<<"$sha256  $directory.new/traefik" && mv -T "$directory.new" "$directory"
   rm -rf "$directory.new" "$EDGESWARM_CACHE"/conda-traefik=*
   [[ -x $directory/traefik ]]
@@ -214,7 +214,10 @@ fetch_e2e_tools() {
   fetch_from_conda ntfy=2.21.0 ntfy "$EDGESWARM_CACHE/bin" || warn "cannot fetch ntfy"
   fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"
   [[ -x $EDGESWARM_CACHE/bin/rclone ]] || fetch_from_package rclone usr/bin/rclone "$EDGESWARM_CACHE/bin" || warn "cannot fetch rclone"
-  fetch_traefik || warn "cannot fetch Traefik, or its checksum is wrong"
+  fetch_traefik traefik 3.7.1=h1266ff2_0 d7c2a9516e14603c86653449dbca21a8cdad7169c6a434d2178be9d36f81f158 ||
+    warn "cannot fetch Traefik, or its checksum is wrong"
+  fetch_traefik traefik-3.0 3.0.0=h35146e1_0 ebd62aaf3a11df68085ab7ea43049dee0f14eab82e5030728f146503ff357f8e ||
+    warn "cannot fetch Traefik 3.0, or its checksum is wrong"
   # Installed, it would need the debug symbols of the C library, and so perhaps an upgrade of it.
   fetch_packages "$EDGESWARM_CACHE/valgrind" valgrind || warn "cannot fetch valgrind"
   command -v prometheus >/dev/null || fetch_from_package prometheus usr/bin/prometheus "$EDGESWARM_CACHE/bin" ||

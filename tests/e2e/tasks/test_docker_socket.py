@@ -8,6 +8,7 @@ import pytest
 
 from lib.programs import SLEEPER
 from lib.systemd_board import SystemdBoard, missing_for_systemd
+from lib.task_socket import pid_of
 from lib.waiting import wait_for
 
 SOURCES = ("/var/run/docker.sock", "/run/docker.sock", "/run/edgeswarm/docker.sock")
@@ -45,18 +46,6 @@ def connect(pid):
 def expect_response(client):
     with client, client.makefile("rb") as response:
         assert b" 200 " in response.readline()
-
-
-def pid_of(board, task):
-    """As this machine numbers it."""
-    for name in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{name}/mountinfo") as file:
-                if f"/tasks/{task['ID']}/docker.sock /api.sock " in file.read():
-                    return name
-        except OSError:
-            pass
-    raise AssertionError(f"expected a process of {task['ID']} on {board.name} that has its own socket")
 
 
 def test_restarts(lab):

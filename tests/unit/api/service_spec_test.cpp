@@ -84,6 +84,25 @@ TEST_CASE("missing settings have Docker's defaults") {
   CHECK(read_text(R"({"Mode":{"Global":{}}})")->mode.global.has_value());
 }
 
+TEST_CASE("a mount that gives the full API causes a warning") {
+  struct Case {
+    const char* source;
+    bool is_read_only;
+    size_t warning_count;
+  };
+  for (const Case& one :
+       {Case{"/var/run/docker.sock", false, 1}, Case{"//run/./docker.sock", false, 1},
+        Case{"/var/run/docker.sock", true, 0}, Case{"/run/edgeswarm/docker.sock", true, 0},
+        Case{"/", true, 1}, Case{"/var/run/", true, 1}, Case{"/run/edgeswarm", true, 1},
+        Case{"/run/udev", true, 0}, Case{"/var", true, 0}}) {
+    CAPTURE(std::string(one.source));
+    ServiceSpec spec;
+    spec.task.own().container.mounts = {
+        Mount{MountType::kBind, one.source, "/x", one.is_read_only}};
+    CHECK(setting_warnings(nullptr, spec).size() == one.warning_count);
+  }
+}
+
 TEST_CASE("settings with a limited effect give one warning") {
   ServiceSpec spec;
   CHECK(setting_warnings(nullptr, spec).empty());
