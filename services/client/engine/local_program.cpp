@@ -6,8 +6,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "platform/linux/os/portable.h"
 #include "services/client/engine/archive_upload.h"
 
 #ifdef __APPLE__
@@ -15,6 +17,35 @@ extern char** environ;
 #endif
 
 namespace es::client {
+
+namespace {
+
+constexpr size_t kMaxProgramAnswerBytes = 1 << 20;
+constexpr unsigned kProgramPollIntervalUs = 5'000;
+
+struct ProgramPipe {
+  os::FileHandle reader;
+  os::FileHandle writer;
+};
+
+Result<ProgramPipe> open_program_pipe(os::Blocking reader, os::Blocking writer) {
+  int ends[2];
+  if (pipe(ends) != 0) return os::os_error("cannot create a pipe");
+  return ProgramPipe{os::adopt(ends[0], reader), os::adopt(ends[1], writer)};
+}
+
+// Appends what the pipe holds now. Returns false if `text` has become too long.
+bool drain_pipe(const ProgramPipe& from, std::string& text) {
+  char buffer[4096];
+  while (text.size() <= kMaxProgramAnswerBytes) {
+    const ssize_t size = read(from.reader.get(), buffer, sizeof buffer);
+    if (size <= 0) return true;
+    text.append(buffer, static_cast<size_t>(size));
+  }
+  return false;
+}
+
+}  // namespace
 
 Result<int> spawn_program(const std::vector<std::string>& arguments, int input, int output,
                           int errors) {
@@ -60,6 +91,41 @@ std::optional<std::string> output_of_program(const std::vector<std::string>& arg
   if (!pid.ok() || wait_for_program(*pid) != 0 || lseek(file->get(), 0, SEEK_SET) != 0)
     return std::nullopt;
   return os::read_rest(file->get(), arguments[0], 4 << 20).value_or("");
+}
+
+// The end of the process counts, and not that of its output: an agent that it has started may keep
+// the pipes open.
+Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments, std::string_view input,
+                                  Duration timeout) {
+  ES_TRY(ProgramPipe in, open_program_pipe(os::Blocking::kYes, os::Blocking::kNo));
+  ES_TRY(const ProgramPipe out, open_program_pipe(os::Blocking::kNo, os::Blocking::kYes));
+  ES_TRY(const ProgramPipe errors, open_program_pipe(os::Blocking::kNo, os::Blocking::kYes));
+  if (write(in.writer.get(), input.data(), input.size()) != static_cast<ssize_t>(input.size()))
+    return over_limit("the input for " + arguments[0] + " is too long");
+  in.writer = os::FileHandle();
+  ES_TRY(const int pid,
+         spawn_program(arguments, in.reader.get(), out.writer.get(), errors.writer.get()));
+
+  ProgramAnswer answer;
+  bool has_ended = false;
+  bool fits = true;
+  int status = 0;
+  const Instant deadline = os::steady_now() + timeout;
+  while (!has_ended && fits && os::steady_now() < deadline) {
+    usleep(kProgramPollIntervalUs);
+    has_ended = waitpid(pid, &status, WNOHANG) != 0;
+    fits = drain_pipe(out, answer.output) && drain_pipe(errors, answer.errors);
+  }
+  if (!has_ended) {
+    kill(pid, SIGKILL);
+    wait_for_program(pid);
+  }
+  if (!fits) return over_limit(arguments[0] + " has printed more than 1 MiB");
+  if (!has_ended)
+    return Error{Errc::kTimeout, arguments[0] + " has not answered within " +
+                                     std::to_string(timeout.ms() / 1000) + "s"};
+  answer.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : kExitBySignal;
+  return answer;
 }
 
 }  // namespace es::client

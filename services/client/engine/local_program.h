@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "core/base/result.h"
+#include "core/base/time.h"
 
 namespace es::client {
 
@@ -21,5 +22,17 @@ int wait_for_program(int pid);
 
 // Runs a program, and returns its standard output, up to 4 MiB; nothing if it fails.
 std::optional<std::string> output_of_program(const std::vector<std::string>& arguments);
+
+struct ProgramAnswer {
+  int exit_code = 0;
+  std::string output;
+  std::string errors;
+};
+
+// Runs a program with `input` as its standard input. All bytes pass through pipes and touch no
+// disk, so they may be secret. Errors: those of spawn_program(); kLimit if `input` does not fit into
+// a pipe, or an output exceeds 1 MiB; kTimeout. After an error, the program has been killed.
+Result<ProgramAnswer> ask_program(const std::vector<std::string>& arguments, std::string_view input,
+                                  Duration timeout);
 
 }  // namespace es::client

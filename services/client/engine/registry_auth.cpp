@@ -10,6 +10,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "services/client/console/document.h"
+#include "services/client/engine/credential_helper.h"
 #include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
 
@@ -23,8 +24,10 @@ std::string docker_config_dir() {
   return std::string(home != nullptr ? home : "/root") + "/.docker";
 }
 
+std::string docker_config_path() { return docker_config_dir() + "/config.json"; }
+
 Result<Json> read_docker_config() {
-  const std::string path = docker_config_dir() + "/config.json";
+  const std::string path = docker_config_path();
   if (!os::exists(path)) return Json::object();
   ES_TRY(const std::string text, os::read_file(path, json::kMaxTextBytes));
   Json config = json::parse(text).value_or({});
@@ -33,57 +36,109 @@ Result<Json> read_docker_config() {
   return invalid(path + " is damaged; repair or remove it");
 }
 
-}  // namespace
+std::string docker_key_of(const std::string& registry) {
+  return registry == "docker.io" ? "https://index.docker.io/v1/" : registry;
+}
 
-Result<std::string> store_credentials(const std::string& registry, const std::string& user,
-                                      const std::string& password) {
-  ES_TRY(Json config, read_docker_config());
+// As in Docker, an empty name in credHelpers exempts a registry from credsStore.
+std::optional<CredentialHelper> helper_for(const Json& config, const std::string& registry) {
+  std::string name = text_at(config, "/credsStore");
+  for (const auto& [address, own] : value_at(config, "/credHelpers").items()) {
+    if (images::registry_of_address(address) == registry) name = text_of(own);
+  }
+  if (name.empty()) return std::nullopt;
+  return CredentialHelper{"docker-credential-" + name, docker_key_of(registry)};
+}
+
+Error with_helper_remedy(const Error& error) {
+  return precondition(
+      error.message + "; " +
+      (error.code == Errc::kNotFound ? "install it" : "unlock or repair its store") +
+      ", or remove it from " + docker_config_path());
+}
+
+// Replaces the registry's entry in the file. A null `entry` removes it.
+Status write_auths_entry(Json config, const std::string& registry, const Json& entry) {
   Json logins = Json::object();
   for (const auto& [address, login] : value_at(config, "/auths").items()) {
     if (images::registry_of_address(address) != registry) logins[address] = login;
   }
-  if (!user.empty())
-    logins[registry == "docker.io" ? "https://index.docker.io/v1/" : registry]["auth"] =
-        base64(user + ":" + password);
+  if (!entry.is_null()) logins[docker_key_of(registry)] = entry;
   config["auths"] = std::move(logins);
-  const std::string path = docker_config_dir() + "/config.json";
   ES_CHECK(os::make_directories(docker_config_dir(), 0700));
-  ES_CHECK(os::write_file_atomically(path, json::print(config) + "\n", 0600));
-  return path;
+  return os::write_file_atomically(docker_config_path(), json::print(config) + "\n", 0600);
 }
 
-std::string registry_auth_for(const std::string& image) {
-  const std::string registry = images::RemoteName::parse(image).value_or({}).registry;
-  const Json config = read_docker_config().value_or({});
+RegistryLogin login_in_file(const Json& config, const std::string& registry) {
   for (const auto& [address, stored] : value_at(config, "/auths").items()) {
+    if (images::registry_of_address(address) != registry) continue;
     const std::string pair = from_base64(text_at(stored, "/auth")).value_or("");
-    if (images::registry_of_address(address) != registry || pair.empty()) continue;
-    Json login;
-    login["username"] = std::string(cut_at(pair, ':').first);
-    login["password"] = std::string(cut_at(pair, ':').second);
-    login["identitytoken"] = text_at(stored, "/identitytoken");
-    std::string encoded = base64(json::print(login));
-    std::ranges::replace(encoded, '+', '-');
-    std::ranges::replace(encoded, '/', '_');
-    return encoded;
+    RegistryLogin login;
+    login.user = cut_at(pair, ':').first;
+    login.password = cut_at(pair, ':').second;
+    login.identity_token = text_at(stored, "/identitytoken");
+    if (!login.empty()) return login;
   }
   return {};
 }
 
-std::string login_to_send(const Console& console, const std::string& image) {
-  const std::string login = registry_auth_for(image);
-  const Json config = login.empty() ? read_docker_config().value_or({}) : Json();
-  if (config.contains("credsStore") || config.contains("credHelpers"))
-    console.err(
-        one_line("no login is sent for " + image +
-                 ": edgeswarm does not use Docker's credential helpers; run `edgeswarm login`") +
-        "\n");
-  return login;
+// The file may still have a login from the time before the helper.
+Result<RegistryLogin> stored_login(const std::string& registry) {
+  ES_TRY(const Json config, read_docker_config());
+  const RegistryLogin in_file = login_in_file(config, registry);
+  const std::optional<CredentialHelper> helper = helper_for(config, registry);
+  if (!helper) return in_file;
+  const Result<RegistryLogin> kept = helper->get();
+  if (kept.ok() && !kept->empty()) return *kept;
+  if (!in_file.empty()) return in_file;
+  if (!kept.ok()) return with_helper_remedy(kept.error());
+  return not_found(helper->program + " has none; a private image needs `edgeswarm login " +
+                   registry + "`");
+}
+
+}  // namespace
+
+Status store_credentials(const Console& console, const std::string& registry,
+                         const std::string& user, const std::string& password) {
+  ES_TRY(const Json config, read_docker_config());
+  if (const auto helper = helper_for(config, registry)) {
+    if (const Status stored = helper->store(user, password); !stored.ok())
+      return prefixed("cannot store the login: ", with_helper_remedy(stored.error()));
+    return write_auths_entry(config, registry, Json::object());  // as Docker's client does
+  }
+  ES_CHECK(write_auths_entry(config, registry, {{"auth", base64(user + ":" + password)}}));
+  console.err("The password is stored without encryption in " + docker_config_path() + ".\n");
+  return {};
+}
+
+Status remove_credentials(const std::string& registry) {
+  ES_TRY(const Json config, read_docker_config());
+  ES_CHECK(write_auths_entry(config, registry, Json()));
+  const std::optional<CredentialHelper> helper = helper_for(config, registry);
+  if (const Status erased = helper ? helper->erase() : Status(); !erased.ok())
+    return prefixed("cannot remove the login: ", with_helper_remedy(erased.error()));
+  return {};
+}
+
+std::string registry_auth_for(const Console& console, const std::string& image) {
+  const auto name = images::RemoteName::parse(image);
+  if (!name.ok()) return {};
+  const Result<RegistryLogin> login = stored_login(name->registry);
+  if (!login.ok())
+    console.err(one_line("no login is sent for " + name->registry + ": " + login.error().message) +
+                "\n");
+  if (!login.ok() || login->empty()) return {};
+  std::string encoded = base64(json::print({{"username", login->user},
+                                            {"password", login->password},
+                                            {"identitytoken", login->identity_token}}));
+  std::ranges::replace(encoded, '+', '-');
+  std::ranges::replace(encoded, '/', '_');
+  return encoded;
 }
 
 bool ImageOptions::apply(const Console& console, EngineClient& engine, Json& spec) const {
   const std::string image = text_at(spec, "/TaskTemplate/ContainerSpec/Image");
-  engine.set_registry_auth(with_registry_auth ? login_to_send(console, image) : "");
+  engine.set_registry_auth(with_registry_auth ? registry_auth_for(console, image) : "");
   if (no_resolve) return false;
   const auto found = engine.get("/distribution/" + http::percent_encode(image, true) + "/json");
   Json& task = spec["TaskTemplate"];

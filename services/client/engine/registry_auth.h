@@ -1,6 +1,6 @@
 #pragma once
-// Registry credentials, in the file of Docker's client: $DOCKER_CONFIG/config.json, or
-// ~/.docker/config.json.
+// Registry credentials, where Docker's client has them: in $DOCKER_CONFIG/config.json, by default
+// ~/.docker/config.json, or in the credential helper that this file names.
 
 #include <string>
 
@@ -9,15 +9,16 @@
 
 namespace es::client {
 
-// Stores the credentials for `registry`, or removes them if `user` is empty. Returns the path of
-// the file. Errors: kInvalid, kIo.
-Result<std::string> store_credentials(const std::string& registry, const std::string& user,
-                                      const std::string& password);
-// Returns the X-Registry-Auth header for the registry of `image`; empty without credentials.
-std::string registry_auth_for(const std::string& image);
+// Stores the credentials for `registry`, and warns if they are not encrypted. Errors: kInvalid, kIo;
+// those of CredentialHelper.
+Status store_credentials(const Console& console, const std::string& registry,
+                         const std::string& user, const std::string& password);
+// Removes them from the file and from the helper. The errors are the same.
+Status remove_credentials(const std::string& registry);
 
-// The same for --with-registry-auth. Warns if only a credential helper may have the login.
-std::string login_to_send(const Console& console, const std::string& image);
+// Returns the X-Registry-Auth header for the registry of `image`; empty without credentials. A
+// helper that fails causes only a warning, because the image may be public.
+std::string registry_auth_for(const Console& console, const std::string& image);
 
 // How `service create` and `service update` resolve the image.
 struct ImageOptions {

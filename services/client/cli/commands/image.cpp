@@ -131,7 +131,7 @@ Result<int> image_pull(Call& call) {
 
   ES_TRY(const std::string image, parse_image(names[0]));
   EngineClient engine(call.endpoint);
-  engine.set_registry_auth(registry_auth_for(image));
+  engine.set_registry_auth(registry_auth_for(call.console, image));
   ProgressDisplay display(call.console);
   std::vector<ProgressLine> lines;
   const auto show = [&](const Json& message) -> Status {

@@ -32,8 +32,7 @@ Result<int> login(Call& call) {
   ES_CHECK(EngineClient(call.endpoint)
                .post("/auth",
                      {{"username", user}, {"password", password}, {"serveraddress", registry}}));
-  ES_TRY(const std::string path, store_credentials(registry, user, password));
-  call.console.err("The password is stored without encryption in " + path + ".\n");
+  ES_CHECK(store_credentials(call.console, registry, user, password));
   call.console.out("Login Succeeded\n");
   return kExitSuccess;
 }
@@ -43,7 +42,7 @@ Result<int> logout(Call& call) {
   auto& words = syntax.arguments(0, 1);
   if (const auto code = syntax.parse()) return *code;
 
-  ES_CHECK(store_credentials(images::registry_of_address(words.empty() ? "" : words[0]), "", ""));
+  ES_CHECK(remove_credentials(images::registry_of_address(words.empty() ? "" : words[0])));
   return kExitSuccess;
 }
 

@@ -24,6 +24,7 @@
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
 #include "services/client/stack/stack_objects.h"
+#include "services/shared/images/reference.h"
 #include "services/shared/json/json.h"
 
 namespace es::client::cli {
@@ -72,10 +73,13 @@ struct ProjectOptions {
 
 Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
   Labels logins;
+  Labels by_registry;  // a credential helper may ask the user at each call
   for (const StackObject& one : objects) {
     const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
-    if (!image.empty())
-      logins[std::string(cut_at(image, '@').first)] = login_to_send(console, image);
+    if (image.empty()) continue;
+    const std::string registry = images::RemoteName::parse(image).value_or({}).registry;
+    if (!by_registry.contains(registry)) by_registry[registry] = registry_auth_for(console, image);
+    logins[std::string(cut_at(image, '@').first)] = by_registry[registry];
   }
   return logins;
 }
