@@ -29,6 +29,9 @@ constexpr uint32_t kTaskGateway = 0xa9fe0001;
 // Stands for the task's node in ContainerSpec::hosts, instead of an address.
 constexpr std::string_view kHostGateway = "host-gateway";
 
+// The names of the options of Docker's driver "bridge" begin with this.
+constexpr std::string_view kBridgeOptionPrefix = "com.docker.network.bridge.";
+
 struct NetworkSpec {
   std::string name;
   Labels labels;
@@ -43,6 +46,12 @@ struct NetworkSpec {
   uint32_t mtu = 0;          // bytes; 0: as large as the network between the nodes allows
   bool ipv6 = false;         // its tasks also have IPv6 addresses (core/model/ipv6.h)
   uint64_t ipv6_prefix = 0;  // 0: any free one
+  // The client has asked for the driver "bridge", or for options of it. Neither has an effect. The
+  // API shows them again, because Ansible and Terraform replace a network that differs in them.
+  bool is_named_bridge = false;
+  Labels bridge_options = {};
+
+  const char* driver_name() const { return is_named_bridge ? "bridge" : "overlay"; }
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &NetworkSpec::name), field(2, "Labels", &NetworkSpec::labels),
@@ -50,7 +59,9 @@ struct NetworkSpec {
       field(5, "Subnet", &NetworkSpec::subnet), field(6, "IPRange", &NetworkSpec::ip_range),
       field(7, "Gateway", &NetworkSpec::gateway), field(8, "Internal", &NetworkSpec::internal),
       field(9, "MTU", &NetworkSpec::mtu), field(10, "Encrypted", &NetworkSpec::encrypted),
-      field(11, "IPv6", &NetworkSpec::ipv6), field(12, "IPv6Prefix", &NetworkSpec::ipv6_prefix));
+      field(11, "IPv6", &NetworkSpec::ipv6), field(12, "IPv6Prefix", &NetworkSpec::ipv6_prefix),
+      field(13, "IsNamedBridge", &NetworkSpec::is_named_bridge),
+      field(14, "BridgeOptions", &NetworkSpec::bridge_options));
   bool operator==(const NetworkSpec&) const = default;
 };
 

@@ -327,7 +327,8 @@ Status validate(const NodeSpec& spec) {
 }
 
 Status validate(const NetworkSpec& spec) {
-  ES_CHECK(check_counts("a network", {{spec.labels.size(), kMaxLabels, "labels"}}));
+  ES_CHECK(check_counts("a network", {{spec.labels.size(), kMaxLabels, "labels"},
+                                      {spec.bridge_options.size(), kMaxLabels, "options"}}));
   ES_CHECK(validate_name(spec.name));
   for (const char* predefined : {kBridgeNetwork, kHostNetwork, kNoNetwork, kIngressName}) {
     if (spec.name == predefined)

@@ -6,6 +6,7 @@
 #include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/base/text.h"
+#include "core/model/network.h"
 #include "core/model/static_address.h"
 #include "platform/linux/os/file.h"
 #include "services/client/compose/compose_defaults.h"
@@ -49,7 +50,7 @@ Result<Json> network_spec(Project& project, const Value& network) {
   if (!reserved.empty()) spec["Labels"][kReservedAddressesLabel] = joined_with(reserved, ",");
   ES_TRY(spec["Options"], object_of(network["driver_opts"]));
   for (const Value& option : network["driver_opts"].children) {
-    if (!option.key.starts_with("com.docker.network.bridge.")) continue;
+    if (!option.key.starts_with(kBridgeOptionPrefix)) continue;
     spec["Options"].erase(option.key);
     project.warnings.push_back(
         option.diagnostic("stacks ignore this key; an overlay has no bridge"));

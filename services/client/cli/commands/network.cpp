@@ -1,5 +1,6 @@
 // The commands for networks.
 
+#include "core/base/printable.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -26,7 +27,7 @@ Result<int> network_create(Call& call) {
   bool attachable = false;
   Syntax syntax(call, {"network create backend", "network create --subnet 10.9.0.0/24 backend",
                        "network create --opt encrypted backend"});
-  syntax.text(driver, "d,driver", "DRIVER", "Network driver; only \"overlay\" is supported");
+  syntax.text(driver, "d,driver", "DRIVER", "Network driver: overlay; bridge means the same");
   syntax.texts(subnets, "subnet", "RANGE", "Subnet in CIDR notation (default: any free one)");
   syntax.text(ip_range, "ip-range", "RANGE", "Part of the subnet from which tasks get addresses");
   syntax.text(gateway, "gateway", "IP", "Gateway address, which is not assigned to any task");
@@ -59,6 +60,8 @@ Result<int> network_create(Call& call) {
   if (!range.empty()) body["IPAM"]["Config"].push_back(std::move(range));
   EngineClient engine(call.endpoint);
   ES_TRY(const Json response, engine.post("/networks/create", body));
+  if (const std::string warning = text_at(response, "/Warning"); !warning.empty())
+    call.console.err(one_line(warning) + "\n");
   call.console.out(text_at(response, "/Id") + "\n");
   return kExitSuccess;
 }

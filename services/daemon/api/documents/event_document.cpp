@@ -59,7 +59,9 @@ std::optional<DockerEvent> describe(const state::Altered<Node>& change) {
 }
 
 std::optional<DockerEvent> describe(const state::Altered<Network>& change) {
-  return event_about(change, "network", {{"name", change.object().spec.name}, {"type", "overlay"}});
+  return event_about(
+      change, "network",
+      {{"name", change.object().spec.name}, {"type", change.object().spec.driver_name()}});
 }
 
 std::optional<DockerEvent> describe(const state::Altered<StoredFile>& change) {

@@ -117,6 +117,10 @@ Status read_options(const Labels& options, NetworkSpec& spec) {
       spec.encrypted = true;
       continue;
     }
+    if (name.starts_with(kBridgeOptionPrefix)) {
+      spec.bridge_options[name] = value;
+      continue;
+    }
     if (name != kMtuOption)
       return unsupported("option " + shortened(name) + " of networks is not supported");
     spec.mtu = whole_number<decltype(spec.mtu)>(value).value_or(0);
@@ -131,7 +135,8 @@ Status read_options(const Labels& options, NetworkSpec& spec) {
 Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& unknown) {
   NetworkForm form;
   ES_CHECK(json::read(in, form, json::Path(unknown)));
-  if (!form.driver.empty() && form.driver != "overlay") {
+  const bool is_named_bridge = form.driver == "bridge";
+  if (!form.driver.empty() && form.driver != "overlay" && !is_named_bridge) {
     const bool is_on_lan = form.driver == "macvlan" || form.driver == "ipvlan";
     return unsupported("network driver " + shortened(form.driver) + " is not supported; " +
                        (is_on_lan
@@ -139,6 +144,7 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
                               "host, or --network host)"
                             : "use --driver overlay"));
   }
+  if (is_named_bridge && form.scope == "local") form.scope.clear();  // the default of that driver
   if (!form.scope.empty() && form.scope != "swarm")
     return unsupported("networks always have the scope swarm");
   if (!form.ipam.driver.empty() && form.ipam.driver != "default")
@@ -151,6 +157,7 @@ Result<NetworkSpec> read_network_spec(const json::Json& in, json::UnknownNames& 
   spec.attachable = form.attachable;
   spec.internal = form.internal;
   spec.ipv6 = form.ipv6;
+  spec.is_named_bridge = is_named_bridge;
   for (const RangeForm& range : form.ipam.config) ES_CHECK(read_addresses(range, spec));
   ES_CHECK(read_options(form.options, spec));
   return spec;

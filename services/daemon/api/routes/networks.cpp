@@ -54,7 +54,7 @@ NetworkSummary summary_of(const Predefined& network) {
 
 // Like Docker, the ingress network counts as custom.
 NetworkSummary summary_of(const Network& network) {
-  return {network.id.to_string(), network.spec.name, "overlay", "swarm", "custom",
+  return {network.id.to_string(), network.spec.name, network.spec.driver_name(), "swarm", "custom",
           network.spec.labels};
 }
 
@@ -149,6 +149,7 @@ Json network_document(const Network& network) {
   out["EnableIPv6"] = network.ipv6_prefix != 0;
   if (network.ipv6_prefix != 0)
     out["IPAM"]["Config"].push_back({{"Subnet", ipv6_range_text(network.ipv6_prefix)}});
+  for (const auto& [name, value] : network.spec.bridge_options) out["Options"][name] = value;
   if (network.spec.mtu != 0) out["Options"][kMtuOption] = std::to_string(network.spec.mtu);
   if (network.spec.encrypted) out["Options"][kEncryptedOption] = "";
   return out;
@@ -235,6 +236,10 @@ void create_network(const CallPtr& call) {
   std::string warning;
   for (const std::string& name : unknown)
     warning += (warning.empty() ? "ignored unknown fields: " : ", ") + name;
+  for (const auto& [name, value] : spec.bridge_options) {
+    if (!warning.empty()) warning += "; ";
+    warning += "option " + shortened(name) + " is ignored, as an overlay has no bridge";
+  }
   submit_then(call, orchestrator::CreateNetwork{std::move(spec)},
               [call, warning](const auto& result) {
                 call->reply({{"Id", result.id}, {"Warning", warning}}, 201);
