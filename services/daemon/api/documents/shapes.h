@@ -219,8 +219,7 @@ template <>
 inline constexpr auto kAlways<UpdateStatus> = std::array{"State"};
 
 template <>
-inline constexpr auto kAlways<PublishedPort> =
-    std::array{"Protocol", "TargetPort", "PublishedPort", "PublishMode"};
+inline constexpr auto kAlways<PublishedPort> = std::array{"Protocol", "TargetPort", "PublishMode"};
 
 template <>
 inline constexpr auto kAlways<ServiceSpec> = std::array{"Name", "Labels", "TaskTemplate", "Mode"};
