@@ -16,6 +16,7 @@
 #include "services/client/spec/flag.h"
 #include "services/client/stack/in_place.h"
 #include "services/client/stack/local_engine.h"
+#include "services/client/stack/network_adoption.h"
 
 namespace es::client {
 
@@ -76,6 +77,9 @@ class Adoption {
       return prefixed("no room for copies of " + human_size(image_bytes_ + volume_bytes_) + " in " +
                           data_dir + ": ",
                       fits.error());
+    // This check is the last one, because its remedy changes Docker's networks.
+    EngineClient engine(endpoint_);
+    ES_CHECK(check_docker_networks(console_, engine, project_, objects, containers_));
     if (!request.is_dry_run) {
       ES_TRY(Labels pins,
              ship_images(console_, endpoint_, project_, with_images_, {false, true, platforms_}));
