@@ -38,7 +38,8 @@ MemberSupervisor::MemberSupervisor(const Resources& resources,
       autolock_(resources),
       poll_timer_(resources.loop, [this] { poll_host(); }),
       interface_watch_(resources.loop, dataplane::interface_changes(),
-                       [this] { interfaces_changed(); }) {}
+                       [this] { interfaces_changed(); }),
+      host_only_addresses_(count_host_only_addresses()) {}
 
 Status MemberSupervisor::start(crypto::NodeIdentity identity, const ports::Loaded& loaded,
                                const std::vector<ports::AdoptedContainer>& containers) {
@@ -129,11 +130,14 @@ void MemberSupervisor::reconcile_lock() {
   autolock_.reconcile();
 }
 
-// A new lease does not wait for the next poll: that time would count towards a failover.
+// A new lease does not wait for the next poll: that time would count towards a failover. Nor does a
+// removed network of Docker: the user's next command may ask for its subnet.
 void MemberSupervisor::interfaces_changed() {
   check_link();
+  const size_t before = std::exchange(host_only_addresses_, count_host_only_addresses());
   const Member* const member = node_.member.get();
   if (member == nullptr) return;
+  if (host_only_addresses_ < before) poll_timer_.after({});
   const wire::Membership& membership = member->node().membership();
   const SocketAddress current =
       current_address(membership, listen_address(node_.settings, membership.listen));

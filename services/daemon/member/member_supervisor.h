@@ -49,6 +49,7 @@ class MemberSupervisor {
                                          [this] { network_changed(); }};
   dataplane::KernelWatch routing_watch_{node_.loop, dataplane::routing_changes(),
                                         [this] { network_changed(); }};
+  size_t host_only_addresses_;   // how many the board had at the last change of an interface
   bool has_link_ = true;         // as the member knows it
   uint64_t tunnel_packets_ = 0;  // at the last poll
 };

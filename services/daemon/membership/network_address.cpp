@@ -264,6 +264,11 @@ bool has_link(const std::string& own_ip, const std::vector<SocketAddress>& peers
   });
 }
 
+size_t count_host_only_addresses() {
+  return static_cast<size_t>(
+      std::ranges::count(local_addresses(), false, &LocalAddress::is_external));
+}
+
 std::vector<std::string> connected_ranges() {
   std::set<std::string> ranges;
   const auto add = [&](const std::string& range) {

@@ -70,5 +70,7 @@ std::vector<std::string> connected_ranges();
 // Returns this machine's addresses, except loopback and link-local ones; at most
 // kMaxConnectedRanges.
 std::vector<std::string> own_addresses();
+// Counts the addresses that no other machine reaches, such as those of Docker's bridges.
+size_t count_host_only_addresses();
 
 }  // namespace es::daemon
