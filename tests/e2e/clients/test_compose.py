@@ -41,7 +41,8 @@ def test_same_specs_as_docker(lab, stack):
         assert result.returncode == 0, result.stderr
         assert path != lab.file or "which a deployed service keeps" in result.stdout, result.stdout
         seen = specifications(board)
-        assert seen == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))
+        kept = {one for one in seen - wanted if "KeepSource" in str(one)}  # Only our client keeps the addresses of clients.
+        assert kept and seen - kept == wanted, (f"{sorted(wanted - seen)} from {path}", sorted(seen - wanted))
     # Not the version: a manager shows the status of its own tasks before it is committed.
     assert [(task["ID"], task["Status"]) for task in board.running("s_small")] == [(task["ID"], task["Status"]) for task in tasks]
     for args in (("ls",), ("services", "-q", "s"), ("ps", "-q", "s")):

@@ -286,6 +286,25 @@ TEST_CASE("a service gets warnings about nodes that cannot enforce its limits") 
   }
 }
 
+TEST_CASE("a warning names a port that cannot keep the client's address") {
+  SmallCluster cluster;
+  cluster.add_node("good");
+  cluster.add_node("small");
+  cluster.change_node("small", [](Node& node) { node.description.lacks_policy_routing = true; });
+  ServiceSpec spec = spec_of("web");
+  spec.endpoint = EndpointSpec{{}, {{{}, PortProtocol::kTcp, 80, 8080}}};
+  spec.endpoint->ports[0].keeps_source = true;
+  const auto created = cluster.execute(CreateService{spec});
+  REQUIRE(created.ok());
+  REQUIRE(created->warnings.size() == 1);
+  CHECK(created->warnings[0].find("port 8080/tcp while a task runs on small") != std::string::npos);
+  spec.task.own().placement.constraints = {"node.hostname!=small"};
+  const auto updated = cluster.execute(
+      UpdateService{cluster.service("web").id, cluster.service("web").meta.version, spec});
+  REQUIRE(updated.ok());
+  CHECK(updated->warnings.empty());
+}
+
 TEST_CASE("services: names, versions, modes") {
   SmallCluster cluster;
   cluster.add_node("n1");
