@@ -176,19 +176,21 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
   const bool starts_again = has_spec_run(tables, task);
   const state::Ref<Service> own = tables.service(task.service_id);
   const bool is_in_release = own && own->rollout && !own->job_status;
+  const std::string owner(network_owner_of(labels));
   const auto [known, is_new] = reasons_.try_emplace(
-      {std::string(label_value(labels, kDependsOnLabel)), starts_again, is_in_release});
+      {label_value(labels, kDependsOnLabel), owner, starts_again, is_in_release});
   TaskWait& reason = known->second;
   if (!is_new) return reason;
   for (Dependency& dependency : dependencies_of(labels)) {
+    const bool may_skip = dependency.service != owner;
     // A release does not wait for the start of a broken service that it does not change.
     const state::Ref<Service> other = tables.service_by_name(dependency.service);
-    if (is_in_release && dependency.condition == DependencyCondition::kStarted && other &&
-        (!other->rollout || is_undone(other->rollout->stage))) {
+    if (may_skip && is_in_release && dependency.condition == DependencyCondition::kStarted &&
+        other && (!other->rollout || is_undone(other->rollout->stage))) {
       if (is_on_lost_nodes(tables, dependency.service)) continue;
       dependency.is_required = false;
     }
-    if (starts_again &&
+    if (may_skip && starts_again &&
         (!delays_restarts(tables, dependency) || is_on_lost_nodes(tables, dependency.service)))
       continue;
     TaskWait one = unmet_reason(tables, dependency);
@@ -200,7 +202,7 @@ const TaskWait& DependencyWatch::reason_for(const state::Tables& tables, const T
 }
 
 Task DependencyWatch::annotated(const state::Tables& tables, Task task) {
-  if (!task.spec->container.labels.contains(kDependsOnLabel)) return task;
+  if (!has_dependencies(task.spec->container.labels)) return task;
   task.waits_for = sent_[task.id] = reason_for(tables, task);
   task.has_spec_run = has_spec_run(tables, task);
   return task;

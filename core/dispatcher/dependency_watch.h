@@ -38,9 +38,10 @@ class DependencyWatch {
   bool is_known_to_run(const Task& task) const;
 
   std::map<TaskId, TaskWait> sent_;  // Task::waits_for of the watched tasks
-  // By the value of kDependsOnLabel, has_spec_run(), and whether a release changes the service;
+  // By the value of kDependsOnLabel, the owner of the network, has_spec_run(), and whether a
+  // release changes the service;
   // valid until the next change
-  std::map<std::tuple<std::string, bool, bool>, TaskWait> reasons_;
+  std::map<std::tuple<std::string, std::string, bool, bool>, TaskWait> reasons_;
   std::map<std::pair<ServiceId, Version>, bool> specs_run_;  // as long as `reasons_`
   std::set<NodeId> down_;
   std::map<NodeId, std::set<TaskId>> unconfirmed_;  // no set is empty

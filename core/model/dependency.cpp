@@ -6,20 +6,19 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/task_settings.h"
 
 namespace es {
 
 namespace {
 
 Result<Dependency> parse_dependency(std::string_view text) {
-  constexpr size_t kMaxNameBytes = 63;  // of a service
   constexpr std::string_view kOptional = ":optional";
   Dependency dependency;
   dependency.is_required = !text.ends_with(kOptional);
   if (!dependency.is_required) text.remove_suffix(kOptional.size());
   const auto [name, condition] = cut_at(text, ':');
-  const auto fits = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
-  if (name.empty() || name.size() > kMaxNameBytes || !std::ranges::all_of(name, fits))
+  if (!is_service_name(name))
     return invalid("\"" + shortened(name) +
                    "\" is not the name of a service; use SERVICE[:CONDITION][:optional]");
   if (name != text && !from_string(condition, dependency.condition))
@@ -30,6 +29,12 @@ Result<Dependency> parse_dependency(std::string_view text) {
 }
 
 }  // namespace
+
+bool is_service_name(std::string_view name) {
+  constexpr size_t kMaxServiceNameBytes = 63;
+  const auto fits = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
+  return !name.empty() && name.size() <= kMaxServiceNameBytes && std::ranges::all_of(name, fits);
+}
 
 Result<std::vector<Dependency>> parse_dependencies(std::string_view text) {
   std::vector<Dependency> dependencies;
@@ -47,8 +52,16 @@ Result<std::vector<Dependency>> parse_dependencies(std::string_view text) {
 
 std::vector<Dependency> dependencies_of(const Labels& container_labels) {
   const auto label = container_labels.find(kDependsOnLabel);
-  if (label == container_labels.end()) return {};
-  return parse_dependencies(label->second).value_or({});
+  std::vector<Dependency> all;
+  if (label != container_labels.end()) all = parse_dependencies(label->second).value_or({});
+  const std::string owner(network_owner_of(container_labels));
+  if (!owner.empty() && std::ranges::count(all, owner, &Dependency::service) == 0)
+    all.push_back({owner});
+  return all;
+}
+
+bool has_dependencies(const Labels& container_labels) {
+  return container_labels.contains(kDependsOnLabel) || !network_owner_of(container_labels).empty();
 }
 
 // A depth-first search without recursion, because a chain may be as long as the table of services.

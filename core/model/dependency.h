@@ -33,10 +33,14 @@ struct Dependency {
   bool is_required = true;  // false: not awaited if it is missing, has failed, or finds no node
 };
 
+// Returns true if a label can refer to a service by this name.
+bool is_service_name(std::string_view name);
 // Parses the value of kDependsOnLabel. Errors: kInvalid.
 Result<std::vector<Dependency>> parse_dependencies(std::string_view text);
-// Returns none if the label is missing or malformed.
+// Returns those of the label, unless it is malformed. A guest also depends on the start of the owner
+// of its network.
 std::vector<Dependency> dependencies_of(const Labels& container_labels);
+bool has_dependencies(const Labels& container_labels);
 
 // The dependencies of services, by their names.
 using DependencyGraph = std::map<std::string, std::vector<Dependency>>;

@@ -239,6 +239,11 @@ struct Task {
   bool operator==(const Task&) const = default;
 };
 
+// Orders tasks by age. A task that is not committed yet is the newest.
+inline uint64_t creation_index(const Task& task) {
+  return task.meta.created_index == 0 ? UINT64_MAX : task.meta.created_index;
+}
+
 inline bool has_advisory_health(const Task& task) {
   const Labels& labels = task.spec->container.labels;
   return !labels.empty() && label_value(labels, kUnhealthyLabel) == "report";

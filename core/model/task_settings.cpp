@@ -7,6 +7,7 @@
 #include "core/base/ascii.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/dependency.h"
 
 namespace es {
 namespace {
@@ -152,7 +153,10 @@ Status apply_task_setting(std::string_view name, std::string_view value, TaskSet
     // For a tmpfs, 0 means no limit.
     if (settings.shm_bytes == 0) return invalid("use a size above 0, such as 128m");
   } else if (name == kNetworkModeLabel) {
-    if (value != "host" && value != "none") return invalid("use host or none");
+    const bool names_service = value.starts_with(kServiceNetworkPrefix) &&
+                               is_service_name(value.substr(kServiceNetworkPrefix.size()));
+    if (value != "host" && value != "none" && !names_service)
+      return invalid("use host, none or service:NAME");
   } else {
     const std::vector<std::string_view> elements = split_nonempty(value, ',');
     if (elements.empty() || elements.size() > kMaxSettingElements)
@@ -205,6 +209,13 @@ TaskSettings task_settings_of(const Labels& labels) {
     if (apply_task_setting(name, label->second, changed).ok()) settings = std::move(changed);
   }
   return settings;
+}
+
+std::string_view network_owner_of(const Labels& container_labels) {
+  if (container_labels.empty()) return {};
+  const auto mode = container_labels.find(kNetworkModeLabel);
+  if (mode == container_labels.end() || !mode->second.starts_with(kServiceNetworkPrefix)) return {};
+  return std::string_view(mode->second).substr(kServiceNetworkPrefix.size());
 }
 
 }  // namespace es

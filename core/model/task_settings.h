@@ -27,7 +27,9 @@ constexpr const char* kPidLabel = "edgeswarm.pid";                          // "
 constexpr const char* kIpcLabel = "edgeswarm.ipc";  // "host", "private", "shareable", "none"
 constexpr const char* kShmSizeLabel = "edgeswarm.shm-size";          // "128m"
 constexpr const char* kSecurityOptLabel = "edgeswarm.security-opt";  // "seccomp=unconfined"
-constexpr const char* kNetworkModeLabel = "edgeswarm.network-mode";  // "host", "none"
+// "host", "none", or kServiceNetworkPrefix and the name of a service.
+constexpr const char* kNetworkModeLabel = "edgeswarm.network-mode";
+constexpr std::string_view kServiceNetworkPrefix = "service:";
 
 // The sources of bind mounts that the node creates as directories if they are missing.
 constexpr const char* kCreateHostPathsLabel = "edgeswarm.create-host-paths";
@@ -90,5 +92,9 @@ Status check_task_setting(std::string_view name, std::string_view value);
 // Returns the settings in the container labels of a specification. A malformed label, which only an
 // earlier version can have stored, has no effect. For kNetworkModeLabel, see is_attached_to().
 TaskSettings task_settings_of(const Labels& labels);
+
+// A guest runs in the network namespace of another service, its owner (docs/decisions/0092). Returns
+// the name of the owner, which points into the labels; empty if they are not those of a guest.
+std::string_view network_owner_of(const Labels& container_labels);
 
 }  // namespace es

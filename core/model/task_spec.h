@@ -127,9 +127,15 @@ inline std::vector<NetworkId> networks_of(const TaskSpec& spec) {
   return networks;
 }
 
+inline std::string_view network_owner_of(const TaskSpec& spec) {
+  return network_owner_of(spec.container.labels);
+}
+inline bool is_guest(const TaskSpec& spec) { return !network_owner_of(spec).empty(); }
+
 // The tasks have a network interface of their own, with addresses of the cluster.
 inline bool has_own_network(const TaskSpec& spec) {
-  return !is_attached_to(spec, kHostNetwork) && !is_attached_to(spec, kNoNetwork);
+  return !is_attached_to(spec, kHostNetwork) && !is_attached_to(spec, kNoNetwork) &&
+         !is_guest(spec);
 }
 
 }  // namespace es

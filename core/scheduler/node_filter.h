@@ -6,11 +6,6 @@
 
 namespace es::scheduler {
 
-// Orders tasks by age. A task that is not committed yet is the newest.
-inline uint64_t creation_index(const Task& task) {
-  return task.meta.created_index == 0 ? UINT64_MAX : task.meta.created_index;
-}
-
 struct FilterResult {
   std::vector<size_t> passing;              // indexes of candidates
   placement::PendingReason pending_reason;  // only if none passes

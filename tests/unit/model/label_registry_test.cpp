@@ -37,7 +37,8 @@ TEST_CASE("a label of ours that is unknown, misplaced or malformed is refused wi
       {kContainer, "edgeswarm.security-opt", "no-new-privileges:true,label:disable", ""},
       {kContainer, "edgeswarm.security-opt", "seccomp=own.json", "not supported"},
       {kContainer, "edgeswarm.security-opt", "label=type:spc_t", "no SELinux labels"},
-      {kContainer, "edgeswarm.network-mode", "bridge", "use host or none"},
+      {kContainer, "edgeswarm.network-mode", "bridge", "use host, none or service:NAME"},
+      {kContainer, "edgeswarm.network-mode", "service:", "use host, none or service:NAME"},
   };
   for (const Case& one : cases) {
     CAPTURE(std::string(one.name) + "=" + one.value);
