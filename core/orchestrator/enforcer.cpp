@@ -59,15 +59,16 @@ void evict(Round& round, RestartSupervisor& restarts, const Task& task) {
 }
 
 // A task stays where its own data is, and while the node of its group could not take it.
-void enforce_affinity(Round& round, RestartSupervisor& restarts, const TaskSpec& spec) {
+void enforce_affinity(Round& round, RestartSupervisor& restarts, const ServiceSpec& spec) {
   const Ref<Node> home = round.draft.node(state::affinity_node(round.draft, spec));
   if (!home || round.liveness.of(home->id) != NodeState::kReady ||
       home->spec.availability != NodeAvailability::kActive)
     return;
   for (const Ref<Service>& service : state::affinity_group(round.draft, spec)) {
     for (const Ref<Task>& task : round.draft.tasks_of_service(service->id)) {
-      if (keeps_reservation(*task) && task->node_id != home->id && !task->job_iteration &&
-          state::has_affinity(*task->spec) &&
+      const bool may_finish = task->job_iteration && !is_guest(*task->spec);
+      if (keeps_reservation(*task) && task->node_id != home->id && !may_finish &&
+          state::has_affinity(round.draft, *task) &&
           placement::volume_constraint_of(round.draft, *task).allows(home->id))
         evict(round, restarts, *task);
     }
@@ -96,7 +97,7 @@ void enforce_on_node(Round& round, RestartSupervisor& restarts, NodeId id) {
 
 void enforce_on_service(Round& round, RestartSupervisor& restarts, ServiceId id) {
   const Ref<Service> service = round.draft.service(id);
-  if (service) enforce_affinity(round, restarts, *service->spec.task);
+  if (service) enforce_affinity(round, restarts, service->spec);
   if (!service || service->spec.task->placement.constraints.empty()) return;
   for (const Ref<Task>& task : round.draft.tasks_of_service(id)) {
     if (!keeps_reservation(*task)) continue;

@@ -49,7 +49,7 @@ std::vector<VolumeClaim> live_claims(const state::Draft& draft, const VolumeCopi
   }
   for (size_t i = claims.size(); i-- > 0;) {
     for (const auto& other :
-         state::affinity_group(draft, *draft.service_by_name(claims[i].service)->spec.task)) {
+         state::affinity_group(draft, draft.service_by_name(claims[i].service)->spec)) {
       const VolumeClaim claim{other->spec.name, 1};
       if (other->spec.mode.replicated && std::ranges::count(claims, claim) == 0)
         claims.push_back(claim);

@@ -5,6 +5,7 @@
 
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
+#include "core/state/prefetch.h"
 #include "core/state/volume_bindings.h"
 
 namespace es::orchestrator {
@@ -112,8 +113,8 @@ void remove_all(Round& round, const Slot& slot) {
 // New slots wait for this in a release, or a bad version could take the room of the good one.
 bool awaits_first_handover(const Round& round, const Service& service,
                            const std::vector<Slot>& slots) {
-  return is_rolling_out(service) && service.rollout->handover != Handover::kStopFirst &&
-         !slots.empty() && std::ranges::all_of(slots, [&](const Slot& slot) {
+  return is_rolling_out(service) && state::starts_first(round.draft, service) && !slots.empty() &&
+         std::ranges::all_of(slots, [&](const Slot& slot) {
            const Task& oldest = *slot.tasks.front();
            return is_serving(oldest.status) &&
                   is_dirty(service, oldest, round.draft.node(oldest.node_id).get());

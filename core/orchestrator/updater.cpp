@@ -64,7 +64,7 @@ void shut_down_others(Round& round, const Slot& slot, TaskId keep) {
 // Shuts down the slot's other tasks, except one that serves while `updated` fetches its image.
 void stop_predecessors(Round& round, const Service& service, const Slot& slot,
                        const Task& updated) {
-  bool may_keep = !state::starts_first(service);
+  bool may_keep = !state::starts_first(round.draft, service);
   for (const Ref<Task>& task : slot.tasks) {
     if (may_keep && is_serving(task->status) && state::is_prefetch(service, *task, updated))
       may_keep = false;
@@ -351,7 +351,7 @@ bool UpdateSupervisor::is_done(Round& round, const Service& service, const Slot*
 
 void UpdateSupervisor::begin_slot(Round& round, const Service& service, Progress& progress,
                                   const Slot& slot) {
-  const bool start_first = state::starts_first(service) &&
+  const bool start_first = state::starts_first(round.draft, service) &&
                            (!is_rolling_out(service) || has_running_task(slot)) &&
                            !awaits_stateful_original(round, service, slot.key) &&
                            !holds_needed_device(round.draft, service, slot);
@@ -398,7 +398,7 @@ bool UpdateSupervisor::finish_slot(Round& round, const Service& service, const S
   if (may_serve_later(service, *updated)) return false;
   // The first new task of a release is a canary: if it crashes soon, the old one still serves.
   if (service.rollout && awaits_verdict(service.rollout->stage) && !spec_works &&
-      slot->tasks.size() > 1 && state::starts_first(service)) {
+      slot->tasks.size() > 1 && state::starts_first(round.draft, service)) {
     worker.serving_since = earlier(worker.serving_since, round.now);
     const Instant due =
         worker.serving_since +

@@ -20,9 +20,9 @@ using state::Ref;
 // Bounds the work for one placement. Further services follow their own volumes, as without a group.
 constexpr size_t kMaxGroupServices = 64;
 
-bool may_be_grouped(const Service& service) {
+bool may_be_grouped(const state::Draft& draft, const Service& service) {
   const auto& replicated = service.spec.mode.replicated;
-  return (replicated && state::has_affinity(*service.spec.task)) ||
+  return is_guest(*service.spec.task) || (replicated && state::has_affinity(draft, service.spec)) ||
          (state::may_be_bound(service) && (!replicated || replicated->replicas.value_or(1) <= 1));
 }
 
@@ -51,11 +51,11 @@ bool overlap(const std::vector<BindSource>& first, const std::vector<BindSource>
   });
 }
 
-// An affinity ties services together as a volume does. No volume can have this name.
-std::vector<BindSource> ties_of(const TaskSpec& spec) {
-  std::vector<BindSource> all = data_of(spec);
-  if (state::has_affinity(spec))
-    all.push_back({"=" + spec.container.labels.at(kAffinityLabel), true});
+// An affinity ties services together as a volume does.
+std::vector<BindSource> ties_of(const state::Draft& draft, state::NamedSpec service) {
+  std::vector<BindSource> all = data_of(service.spec);
+  for (std::string& key : state::affinity_keys(draft, service))
+    all.push_back({std::move(key), true});
   return all;
 }
 
@@ -65,16 +65,27 @@ std::vector<Ref<Service>> others_in_group(const state::Draft& draft, ServiceId o
   std::vector<Ref<Service>> group;
   for (size_t known = SIZE_MAX; std::exchange(known, group.size()) != group.size();) {
     for (const Ref<Service>& other : draft.services()) {
-      if (other->id == own || group.size() == kMaxGroupServices || !may_be_grouped(*other) ||
+      if (other->id == own || group.size() == kMaxGroupServices || !may_be_grouped(draft, *other) ||
           std::ranges::count(group, other) > 0)
         continue;
-      const std::vector<BindSource> theirs = ties_of(*other->spec.task);
+      const std::vector<BindSource> theirs = ties_of(draft, other->spec);
       if (!overlap(data, theirs)) continue;
       group.push_back(other);
       data.insert(data.end(), theirs.begin(), theirs.end());
     }
   }
   return group;
+}
+
+// A release updates a guest after its owner, which must already go where the new version can run.
+Service upcoming_version_of(const state::Draft& draft, Service service) {
+  if (!is_guest(*service.spec.task)) return service;
+  for (const Ref<StackRelease>& release : draft.all<StackRelease>()) {
+    if (release->phase != ReleasePhase::kUpdating) continue;
+    const auto next = std::ranges::find(release->services, service.spec.name, &ServiceSpec::name);
+    if (next != release->services.end()) service.spec = *next;
+  }
+  return service;
 }
 
 // Returns why the node could not run the whole group; empty if it could.
@@ -87,7 +98,7 @@ std::string misfit_of(const state::Draft& draft, const Task& own,
   };
   add(own);
   for (const Ref<Service>& service : group) {
-    Task task = state::new_task_of(*service, {}, {});
+    Task task = state::new_task_of(upcoming_version_of(draft, *service), {}, {});
     task.slot = 1;
     task.desired_state = TaskState::kRunning;
     const Request request = request_for(draft, task);
@@ -99,16 +110,29 @@ std::string misfit_of(const state::Draft& draft, const Task& own,
   return {};
 }
 
+// Returns true if a task that cannot run at `home` may choose another node for the services that
+// share its network. It does not if the obstacle is likely to pass.
+bool may_move_group(const state::Draft& draft, const Task& task, const Candidate& home) {
+  if (task.job_iteration || !state::shares_network(draft, task) || !home.is_available())
+    return false;
+  const Request request = request_for(draft, task);
+  if (!first_failure(request, home)) return true;  // The sources of its bind mounts are elsewhere.
+  return std::ranges::none_of(draft.tasks_of_service(task.service_id), [&](const Ref<Task>& old) {
+    return old->slot == task.slot && old->node_id == home.node->id &&
+           fits_in_place_of(draft, task, *old);
+  });
+}
+
 }  // namespace
 
 std::string keep_with_group(const state::Draft& draft, const Task& task,
                             const Candidates& candidates, std::vector<size_t>& passing) {
   const Ref<Service> service = draft.service(task.service_id);
-  if (!service || candidates.all().size() < 2 || !may_be_grouped(*service)) return {};
-  std::vector<BindSource> data = ties_of(*task.spec);
+  if (!service || candidates.all().size() < 2 || !may_be_grouped(draft, *service)) return {};
+  std::vector<BindSource> data = ties_of(draft, task);
   const std::vector<Ref<Service>> group =
       data.empty() ? std::vector<Ref<Service>>() : others_in_group(draft, service->id, data);
-  if (group.empty() && !state::has_affinity(*task.spec)) return {};
+  if (group.empty() && !state::has_affinity(draft, task)) return {};
 
   // A node that takes no tasks holds nobody else, or a release would not free a slot.
   std::set<size_t> homes;
@@ -130,8 +154,12 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
         add_home(one->node_id);
     }
   }
-  if (const auto index = candidates.index_of(state::affinity_node(draft, *task.spec)))
+  if (const auto index = candidates.index_of(state::affinity_node(draft, task))) {
     homes = {*index};
+    if (std::ranges::count(passing, *index) == 0 &&
+        may_move_group(draft, task, candidates.all()[*index]))
+      homes.clear();
+  }
   std::string misfit;
   std::erase_if(passing, [&](size_t i) {
     return homes.empty() ? !(misfit = misfit_of(draft, task, group, candidates.all()[i])).empty()
@@ -139,7 +167,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
   });
   if (!passing.empty()) return {};
   const std::string shared =
-      (state::has_affinity(*task.spec) ? "it must share a node with " : "it shares data with ") +
+      (state::has_affinity(draft, task) ? "it must share a node with " : "it shares data with ") +
       joined_with(names, ", ");
   if (homes.empty()) return shared + ", and no node can run them all: " + misfit;
   const Candidate& home = candidates.all()[*homes.begin()];
@@ -154,9 +182,9 @@ bool shares_data(const TaskSpec& first, const TaskSpec& second) {
 
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task) {
   std::vector<BindSource> sources = bind_sources(*task.spec);
-  std::vector<BindSource> data = ties_of(*task.spec);
+  std::vector<BindSource> data = ties_of(draft, task);
   const Ref<Service> service = draft.service(task.service_id);
-  if (data.empty() || !service || !may_be_grouped(*service)) return sources;
+  if (data.empty() || !service || !may_be_grouped(draft, *service)) return sources;
   for (const Ref<Service>& other : others_in_group(draft, service->id, data))
     std::ranges::move(bind_sources(*other->spec.task), std::back_inserter(sources));
   return sources;

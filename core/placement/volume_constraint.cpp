@@ -202,7 +202,7 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
   VolumeConstraint constraint;
   const Ref<Service> service = draft.service(task.service_id);
   if (!service ||
-      !(state::may_be_bound(*service) || (state::has_affinity(*task.spec) && task.slot != 0)))
+      !(state::may_be_bound(*service) || (state::has_affinity(draft, task) && task.slot != 0)))
     return constraint;
 
   // Two made-up nodes show which names depend on the node.
@@ -227,7 +227,7 @@ VolumeConstraint volume_constraint_of(const Draft& draft, const Task& task) {
         !why.empty())
       constraint.conflict = std::move(why);
   }
-  if (const Copies shared = state::affinity_copies(draft, *task.spec);
+  if (const Copies shared = state::affinity_copies(draft, task);
       constraint.copies.empty() && !shared.empty()) {
     constraint.copies = {shared.front()};
     if (shared.front()->stops_tasks()) exclude_if_in_transit(*shared.front(), constraint);

@@ -64,8 +64,7 @@ void NodeFilter::stay_with_kept_volumes(const Request& request, FilterResult& fo
 
 // Narrows the choice for a task that no volume or path ties yet.
 void NodeFilter::follow_data(const Request& request, FilterResult& found) const {
-  if (state::affinity_node(draft_, *request.task.spec).empty())
-    stay_with_kept_volumes(request, found);
+  if (state::affinity_node(draft_, request.task).empty()) stay_with_kept_volumes(request, found);
   if (found.passing.empty()) return;
   found.pending_reason.text =
       placement::keep_with_group(draft_, request.task, candidates_, found.passing);
@@ -132,7 +131,14 @@ FilterResult NodeFilter::filter_nodes(const Task& task) const {
   if (awaits_reports_ && sources.awaits_report()) return found;
   for (size_t i = 0; i < candidates_.all().size(); ++i) check(i);
   if (found.passing.empty()) stay_without_data_path(request, found);
-  if (const auto holder = holder_of_devices(request)) {
+  std::optional<size_t> holder = holder_of_devices(request);
+  // A shared network counts for more than the node whose /dev/net/tun a VPN has used before.
+  if (!is_tied && !found.passing.empty() && state::shares_network(draft_, task)) {
+    found.pending_reason.text = sources.forbid_empty_copies(found.passing);
+    if (!found.passing.empty()) follow_data(request, found);
+    if (holder && std::ranges::count(found.passing, *holder) == 0) holder.reset();
+  }
+  if (holder) {
     std::erase_if(found.passing, [&](size_t i) { return i != *holder; });
     const NodeId node = candidates_.all()[*holder].node->id;
     if (found.passing.empty() && !is_tied)

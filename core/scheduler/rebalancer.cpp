@@ -37,10 +37,10 @@ bool is_settled(const Draft& draft, const state::Liveness& liveness, ServiceId s
   });
 }
 
-bool can_move(const Task& task) {
+bool can_move(const Draft& draft, const Task& task) {
   return task.desired_state == TaskState::kRunning && is_serving(task.status) && !is_of_job(task) &&
          task.spec->restart.condition != RestartCondition::kNone &&
-         !state::has_affinity(*task.spec) && !is_stateful(task) && !names_devices(*task.spec);
+         !state::has_affinity(draft, task) && !is_stateful(task) && !names_devices(*task.spec);
 }
 
 bool is_updating(const Service& service) {
@@ -74,7 +74,7 @@ class MovePlanner {
     std::map<size_t, Ref<Task>> by_node;  // the tasks of a node are alike
     for (const Ref<Task>& task : draft_.tasks_of_service(service.id)) {
       const auto from = candidates_.index_of(task->node_id);
-      if (from && can_move(*task)) by_node[*from] = task;
+      if (from && can_move(draft_, *task)) by_node[*from] = task;
     }
     std::vector<std::pair<size_t, Ref<Task>>> tasks(by_node.begin(), by_node.end());
     std::ranges::stable_sort(tasks, std::greater(),
@@ -254,7 +254,7 @@ Instant Rebalancer::run(Draft& draft, const state::Liveness& liveness, Instant n
     }
     for (const TaskId id : tasks) {
       const Ref<Task> task = draft.task(id);
-      if (!is_displaced(task) || !can_move(*task)) continue;
+      if (!is_displaced(task) || !can_move(draft, *task)) continue;
       const auto move = [&](const Service& service) { return planner->move_home(service, *task); };
       if (!try_move(task->service_id, move)) continue;
       refilling_.emplace(task->service_id, home);

@@ -8,20 +8,41 @@
 
 namespace es::state {
 
-std::vector<Ref<Service>> affinity_group(const Draft& draft, const TaskSpec& spec) {
-  if (!has_affinity(spec)) return {};
-  std::vector<Ref<Service>> group = draft.services();
-  std::erase_if(group, [&](const Ref<Service>& one) {
-    const TaskSpec& other = *one->spec.task;
-    return one->spec.mode.global || one->spec.mode.global_job || !has_affinity(other) ||
-           other.container.labels.at(kAffinityLabel) != spec.container.labels.at(kAffinityLabel);
-  });
+bool shares_network(const Draft& draft, NamedSpec service) {
+  return is_guest(service.spec) || !draft.guests_of(service.name).empty();
+}
+
+std::vector<std::string> affinity_keys(const Draft& draft, NamedSpec service) {
+  std::vector<std::string> keys;
+  const Labels& labels = service.spec.container.labels;
+  if (labels.contains(kAffinityLabel)) keys.push_back("=" + labels.at(kAffinityLabel));
+  if (shares_network(draft, service))
+    keys.push_back("@" +
+                   (is_guest(service.spec) ? std::string(network_owner_of(labels)) : service.name));
+  return keys;
+}
+
+std::vector<Ref<Service>> affinity_group(const Draft& draft, NamedSpec member) {
+  std::vector<std::string> keys = affinity_keys(draft, member);
+  const auto is_known = [&](const std::string& key) { return std::ranges::count(keys, key) > 0; };
+  std::vector<Ref<Service>> group;
+  for (size_t key_count = 0; key_count != keys.size();) {
+    key_count = keys.size();
+    group.clear();
+    for (const Ref<Service>& one : draft.services()) {
+      if (one->spec.mode.global || one->spec.mode.global_job) continue;
+      const std::vector<std::string> own = affinity_keys(draft, one->spec);
+      if (std::ranges::none_of(own, is_known)) continue;
+      group.push_back(one);
+      std::ranges::remove_copy_if(own, std::back_inserter(keys), is_known);
+    }
+  }
   return group;
 }
 
-std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, const TaskSpec& spec) {
+std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, NamedSpec member) {
   std::vector<Ref<VolumeCopy>> found;
-  for (const Ref<Service>& service : affinity_group(draft, spec)) {
+  for (const Ref<Service>& service : affinity_group(draft, member)) {
     for (const std::string& name : bindable_volumes(draft, new_task_of(*service, {}, {}), {}, {})) {
       const std::vector<Ref<VolumeCopy>> copies = draft.copies_named(name);
       for (const Ref<VolumeCopy>& copy : copies) {
@@ -34,19 +55,26 @@ std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, const TaskSpec&
   return found;
 }
 
-NodeId affinity_node(const Draft& draft, const TaskSpec& spec) {
-  if (const auto copies = affinity_copies(draft, spec); !copies.empty())
+NodeId affinity_node(const Draft& draft, NamedSpec member) {
+  if (const auto copies = affinity_copies(draft, member); !copies.empty())
     return copies.front()->node_id;
-  Ref<Task> oldest;
-  for (const Ref<Service>& service : affinity_group(draft, spec)) {
+  const std::vector<Ref<Service>> group = affinity_group(draft, member);
+  const bool has_guest =
+      std::ranges::any_of(group, [](const Ref<Service>& one) { return is_guest(*one->spec.task); });
+  const auto precedes = [&](const Task& a, const Task& b) {
+    if (!has_guest) return creation_index(a) < creation_index(b);
+    return std::pair(!a.job_iteration, creation_index(a)) >
+           std::pair(!b.job_iteration, creation_index(b));
+  };
+  Ref<Task> first;
+  for (const Ref<Service>& service : group) {
     for (const Ref<Task>& task : draft.tasks_of_service(service->id)) {
-      // The index of a task that this draft creates is 0, and wraps around.
-      if (holds_reservation(*task) && task->desired_state <= TaskState::kComplete &&
-          (!oldest || task->meta.created_index - 1 < oldest->meta.created_index - 1))
-        oldest = task;
+      if (!holds_reservation(*task) || task->desired_state > TaskState::kComplete) continue;
+      if (has_guest && !has_affinity(draft, *task)) continue;  // An update is about to replace it.
+      if (!first || precedes(*task, *first)) first = task;
     }
   }
-  return oldest ? oldest->node_id : NodeId();
+  return first ? first->node_id : NodeId();
 }
 
 }  // namespace es::state

@@ -1,20 +1,37 @@
 #pragma once
-// The services with the same kAffinityLabel run on one node: the node of their data, or else that of
-// their oldest task (docs/decisions/0078). For a specification without the label, all results are empty.
+// An affinity group is a set of services that run on one node, because they have the same
+// kAffinityLabel (docs/decisions/0078) or share a network (docs/decisions/0092). For a service that is
+// in no group, all results are empty.
 
 #include "core/state/draft.h"
 
 namespace es::state {
 
-inline bool has_affinity(const TaskSpec& spec) {
-  return spec.container.labels.contains(kAffinityLabel);
+// A view of a service, with its present specification or with that of one of its tasks.
+struct NamedSpec {
+  // NOLINT(google-explicit-constructor): it is only a parameter
+  NamedSpec(const ServiceSpec& service) : name(service.name), spec(*service.task) {}
+  NamedSpec(const Task& task) : name(task.service_name), spec(*task.spec) {}
+
+  const std::string& name;
+  const TaskSpec& spec;
+};
+
+// Returns true for a guest, and for the owner of a guest's network.
+bool shares_network(const Draft& draft, NamedSpec service);
+// Services that have a key in common are in one group. No key is a path or the name of a volume.
+std::vector<std::string> affinity_keys(const Draft& draft, NamedSpec service);
+inline bool has_affinity(const Draft& draft, NamedSpec service) {
+  return !affinity_keys(draft, service).empty();
 }
 
 // Returns all services of the group, apart from global ones.
-std::vector<Ref<Service>> affinity_group(const Draft& draft, const TaskSpec& spec);
+std::vector<Ref<Service>> affinity_group(const Draft& draft, NamedSpec member);
 // Returns the volumes and host paths that hold the data of the group.
-std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, const TaskSpec& spec);
-// Returns the node of the group. It has none while it has neither data nor tasks.
-NodeId affinity_node(const Draft& draft, const TaskSpec& spec);
+std::vector<Ref<VolumeCopy>> affinity_copies(const Draft& draft, NamedSpec member);
+// Returns the node of the group: that of its data, or else that of its oldest task. With a shared
+// network, the newest task counts, so that one which needs another node takes the others along.
+// The group has no node while it has neither data nor tasks.
+NodeId affinity_node(const Draft& draft, NamedSpec member);
 
 }  // namespace es::state

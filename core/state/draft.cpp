@@ -227,4 +227,15 @@ std::vector<Action> Draft::take_actions() {
   return actions;
 }
 
+std::vector<Ref<Service>> Draft::guests_of(const std::string& owner) const {
+  std::vector<Ref<Service>> guests = base_.guests_of(owner);
+  std::erase_if(guests,
+                [&](const Ref<Service>& one) { return pending<Service>().contains(one->id); });
+  for (const auto& [id, one] : pending<Service>()) {
+    if (one && is_guest(*one->spec.task) && network_owner_of(*one->spec.task) == owner)
+      guests.push_back(one);
+  }
+  return guests;
+}
+
 }  // namespace es::state

@@ -49,6 +49,7 @@ class Draft {
   std::vector<Ref<Task>> tasks_of_node(NodeId id) const;                       // by id
   std::vector<Ref<VolumeCopy>> copies_named(const std::string& volume) const;  // by id
   std::vector<Ref<VolumeCopy>> copies_on(NodeId id) const;                     // by id
+  std::vector<Ref<Service>> guests_of(const std::string& owner) const;         // see Tables
 
   template <class T>
   size_t count() const {

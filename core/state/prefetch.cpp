@@ -3,6 +3,8 @@
 #include <map>
 #include <utility>
 
+#include "core/state/affinity.h"
+
 namespace es::state {
 
 namespace {
@@ -21,7 +23,8 @@ bool is_prefetch(const Service& service, const Task& old, const Task& successor)
   return image.find('@') != image.npos && image != old.spec->container.image;
 }
 
-bool starts_first(const Service& service) {
+bool starts_first(const Draft& draft, const Service& service) {
+  if (shares_network(draft, service.spec)) return false;
   if (is_rolling_out(service)) return service.rollout->handover != Handover::kStopFirst;
   const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
                                                                            : service.spec.update;
@@ -30,7 +33,7 @@ bool starts_first(const Service& service) {
 
 std::vector<Prefetch> prefetches_of(const Draft& draft, const Service& service) {
   const bool was_updated = service.previous_spec || service.update_status;
-  if (!was_updated || starts_first(service)) return {};
+  if (!was_updated || starts_first(draft, service)) return {};
   const std::vector<Ref<Task>> tasks = draft.tasks_of_service(service.id);
   const auto slot_key = [](const Task& task) {
     return std::pair(task.slot, task.slot == 0 ? task.node_id : NodeId());

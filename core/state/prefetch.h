@@ -15,8 +15,9 @@ struct Prefetch {
   Ref<Task> successor;  // should be ready, and must not start before `old` is shut down
 };
 
-// True if the order of the service's current update or rollback is start-first.
-bool starts_first(const Service& service);
+// True if the order of the service's current update or rollback is start-first. Services that share a
+// network stop first: a guest has one owner, and two of its tasks would need the same ports.
+bool starts_first(const Draft& draft, const Service& service);
 
 // True if the two tasks are a prefetch. Pre: they have one slot, and not starts_first().
 bool is_prefetch(const Service& service, const Task& old, const Task& successor);

@@ -102,6 +102,8 @@ void Tables::remove_from_indexes(const Network& network) {
 }
 
 void Tables::add_to_indexes(const Service& service) {
+  if (is_guest(*service.spec.task))
+    guests_by_owner_.insert({std::string(network_owner_of(*service.spec.task)), service.id});
   service_names_.insert_or_assign(service.spec.name, service.id);
   for (const NetworkId network : networks_of(*service.spec.task))
     services_by_network_[network].insert(service.id);
@@ -112,6 +114,8 @@ void Tables::add_to_indexes(const Service& service) {
 }
 
 void Tables::remove_from_indexes(const Service& service) {
+  if (is_guest(*service.spec.task))
+    guests_by_owner_.erase({std::string(network_owner_of(*service.spec.task)), service.id});
   service_names_.erase(service.spec.name);
   each_address(service, [&](const NetworkAddress& one) { remove_address(one); });
   for (const PublishedPort& port : service.endpoint.ports) {
@@ -183,6 +187,14 @@ void Tables::remove_address(const NetworkAddress& address) {
   const auto owners = network->second.find(address.address);
   if (--owners->second == 0) network->second.erase(owners);
   if (network->second.empty()) addresses_.erase(network);
+}
+
+std::vector<Ref<Service>> Tables::guests_of(const std::string& owner) const {
+  std::vector<Ref<Service>> guests;
+  for (auto one = guests_by_owner_.lower_bound({owner, ServiceId()});
+       one != guests_by_owner_.end() && one->first == owner; ++one)
+    guests.push_back(service(one->second));
+  return guests;
 }
 
 }  // namespace es::state

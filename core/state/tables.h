@@ -64,6 +64,8 @@ class Tables {
   const std::map<PortKey, ServiceId>& published_ports() const { return published_ports_; }
   // The services whose tasks belong to the network; valid until the next change.
   const std::set<ServiceId>& services_in(NetworkId id) const;
+  // The services that run in the network of the service with this name, which need not exist.
+  std::vector<Ref<Service>> guests_of(const std::string& owner) const;  // by id
   // The resources that tasks reserve on the node; valid until the next change.
   const NodeUsage& usage_of(NodeId id) const;
   // Nodes that are managers, are being promoted, or are being demoted.
@@ -137,6 +139,7 @@ class Tables {
   NetworkMembers network_members_;
   std::map<NetworkId, std::set<ServiceId>> services_by_network_;  // no set is empty
   std::map<PortKey, ServiceId> published_ports_;
+  std::set<std::pair<std::string, ServiceId>> guests_by_owner_;
   std::set<std::tuple<ServiceId, uint64_t, TaskId>> tasks_by_slot_;
   std::set<std::pair<NodeId, TaskId>> tasks_by_node_;  // only tasks that have a node
   std::set<std::pair<std::string, VolumeCopyId>> copies_by_name_;

@@ -162,7 +162,7 @@ Status check_not_replacement(const Draft& draft, const std::string& name, NodeId
 }
 
 std::optional<MovePhase> move_phase_of(const Draft& draft, const Task& task) {
-  for (const Ref<VolumeCopy>& copy : affinity_copies(draft, *task.spec)) {
+  for (const Ref<VolumeCopy>& copy : affinity_copies(draft, task)) {
     if (copy->move && copy->node_id == task.node_id) return copy->move->phase;
   }
   if (!mounts_named_volume(*task.spec)) return std::nullopt;

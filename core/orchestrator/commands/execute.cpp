@@ -14,6 +14,7 @@
 #include "core/orchestrator/commands/alert_commands.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/commands/guest_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/restore.h"
@@ -352,6 +353,13 @@ auto handler(Outcome (*function)(const C&, Draft&), Draft& draft, const CommandC
   return [function, &draft](const C& command) { return function(command, draft); };
 }
 
+// A release also calls create_service(), but checks its services together.
+Result<CommandResult> create_single_service(const CreateService& command, state::Draft& draft,
+                                            const CommandContext& context) {
+  ES_CHECK(check_shared_network(draft, command.spec));
+  return create_service(command, draft, context);
+}
+
 }  // namespace
 
 Result<CommandResult> execute(const Command& command, state::Draft& draft,
@@ -360,9 +368,9 @@ Result<CommandResult> execute(const Command& command, state::Draft& draft,
   const auto dispatch = [&](auto... functions) {
     return std::visit(Overloaded{local, handler(functions, draft, context)...}, command);
   };
-  return dispatch(create_service, update_service, remove_service, submit_release, roll_back_stack,
-                  stop_stack, run_one_off, move_volume, promote_volume, update_volume,
-                  restore_volume, update_alerts, rebalance_service);
+  return dispatch(create_single_service, update_service, remove_service, submit_release,
+                  roll_back_stack, stop_stack, run_one_off, move_volume, promote_volume,
+                  update_volume, restore_volume, update_alerts, rebalance_service);
 }
 
 }  // namespace es::orchestrator

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/orchestrator/commands/guest_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/image_inventory.h"
@@ -55,13 +56,15 @@ Status try_services(Draft& scratch, const CommandContext& context, const SubmitR
 // `scratch` has the services of the release.
 Status check_affinity(const Draft& scratch, const StackRelease& release) {
   for (const ServiceSpec& spec : release.services) {
-    const auto copies = state::affinity_copies(scratch, *spec.task);
+    ES_CHECK(check_shared_network(scratch, spec, release.pruned));
+    const auto copies = state::affinity_copies(scratch, spec);
     for (const Ref<VolumeCopy>& copy : copies) {
       if (copy->node_id == copies[0]->node_id || release.restored_number != 0) continue;
-      return precondition("the services must run on one node, but " + copies[0]->title() +
-                          " is on " + state::hostname_of(scratch, *copies[0]) + ", and " +
-                          copy->title() + " on " + state::hostname_of(scratch, *copy) +
-                          "; use `edgeswarm volume move`, or set `x-edgeswarm: {spread: true}`");
+      return precondition(
+          "the services must run on one node, but " + copies[0]->title() + " is on " +
+          state::hostname_of(scratch, *copies[0]) + ", and " + copy->title() + " on " +
+          state::hostname_of(scratch, *copy) + "; use `edgeswarm volume move`" +
+          (state::shares_network(scratch, spec) ? "" : ", or set `x-edgeswarm: {spread: true}`"));
     }
   }
   return {};

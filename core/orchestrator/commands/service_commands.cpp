@@ -11,6 +11,7 @@
 #include "core/model/service.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/file_rules.h"
+#include "core/orchestrator/commands/guest_rules.h"
 #include "core/orchestrator/commands/label_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/release_commands.h"
@@ -25,6 +26,7 @@
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/slot.h"
 #include "core/orchestrator/volume_groups.h"
+#include "core/state/affinity.h"
 #include "core/state/bounds.h"
 #include "core/state/draft.h"
 #include "core/state/growth.h"
@@ -46,7 +48,7 @@ constexpr size_t kMaxStateBytesWithReserve = state::kMaxStateBytes + state::kRes
 // `spec` is about to replace the specification with its name, if there is one. A dependency need
 // not exist yet. Errors: kInvalid.
 Status check_dependencies(const state::Draft& draft, const ServiceSpec& spec) {
-  if (!spec.task->container.labels.contains(kDependsOnLabel)) return {};
+  if (!has_dependencies(spec.task->container.labels)) return {};
   DependencyGraph graph;
   for (const state::Ref<Service>& other : draft.services())
     graph[other->spec.name] = dependencies_of(other->spec.task->container.labels);
@@ -141,6 +143,7 @@ void apply_spec(Service& service, const ServiceSpec& spec, DeployOutcome outcome
 const char* why_immovable(const Draft& draft, const Service& service) {
   if (is_job(service)) return "it is a job";
   if (is_global(service)) return "it is global";
+  if (state::shares_network(draft, service.spec)) return "it shares a network with another service";
   if (is_update_in_progress(service)) return "it is being updated; try again afterwards";
   if (is_update_paused(service)) return "its update is paused; finish or roll back that first";
   if (service.spec.task->restart.condition == RestartCondition::kNone)
@@ -253,6 +256,8 @@ Result<CommandResult> update_service(const UpdateService& command, Draft& draft,
   if (!before) return not_found("service " + command.id.to_string() + " not found");
   if (!command.rollback) ES_CHECK(validate(command.spec));
   if (!is_current(draft, before, command.version)) return out_of_sequence();
+  if (!command.rollback || before->previous_spec)
+    ES_CHECK(check_shared_network(draft, command.rollback ? *before->previous_spec : command.spec));
   ES_TRY(CommandResult result, command.rollback
                                    ? roll_back(*before, draft, context)
                                    : change_service(*before, command.spec, draft, context));

@@ -17,6 +17,7 @@
 #include "core/model/limits.h"
 #include "core/model/placeholders.h"
 #include "core/orchestrator/commands/command.h"
+#include "core/orchestrator/commands/guest_rules.h"
 #include "core/state/constraint.h"
 #include "core/wire/codec.h"
 
@@ -389,6 +390,7 @@ Status validate(const ServiceSpec& spec) {
   ES_CHECK(validate_networks(spec.task->networks));
   if (spec.endpoint)
     ES_CHECK(check_counts("a service", {{spec.endpoint->ports.size(), kMaxPorts, "ports"}}));
+  ES_CHECK(validate_guest(spec));
   ES_CHECK(validate_endpoint(spec));
   ES_CHECK(validate_log_driver(*spec.task));
   ES_CHECK(validate_mode(spec));

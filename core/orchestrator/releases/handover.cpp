@@ -36,10 +36,11 @@ void finish_handover(Round& round, const Service& service, const Task& old, cons
   } else if (needs_room_of(round, successor, old)) {
     round.set_desired(old, TaskState::kShutdown);
     Service noted = service;
-    if (state::starts_first(service)) noted.rollout->handover = Handover::kStartFirstWithoutRoom;
+    if (state::starts_first(round.draft, service))
+      noted.rollout->handover = Handover::kStartFirstWithoutRoom;
     round.draft.put(std::move(noted));
   } else if (is_waiting && successor.status.state >= TaskState::kReady &&
-             !state::starts_first(service)) {
+             !state::starts_first(round.draft, service)) {
     round.set_desired(old, TaskState::kShutdown);
   }
 }

@@ -135,6 +135,14 @@ void start_services(Round& round, const CommandContext& context, StackRelease& r
   }
 }
 
+// Returns true for a guest whose task gets a new container, as after an update of its owner.
+bool is_following_owner(const ReleaseView::Member& member) {
+  const ServiceProgress& progress = member.progress;
+  return is_guest(*member.spec.task) && progress.state == ServiceState::kStarting &&
+         progress.task && progress.task->status.state == TaskState::kRunning &&
+         !is_serving(progress.task->status);
+}
+
 void finish_success(Round& round, StackRelease& release, bool has_trial) {
   const ReleaseView view(round.draft, round.liveness, release);
   for (const ReleaseView::Member& member : view.members()) {
@@ -222,7 +230,8 @@ bool ReleaseSupervisor::update(Round& round, StackRelease& release) {
   if (release.phase == ReleasePhase::kUpdating)
     start_services(round, context, release, view, monitor);
   return release.phase == ReleasePhase::kUpdating &&
-         std::ranges::all_of(view.members(), is_settled, &ReleaseView::Member::stage);
+         std::ranges::all_of(view.members(), is_settled, &ReleaseView::Member::stage) &&
+         std::ranges::none_of(view.members(), is_following_owner);
 }
 
 bool ReleaseSupervisor::undo(Round& round, StackRelease& release) {

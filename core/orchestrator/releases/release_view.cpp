@@ -216,7 +216,9 @@ std::set<NodeId> ReleaseView::lost_nodes() const {
     if (!member.service) continue;
     for (const state::Ref<Task>& task : draft_.tasks_of_service(member.service->id)) {
       if (!state::holds_reservation(*task)) continue;
-      if (liveness_.of(task->node_id) != NodeState::kReady || is_interrupted(task->status))
+      // A guest is also interrupted while it follows its owner.
+      const bool has_rebooted = is_interrupted(task->status) && !is_guest(*task->spec);
+      if (liveness_.of(task->node_id) != NodeState::kReady || has_rebooted)
         lost.insert(task->node_id);
     }
   }
