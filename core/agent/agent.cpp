@@ -104,6 +104,7 @@ void Agent::stop_all(WallTime wall) {
     controller_.reconcile(wall, local);
   }
   controller_.forget_all_except({});
+  controller_.stop_owners_now();
   files_.forget_all(effects_);
   update_network(network_.forget_all());
   network_.save_all(effects_);
@@ -111,6 +112,7 @@ void Agent::stop_all(WallTime wall) {
 
 void Agent::suspend() {
   controller_.set_shutdown(ShutdownPhase::kStopping);
+  controller_.stop_owners_now();
   update_network(network_.forget_all());
   network_.save_all(effects_);
 }
@@ -142,6 +144,7 @@ Instant Agent::tick(Instant now, WallTime wall) {
         (local.container == ContainerPhase::kNone && !local.is_restored))
       controller_.reconcile(wall, local);
   }
+  controller_.supervise_guests();
   update_endpoints();
 
   volumes_.passes().set_shut_down(now, is_shut_down());

@@ -148,6 +148,7 @@ void join_archives(ports::ContainerConfig& config) {
 }
 
 ports::NetworkMode network_mode_of(const TaskSpec& spec) {
+  if (is_guest(spec)) return ports::NetworkMode::kGuest;
   if (is_attached_to(spec, kHostNetwork)) return ports::NetworkMode::kHost;
   return has_own_network(spec) ? ports::NetworkMode::kOwn : ports::NetworkMode::kNone;
 }

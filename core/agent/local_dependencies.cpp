@@ -42,7 +42,7 @@ Instant limit_dependency_wait(Instant now, LocalTask& local) {
   const bool is_limited = local.container == ContainerPhase::kPrepared &&
                           is_desired_to_work(local.task) &&
                           (local.task.has_spec_run || is_interrupted(local.status)) &&
-                          local.task.spec->container.labels.contains(kDependsOnLabel);
+                          has_dependencies(local.task.spec->container.labels);
   local.dependency_deadline =
       is_limited ? earlier(local.dependency_deadline, now + kMaxDependencyWait) : kNever;
   local.ignores_dependencies = now >= local.dependency_deadline;

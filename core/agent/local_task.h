@@ -41,15 +41,28 @@ inline bool is_desired_to_work(const Task& task) {
   return task.desired_state == TaskState::kRunning || task.desired_state == TaskState::kComplete;
 }
 
+// The container in whose network that of a guest was started. A task may get further containers, each
+// with a new network, so its ID is not enough.
+struct NetworkOwner {
+  TaskId task = {};
+  int64_t pid = 0;
+
+  static constexpr auto kFields =
+      field_list(field(1, "Task", &NetworkOwner::task), field(2, "PID", &NetworkOwner::pid));
+  bool operator==(const NetworkOwner&) const = default;
+};
+
 // On disk under the key "task/<id>".
 struct TaskRecord {
   Task task;                        // as last assigned
   TaskStatus status;                // as last observed
   uint64_t device_fingerprint = 0;  // see TaskDevices
+  NetworkOwner network_owner = {};
 
   static constexpr auto kFields =
       field_list(field(1, "Task", &TaskRecord::task), field(2, "Status", &TaskRecord::status),
-                 field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint));
+                 field(3, "DeviceFingerprint", &TaskRecord::device_fingerprint),
+                 field(4, "NetworkOwner", &TaskRecord::network_owner));
 };
 
 struct TaskDevices {
@@ -93,6 +106,7 @@ struct LocalTask {
 
   PreparationMessage preparation = {};
   TaskDevices devices = {};
+  NetworkOwner network_owner = {};  // of its last container; only for a guest
 
   // Call this when `status` is a new observation.
   void mark_unreported() {

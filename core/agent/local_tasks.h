@@ -24,7 +24,8 @@ struct TerminatingContainer {
   // Set while a container without a record is left running, because the node may have lost its
   // store and still be assigned the task.
   std::optional<ports::ContainerStarted> unclaimed = {};
-  DeviceList devices = {};  // known if `volumes` is
+  DeviceList devices = {};    // known if `volumes` is
+  TaskId network_owner = {};  // only for a guest
 };
 
 struct LocalTasks {

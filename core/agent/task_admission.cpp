@@ -24,6 +24,7 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
     controller_.specs().share(local.task);
     note_needs(local);
     if (!is_terminal(record.status.state)) local.devices.fingerprint = record.device_fingerprint;
+    local.network_owner = record.network_owner;
     local.status = std::move(record.status);
     local.is_stopped_by_shutdown = local.status.reason == TaskReason::kNodeShutdown;
     // What made the task fail may have been repaired.
@@ -36,6 +37,7 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
         is_terminal(local.status.state) ? ContainerPhase::kExited : ContainerPhase::kNone;
     local.is_restored = local.container == ContainerPhase::kNone;
   }
+  std::vector<const ports::AdoptedContainer*> adopted;
   for (const ports::AdoptedContainer& found : containers) {
     const auto known = tasks_.assigned.find(found.task);
     if (known == tasks_.assigned.end()) {  // its record was never written, or was being removed
@@ -51,7 +53,14 @@ void TaskAdmission::restore(WallTime wall, std::vector<TaskRecord> records,
       continue;
     known->second.container = ContainerPhase::kStarting;
     known->second.is_adopted = true;
-    controller_.container_event(wall, found.task, found.last);
+    adopted.push_back(&found);
+  }
+  // What the end of a guest means depends on whether its owner still runs.
+  for (const bool of_guests : {false, true}) {
+    for (const ports::AdoptedContainer* found : adopted) {
+      if (is_guest(*tasks_.assigned.at(found->task).task.spec) == of_guests)
+        controller_.container_event(wall, found->task, found->last);
+    }
   }
 }
 

@@ -7,6 +7,7 @@
 #include "core/agent/local_dependencies.h"
 #include "core/agent/local_restart.h"
 #include "core/agent/observed_status.h"
+#include "core/agent/shared_network.h"
 #include "core/agent/task_devices.h"
 #include "core/model/restart_policy.h"
 #include "core/wire/codec.h"
@@ -61,7 +62,8 @@ void TaskController::start_or_wait(WallTime wall, LocalTask& local) {
   TaskWait wait = is_offline_ ? local_dependency_to_wait_for(local.task, tasks_.assigned)
                               : *local.task.waits_for;
   std::optional<std::string> message;
-  if (!wait.empty() && !local.ignores_dependencies)
+  if (wait.empty() || local.ignores_dependencies) wait = wait_for_network_owner(tasks_, local.task);
+  if (!wait.empty())
     message = wait.message();
   else if ((message = wait_for_data(local)))
     wait = {WaitKind::kData};
@@ -155,10 +157,16 @@ void TaskController::start(WallTime wall, LocalTask& local) {
     local.devices.fingerprint = devices_.fingerprint(local.devices.named);
     save(local);  // the devices may change while no daemon runs
   }
+  if (const LocalTask* const owner = find_network_owner(tasks_, local.task)) {
+    config->network_owner = owner->task.id;
+    local.network_owner = {owner->task.id, owner->status.container.pid};
+    save(local);  // The owner may end while no daemon runs.
+  }
   effects_.push_back(StartContainer{std::move(config).value()});
 }
 
 void TaskController::container_event(WallTime wall, TaskId id, const ports::ContainerEvent& event) {
+  if (!std::holds_alternative<ports::ContainerStarted>(event)) stopping_owners_.erase(id);
   const auto known = tasks_.assigned.find(id);
   if (known == tasks_.assigned.end()) {
     if (const auto* started = std::get_if<ports::ContainerStarted>(&event)) {
@@ -182,7 +190,7 @@ void TaskController::container_event(WallTime wall, TaskId id, const ports::Cont
   } else if (const auto* failed = std::get_if<ports::ContainerStartFailed>(&event)) {
     local.container = ContainerPhase::kExited;
     if (is_terminal(local.status.state)) return;  // as in on_exited()
-    if (interrupt_for_shutdown(wall, local)) return;
+    if (interrupt_for_shutdown(wall, local) || follow_network_owner(wall, local)) return;
     update_status(wall, local, TaskState::kFailed, "starting", failed->reason);
     save(local);
   } else {
@@ -289,9 +297,52 @@ void TaskController::on_exited(WallTime wall, LocalTask& local,
   // The reason for the end was already reported, and this is only how it was stopped
   if (is_terminal(local.status.state)) return;
   if (interrupt_for_shutdown(wall, local)) return;
+  // A job that has ended by itself has a result of its own.
+  const bool has_result = is_restart || (is_of_job(local.task) && !was_stopped);
+  if (!has_result && follow_network_owner(wall, local)) return;
   record_exit(wall, local, exit, was_stopped, is_restart);
   local.eviction_reason = {};
   save(local);
+}
+
+// Returns true if the container has ended because of its owner. That is no failure of the task, so its
+// restart policy does not apply. Only a job fails, because it may have done a part of its work.
+bool TaskController::follow_network_owner(WallTime wall, LocalTask& local) {
+  if (!wants_to_run(local.task) || local.is_stopped_by_shutdown) return false;
+  if (!has_lost_network_owner(tasks_, local)) return false;
+  const std::string reason =
+      "the network of service " + std::string(network_owner_of(*local.task.spec)) + " has ended";
+  if (is_of_job(local.task)) {
+    local.status.container.pid = 0;
+    update_status(wall, local, TaskState::kFailed, "started", "task: " + reason);
+  } else {
+    prepare_restart(local, "restarting a task", reason);
+    interrupt(wall, local, "restarting");
+  }
+  local.eviction_reason = {};
+  save(local);
+  return true;
+}
+
+void TaskController::supervise_guests() {
+  for (auto& [id, local] : tasks_.assigned) {
+    if (owns_process(local.container) && local.container != ContainerPhase::kStopping &&
+        has_lost_network_owner(tasks_, local))
+      stop_container(local);
+  }
+  for (const TaskId id : std::exchange(stopping_owners_, {})) stop_after_guests(id);
+}
+
+void TaskController::stop_owners_now() {
+  for (const TaskId id : std::exchange(stopping_owners_, {})) effects_.push_back(StopContainer{id});
+}
+
+// A VPN that stops takes down its tunnel and its firewall, and would leave its guests the plain route.
+void TaskController::stop_after_guests(TaskId id) {
+  if (has_running_guest(tasks_, id))
+    stopping_owners_.insert(id);
+  else
+    effects_.push_back(StopContainer{id});
 }
 
 Instant TaskController::supervise_devices(Instant now, WallTime wall, LocalTask& local) {
@@ -352,7 +403,7 @@ void TaskController::request_stop(WallTime wall, LocalTask& local) {
 void TaskController::stop_container(LocalTask& local) {
   local.container = ContainerPhase::kStopping;
   health_.stop(local.task.id);
-  effects_.push_back(StopContainer{local.task.id});
+  stop_after_guests(local.task.id);
 }
 
 void TaskController::forget(TaskId id) {
@@ -361,7 +412,7 @@ void TaskController::forget(TaskId id) {
   LocalTask& local = known->second;
   const bool stops =
       local.container == ContainerPhase::kRunning || local.container == ContainerPhase::kStarting;
-  if (stops) effects_.push_back(StopContainer{id});
+  if (stops) stop_after_guests(id);
   if (local.container == ContainerPhase::kPreparing) effects_.push_back(CancelImagePull{id});
   // A container that is being prepared, started or stopped is removed when its event finds no task:
   // see prepared() and container_event().
@@ -375,6 +426,7 @@ void TaskController::forget(TaskId id) {
     // meantime must know this, too.
     tasks_.terminating[id] = {local.task.spec->resources.reservations, local.volumes};
     tasks_.terminating[id].devices = local.devices.named;
+    tasks_.terminating[id].network_owner = local.network_owner.task;
     local.task.desired_state = std::max(local.task.desired_state, TaskState::kShutdown);
     save(local);
   } else {
@@ -404,7 +456,7 @@ void TaskController::stop_unclaimed(const std::set<TaskId>& except) {
 }
 
 void TaskController::save(const LocalTask& local) {
-  const TaskRecord record{local.task, local.status, local.devices.fingerprint};
+  const TaskRecord record{local.task, local.status, local.devices.fingerprint, local.network_owner};
   effects_.push_back(SaveTask{local.task.id, wire::encode(record)});
   network_.save_all(effects_);
 }

@@ -70,6 +70,11 @@ class TaskController {
   // Replaces the task's container if its devices have returned or changed. That needs no leader, and is no
   // failure of the task (docs/decisions/0045). Returns when to call it again.
   Instant supervise_devices(Instant now, WallTime wall, LocalTask& local);
+  // Stops the guests that have lost their owner, and the owners that have waited for their guests.
+  // Call it after each change of a container.
+  void supervise_guests();
+  // Lets no owner wait for its guests any longer. Call it when supervise_guests() will not follow.
+  void stop_owners_now();
   // Removes the image and the health state of a container that has ended, so that the task can get a
   // new container.
   void prepare_restart(const LocalTask& local, Literal message, std::string_view reason);
@@ -86,6 +91,8 @@ class TaskController {
   void start(WallTime wall, LocalTask& local);
   void request_stop(WallTime wall, LocalTask& local);
   void stop_container(LocalTask& local);
+  void stop_after_guests(TaskId id);
+  bool follow_network_owner(WallTime wall, LocalTask& local);
   void stop_unclaimed(const std::set<TaskId>& except);
   bool interrupt_for_shutdown(WallTime wall, LocalTask& local);
   void on_exited(WallTime wall, LocalTask& local, const ports::ContainerExited& exit);
@@ -100,6 +107,7 @@ class TaskController {
   LocalTasks tasks_;
   SpecPool specs_;
   std::map<TaskId, Prepared> prepared_;  // root file systems of tasks that wait to start
+  std::set<TaskId> stopping_owners_;     // they get their stop signal when their guests have ended
   HealthChecks health_;
   bool is_offline_ = false;
   ShutdownPhase shutdown_ = ShutdownPhase::kNone;

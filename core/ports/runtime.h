@@ -26,9 +26,10 @@
 namespace es::ports {
 
 enum class NetworkMode : uint8_t {
-  kNone,  // only the loopback interface
-  kHost,  // the node's interfaces
-  kOwn,   // an interface with the container's addresses
+  kNone,   // only the loopback interface
+  kHost,   // the node's interfaces
+  kOwn,    // an interface with the container's addresses
+  kGuest,  // the interfaces, host name, /etc/hosts and /etc/resolv.conf of another container
 };
 
 // A secret or config. The container can only read it, and it is never written to a disk.
@@ -80,6 +81,7 @@ struct ContainerConfig {
   ResourceRequirements resources;
   NetworkMode network = NetworkMode::kNone;
   std::vector<NetworkAddress> addresses;  // not empty for kOwn
+  TaskId network_owner = {};              // for kGuest; the start fails unless its container runs
   int64_t log_bytes = kMaxLogBytes;       // how much of its newest output to keep; 0: none
   int64_t log_files = 1;                  // in how many files, on a disk
   LogStorage log_storage = LogStorage::kMemory;
