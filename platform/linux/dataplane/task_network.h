@@ -49,6 +49,8 @@ class TaskNetwork {
   // Returns the file of the namespace. The first one also lets the node forward packets, and
   // installs the firewall. Errors: kIo. Leaves nothing behind after an error.
   Result<std::string> create(TaskId task, std::vector<NetworkAddress> addresses);
+  // Returns the file of the namespace, which exists from create() until remove().
+  std::string path_of(TaskId task) const;
   // No effect if there is none. The last one also removes the firewall.
   void remove(TaskId task);
 
@@ -106,7 +108,6 @@ class TaskNetwork {
   Status set_up_inside(const std::vector<NetworkAddress>& addresses) const;
   Status set_up_outside(const std::string& name,
                         const std::vector<NetworkAddress>& addresses) const;
-  std::string path_of(TaskId task) const;
   std::string probe_path() const { return directory_ + ".probe"; }
 
   const std::string directory_;

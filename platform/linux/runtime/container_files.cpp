@@ -88,6 +88,17 @@ std::string name_server_lines(const DnsConfig& dns) {
   return lines;
 }
 
+std::string routable_name_servers(std::string_view host_resolv_conf) {
+  std::string lines;
+  for (const std::string_view line : split_nonempty(host_resolv_conf, '\n')) {
+    if (!line.starts_with(kNameServer)) continue;
+    const std::string_view rest = trimmed(line.substr(kNameServer.size()));
+    const std::string server(rest.substr(0, rest.find_first_of(" \t#;")));
+    if (parse_ipv4(server) && !server.starts_with("127.")) lines += line_of(kNameServer, {server});
+  }
+  return lines;
+}
+
 Status mount_etc(const std::string& task_directory) {
   const std::string directory = task_directory + "/etc";
   ES_CHECK(os::make_directories(directory, 0700));

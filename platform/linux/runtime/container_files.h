@@ -24,6 +24,10 @@ std::string merge_resolv_conf(std::string_view own, std::string_view host);
 // Returns a "nameserver" line for each server in `dns`; empty if the node's servers are to be used.
 std::string name_server_lines(const DnsConfig& dns);
 
+// Returns the "nameserver" lines of the node's file that every task can reach: those with an IPv4
+// address that is not a loopback address.
+std::string routable_name_servers(std::string_view host_resolv_conf);
+
 // Mounts it at <task_directory>/etc. Errors: kIo.
 Status mount_etc(const std::string& task_directory);
 

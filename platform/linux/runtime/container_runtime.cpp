@@ -18,7 +18,9 @@
 #include "platform/linux/runtime/api_socket.h"
 #include "platform/linux/runtime/capabilities.h"
 #include "platform/linux/runtime/child_process.h"
+#include "platform/linux/runtime/container_files.h"
 #include "platform/linux/runtime/log_space.h"
+#include "platform/linux/runtime/owner_files.h"
 #include "platform/linux/runtime/running_container.h"
 
 namespace es::runtime {
@@ -38,6 +40,14 @@ Status check_options(const RuntimeOptions& options) {
       options.cgroup_parent.starts_with('/'))
     return {};
   return invalid("the directories of the container runtime must be absolute paths");
+}
+
+// Returns the name servers to which queries go from the task's own namespace. Those of a shared network
+// must take the tunnel of its VPN, even if the servers are the node's.
+std::string servers_asked_from_inside(const TaskDirectory& directory) {
+  std::string own = os::read_small_file(directory.path() + "/" + kNameServersFile).value_or("");
+  if (!own.empty() || !os::exists(directory.path() + "/" + kSharedNetworkFile)) return own;
+  return routable_name_servers(os::read_small_file("/etc/resolv.conf").value_or(""));
 }
 
 }  // namespace
@@ -73,10 +83,7 @@ ContainerRuntime::ContainerRuntime(loop::Loop& loop, RuntimeOptions options, cgr
       context_(make_bundle_context(options_, cgroups_, oci_runtime_)),
       network_(
           loop, networks_directory(options_),
-          [this](TaskId task) {
-            const std::string own = TaskDirectory(options_, task).path() + "/" + kNameServersFile;
-            return os::read_small_file(own).value_or("");
-          },
+          [this](TaskId task) { return servers_asked_from_inside(TaskDirectory(options_, task)); },
           options_.log.with_component("network"), options_.has_ipv6),
       resolv_confs_(loop, options_.log),
       volumes_(loop, options_.volumes_directory, options_.log, options_.resolver),
@@ -129,6 +136,31 @@ Result<bool> ContainerRuntime::launch(const ports::ContainerConfig& config) {
   return launched;
 }
 
+// Creates or joins the network of the container, and writes its bundle.
+Result<Bundle> ContainerRuntime::prepare_bundle(const ports::ContainerConfig& config,
+                                                const StopRecord& stop) {
+  const TaskDirectory directory(options_, config.task);
+  std::string network;
+  if (config.network == ports::NetworkMode::kOwn) {
+    ES_TRY(network, network_.create(config.task, config.addresses));
+  }
+  if (config.network != ports::NetworkMode::kGuest)
+    return write_bundle(context_, directory, config, stop, std::move(network));
+
+  const TaskDirectory owner(options_, config.network_owner);
+  ES_TRY(const os::FileHandle namespaces, open_proc_file(config.network_owner, "ns"));
+  ES_TRY(const OwnerFiles files, OwnerFiles::open(namespaces));
+  if (!os::exists(owner.path() + "/" + kSharedNetworkFile))
+    ES_CHECK(owner.write(kSharedNetworkFile, "", 0600));
+  ports::ContainerConfig guest = config;
+  guest.hostname = files.hostname();
+  std::ranges::replace(guest.env, "HOSTNAME=" + config.hostname, "HOSTNAME=" + guest.hostname);
+  ES_TRY(Bundle bundle,
+         write_bundle(context_, directory, guest, stop, network_.path_of(config.network_owner)));
+  ES_CHECK(files.mount_in(directory.path()));
+  return bundle;
+}
+
 Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& config) {
   if (cgroups_.host().layout == cgroup::Layout::kNone)
     return precondition(std::string(cgroup::no_cgroups_reason()));
@@ -139,11 +171,7 @@ Result<bool> ContainerRuntime::launch_in_network(const ports::ContainerConfig& c
   ES_CHECK(cgroup_remover_.kill_stale_container(directory));
   prune_logs(logs_directory(options_),
              [&](TaskId task) { return task == config.task || containers_.contains(task); });
-  std::string network;
-  if (config.network == ports::NetworkMode::kOwn) {
-    ES_TRY(network, network_.create(config.task, config.addresses));
-  }
-  ES_TRY(const Bundle bundle, write_bundle(context_, directory, config, stop, std::move(network)));
+  ES_TRY(const Bundle bundle, prepare_bundle(config, stop));
   if (const auto used = volumes_.uses().find(config.task); used != volumes_.uses().end())
     ES_CHECK(directory.write("volumes", write_volumes(used->second), 0600));
   ES_CHECK(fence_.update(config.task));

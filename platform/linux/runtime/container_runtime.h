@@ -110,6 +110,7 @@ class ContainerRuntime final : public ports::Runtime {
   // See StartQueue::Ports::launch.
   Result<bool> launch(const ports::ContainerConfig& config);
   Result<bool> launch_in_network(const ports::ContainerConfig& config);
+  Result<Bundle> prepare_bundle(const ports::ContainerConfig& config, const StopRecord& stop);
   void kill_unwatched(const TaskDirectory& directory, int shim_pid);
   RunningContainer& watch(const TaskDirectory& directory, TaskId task, StopRecord stop,
                           ShimProcess shim);

@@ -158,7 +158,10 @@ bool has_network_namespace(const ports::ContainerConfig& config, const BundleInf
 }
 
 void write_sysctls(JsonWriter& out, const ports::ContainerConfig& config, const BundleInfo& info) {
-  Labels defaults = has_network_namespace(config, info) ? info.default_network_sysctls : Labels();
+  // The defaults of a guest would undo the settings of its owner.
+  const bool is_new =
+      has_network_namespace(config, info) && config.network != ports::NetworkMode::kGuest;
+  Labels defaults = is_new ? info.default_network_sysctls : Labels();
   out.begin_object("sysctl");
   for (const auto& [name, value] : config.sysctls) {
     out.member(name, value);

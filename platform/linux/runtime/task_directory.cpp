@@ -118,7 +118,7 @@ void TaskDirectory::shrink() const {
   for (const char* name :
        {"config.json", "docker-init", "console", "stop", "shim", "pid", "exit.tmp", "health",
         "probe.json", kNameServersFile, kOwnResolvConfFile, kWrittenResolvConfFile, kOciRuntimeFile,
-        kApiSocketFile, kApiReadOnlyFile})
+        kSharedNetworkFile, kApiSocketFile, kApiReadOnlyFile})
     unlink((path_ + "/" + name).c_str());
 }
 

@@ -16,6 +16,8 @@ namespace es::runtime {
 // In the directory of a task that uses other name servers than its node. Its format is that of
 // resolv.conf(5).
 constexpr const char* kNameServersFile = "name-servers";
+// An empty file in the directory of a task whose network a guest has joined. The shim reads it, too.
+constexpr const char* kSharedNetworkFile = "shared-network";
 // In the directory of a task in the node's network: the lines of resolv.conf that its service sets,
 // and the whole file as the daemon last wrote it.
 constexpr const char* kOwnResolvConfFile = "resolv.conf.own";

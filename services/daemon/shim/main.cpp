@@ -163,6 +163,17 @@ bool open_input() {
   return make_pipe(ends) == 0 && duplicate(ends[0], 0) >= 0 && expose_input(ends[1]);
 }
 
+// The tunnel of a VPN ends with its process, and its guests would then take the plain route. The daemon
+// removes the interface, but may not be running. The DNS socket is in the namespace of the container.
+void disconnect_guests() {
+  constexpr long kSetInterfaceFlags = 0x8914;  // SIOCSIFFLAGS
+  const int marker = open_at(kTaskDirectory, "shared-network", O_RDONLY);
+  if (marker < 0) return;
+  close(marker);
+  static constexpr char kRequest[40] = "eth0";  // This is a struct ifreq without IFF_UP.
+  raw_syscall(__NR_ioctl, kDnsSocket, kSetInterfaceFlags, address(kRequest));
+}
+
 void start_failed(const Reason& reason) {
   Exit exit;
   exit.code = 127;
@@ -225,6 +236,7 @@ int run(char** argv, char** envp) {
   close(kStartingPipe);
 
   Exit exit = exit_of_status(watch(pid, child_signals));
+  disconnect_guests();
   exit.oom_kills = read_oom_kills(options.oom_events);
   exit.lost_log_bytes = log.lost_bytes();
   write_exit_record(kTaskDirectory, exit);

@@ -252,13 +252,22 @@ Json host_document(const TaskSpec& spec) {
   out["ReadonlyRootfs"] = spec.container.read_only;
   out["CapAdd"] = spec.container.capability_add;
   out["CapDrop"] = spec.container.capability_drop;
-  out["NetworkMode"] = has_own_network(spec)                ? "default"
-                       : is_attached_to(spec, kHostNetwork) ? kHostNetwork
-                                                            : kNoNetwork;
   add_task_settings(spec, out);
   const bool has_driver = spec.log_driver && !spec.log_driver->name.empty();
   out["LogConfig"]["Type"] = has_driver ? spec.log_driver->name : std::string(kMemoryLog);
   return out;
+}
+
+// A guest that waits for its owner has only the name of that service.
+std::string network_mode_text(const Call& call, const TaskSpec& spec) {
+  if (has_own_network(spec)) return "default";
+  if (!is_guest(spec)) return is_attached_to(spec, kHostNetwork) ? kHostNetwork : kNoNetwork;
+  const std::string owner(network_owner_of(spec));
+  for (const Task& other : call.tasks.local_tasks()) {
+    if (other.service_name == owner && container_runs(other.status))
+      return "container:" + other.id.to_string();
+  }
+  return "container:" + owner;
 }
 
 void inspect_container(const CallPtr& call) {
@@ -277,6 +286,7 @@ void inspect_container(const CallPtr& call) {
   out["Driver"] = "overlay2";
   out["Platform"] = "linux";
   out["HostConfig"] = host_document(*task.spec);
+  out["HostConfig"]["NetworkMode"] = network_mode_text(*call, *task.spec);
   out["Mounts"] = mount_points(call->storage, config);
   out["Config"] = config_document(*call, task, config);
   out["NetworkSettings"] = network_settings(*call, task);
