@@ -43,8 +43,8 @@ constexpr KeyGroup kKeyGroups[] = {
      "to the image that Compose would name, which --build makes"},
     {"services", "container_name links*", kTranslated, "to aliases in the service's networks"},
     {"services", "network_mode", kTranslated,
-     "host and none to these networks, bridge to the stack's default network; another "
-     "container's network is refused, unless it is host or none"},
+     "host and none to these networks, bridge to the stack's default network; "
+     "service:NAME and container:NAME of the same stack to the label edgeswarm.network-mode"},
     {"services", "cpus cpu_period cpu_quota mem_limit mem_reservation pids_limit", kTranslated,
      "to deploy.resources"},
     {"services", "restart", kTranslated,

@@ -122,13 +122,15 @@ Result<Json> ServiceBuilder::build() {
     for (const Value& one : is_one ? std::span(&value, 1) : value.children)
       ES_CHECK((this->*rule.read)(one, rule.flag));
   }
-  ES_TRY(const std::string predefined, predefined_network());
-  if (!predefined.empty()) {
-    ES_CHECK(set("network", predefined, service_));
+  ES_TRY(const std::string mode, network_mode());
+  if (mode.starts_with(kServiceNetworkPrefix)) {
+    container()["Labels"][kNetworkModeLabel] = mode;
+  } else if (!mode.empty()) {
+    ES_CHECK(set("network", mode, service_));
     if (!service_["ports"].children.empty()) {
       spec_["EndpointSpec"].erase("Ports");
       project_.warnings.push_back(service_["ports"].diagnostic(
-          "as in Docker, nothing is published with network_mode " + predefined));
+          "as in Docker, nothing is published with network_mode " + mode));
     }
   } else if (service_["networks"].children.empty()) {
     Value default_network;
@@ -136,7 +138,7 @@ Result<Json> ServiceBuilder::build() {
     ES_CHECK(read_network(default_network, "network"));
   }
   if (!project_.in_place_node.empty() && !project_.follows_swarm(service_) &&
-      (predefined == "host" || service_["devices"]))
+      (mode == "host" || service_["devices"]))
     ES_CHECK(set("constraint", "node.id==" + project_.in_place_node, service_));
   escape_templates();
   if (service_["image"]) spec_["Labels"][kImageLabel] = service_["image"].text;

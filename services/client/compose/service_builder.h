@@ -78,8 +78,9 @@ class ServiceBuilder {
   Status read_variable_file(const Value& value, const char* flag);
   Status read_balena_label(const Value& value, const char* flag);
   Status add_setting(const char* label, const std::string& text, const Value& from);
-  // Returns "host" or "none" for the key network_mode; empty if the service is in other networks.
-  Result<std::string> predefined_network() const;
+  // Returns the key network_mode as a value of kNetworkModeLabel; empty if the service is in the
+  // networks of the stack.
+  Result<std::string> network_mode() const;
   std::vector<std::string> other_names() const;  // by container_name, and by the links of others
   void escape_templates();
   // start_order.cpp

@@ -5,6 +5,7 @@
 #include "core/base/amount.h"
 #include "core/base/ascii.h"
 #include "core/base/text.h"
+#include "core/base/utf8.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_settings.h"
 #include "platform/linux/os/file.h"
@@ -184,20 +185,28 @@ Status ServiceBuilder::read_balena_label(const Value& value, const char* flag) {
   return {};
 }
 
-Result<std::string> ServiceBuilder::predefined_network() const {
+Result<std::string> ServiceBuilder::network_mode() const {
   const Value& mode = service_["network_mode"];
   if (mode.text.empty()) return std::string();
   if (!service_["networks"].children.empty())
     return mode.make_error("a service cannot also have the key networks");
   if (mode.text == "bridge" || mode.text == "default") return std::string();
+  if (mode.text == "host" || mode.text == "none") return mode.text;
   const auto [kind, name] = cut_at(mode.text, ':');
-  const Value* const owner =
-      kind == "service" ? project_.document["services"].find(name) : &service_;
-  const std::string network = owner == nullptr ? "" : (*owner)["network_mode"].text;
-  if (network == "host" || network == "none") return network;
-  return mode.make_error(
-      "must be host, none or bridge; tasks cannot share a network namespace, so connect to the "
-      "other service by its name, or give both the mode host");
+  if ((kind != "service" && kind != "container") || name.empty())
+    return mode.make_error("must be host, none, bridge or service:NAME");
+  for (const Value& owner : project_.document["services"].children) {
+    if (name != (kind == "service" ? owner.key : owner["container_name"].text)) continue;
+    const std::string& network = owner["network_mode"].text;
+    if (network == "host" || network == "none") return network;
+    if (network.find(':') != network.npos)
+      return mode.make_error("service " + owner.key +
+                             " has no network of its own; name a service that has one");
+    return std::string(kServiceNetworkPrefix) + project_.name + "_" + owner.key;
+  }
+  return mode.make_error(std::string(kind) + " \"" + shortened(name) + "\" is not in the stack; " +
+                         (kind == "service" ? "define it, or activate its profile"
+                                            : "define it in this file, and use service:NAME"));
 }
 
 std::vector<std::string> ServiceBuilder::other_names() const {

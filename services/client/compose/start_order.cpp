@@ -4,6 +4,7 @@
 
 #include "core/base/utf8.h"
 #include "core/model/dependency.h"
+#include "core/model/task_settings.h"
 #include "services/client/compose/keys.h"
 #include "services/client/console/document.h"
 
@@ -49,8 +50,10 @@ Status apply_start_order(std::vector<StackObject>& services) {
   DependencyGraph graph;
   for (const StackObject& one : services) {
     const Json& labels = value_at(one.spec, "/TaskTemplate/ContainerSpec/Labels");
-    graph[one.name] =
-        parse_dependencies(text_of(json::member(labels, kDependsOnLabel))).value_or({});
+    Labels read;
+    for (const char* name : {kDependsOnLabel, kNetworkModeLabel})
+      read[name] = text_of(json::member(labels, name));
+    graph[one.name] = dependencies_of(read);
   }
   std::vector<std::string> order;
   for (const StackObject& one : services) {
