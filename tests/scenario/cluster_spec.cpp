@@ -227,6 +227,7 @@ Status take_service_options(Line& line, ServiceSpec& spec) {
     task.container.labels[kSharedDevicesLabel] = list;
   for (const auto& [option, label] : {std::pair("affinity", kAffinityLabel),
                                       {"create", kCreateHostPathsLabel},
+                                      {"network_mode", kNetworkModeLabel},
                                       {"restart_interrupted", kRestartInterruptedLabel}}) {
     for (const std::string& value : line.options(option)) task.container.labels[label] = value;
   }

@@ -6,11 +6,24 @@
 
 namespace es::sim {
 
+// A guest that is not being stopped is in the network of a container of its owner that keeps running.
+static bool is_stray_guest(const std::map<TaskId, agent::LocalTask>& tasks,
+                           const agent::LocalTask& local) {
+  if (local.container != agent::ContainerPhase::kRunning || !is_guest(*local.task.spec))
+    return false;
+  const auto owner = tasks.find(local.network_owner.task);
+  return owner == tasks.end() || owner->second.container != agent::ContainerPhase::kRunning ||
+         owner->second.task.service_name != network_owner_of(*local.task.spec);
+}
+
 std::string DependencyInvariants::check(Board& board) {
   if (!board.is_up()) return {};
   const auto& tasks = board.node()->agent().tasks();
   std::vector<const Task*> new_starts;
   for (const auto& [id, local] : tasks) {
+    if (is_stray_guest(tasks, local))
+      return board.name() + " runs " + local.task.service_name +
+             " without the owner of its network";
     const bool has_process = agent::owns_process(local.container);
     if (!has_process && local.status.state != TaskState::kComplete) continue;
     if (!started_tasks_.insert(id).second) continue;

@@ -120,9 +120,11 @@ ServiceSpec DrawnStack::spec_of(const Entry& entry) const {
   if (!entry.volume.empty()) container.mounts = {{MountType::kVolume, entry.volume, "/data"}};
   std::vector<std::string> dependencies;
   for (const Entry& other : entries_) {
-    if (entry.needs.contains(other.program))
-      dependencies.push_back(other.name +
-                             (other.is_step() ? ":service_completed_successfully" : ""));
+    if (!entry.needs.contains(other.program)) continue;
+    if (entry.kind == Kind::kWeb && entry.port == 0 && !entry.starts_first &&
+        other.kind == Kind::kDatabase)
+      container.labels[kNetworkModeLabel] = std::string(kServiceNetworkPrefix) + other.name;
+    dependencies.push_back(other.name + (other.is_step() ? ":service_completed_successfully" : ""));
   }
   if (!dependencies.empty()) container.labels[kDependsOnLabel] = joined_with(dependencies, ",");
   return spec;

@@ -158,7 +158,10 @@ TEST_CASE("what cannot be translated is refused at its key") {
   for (const auto& [keys, expected] :
        {std::pair("devices: [ttyUSB0]", "services.web.devices: write a device as"),
         {"pid: 'service:db'", "services.web.pid: use host"},
-        {"network_mode: 'container:x'", "cannot share a network namespace"},
+        {"network_mode: 'container:x'", "is not in the stack"},
+        {"network_mode: 'service:x'", "is not in the stack"},
+        {"network_mode: 'service:web'", "has no network of its own"},
+        {"network_mode: lan", "must be host, none, bridge or service:NAME"},
         {"network_mode: host, networks: [default]", "cannot also have the key networks"},
         {"extends: web", "this is a cycle"},
         {"extends: other", "no service \"other\""},
