@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "core/model/config_archive.h"
+#include "core/model/container_name.h"
 #include "core/model/dependency.h"
 #include "core/model/feature_level.h"
 #include "core/model/floating_address.h"
@@ -41,6 +42,11 @@ Status check_unhealthy_label(std::string_view, std::string_view value) {
   return value == "report" || value == "restart" ? Status() : invalid("use report or restart");
 }
 
+Status check_container_name(std::string_view, std::string_view value) {
+  if (is_container_name_pattern(value)) return {};
+  return invalid("use up to 255 letters, digits, '_', '.' and '-'; a final '#' is the slot");
+}
+
 Status check_true(std::string_view, std::string_view value) {
   return value == "true" ? Status() : invalid("use true, or remove the label");
 }
@@ -59,6 +65,7 @@ constexpr KnownLabel kKnownLabels[] = {
     {kUnhealthyLabel, LabelPlace::kContainer, check_unhealthy_label},
     {kRestartInterruptedLabel, LabelPlace::kContainer, check_true},
     {kAffinityLabel, LabelPlace::kContainer},
+    {kContainerNameLabel, LabelPlace::kContainer, check_container_name},
     {kBindsLabel, LabelPlace::kContainer, check_binds_label},
     {kDependsOnLabel, LabelPlace::kContainer, check_depends_on},
     {kOneOffLabel, LabelPlace::kContainer},

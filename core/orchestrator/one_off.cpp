@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/container_name.h"
 #include "core/model/placeholders.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
@@ -79,7 +80,8 @@ Result<CommandResult> run_one_off(const RunOneOff& command, state::Draft& draft,
   ContainerSpec& container = task.container;
   std::erase_if(container.labels,
                 [](const auto& label) { return !label.first.starts_with("edgeswarm."); });
-  for (const char* label : {kDependsOnLabel, kDevicesLabel, kSharedDevicesLabel})
+  for (const char* label :
+       {kContainerNameLabel, kDependsOnLabel, kDevicesLabel, kSharedDevicesLabel})
     container.labels.erase(label);
   for (NetworkAttachmentConfig& network : task.networks) network.aliases.clear();
   if (!command.args.empty()) container.args = command.args;

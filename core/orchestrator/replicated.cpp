@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "core/model/container_name.h"
 #include "core/orchestrator/dirty.h"
 #include "core/orchestrator/reconcile.h"
 #include "core/state/prefetch.h"
@@ -156,8 +157,9 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
     }
   }
   if (occupied.size() > wanted) {
-    // Bound slots go from the top, so that those that stay are the ones of the next deploy.
-    if (!state::may_be_bound(*service) && service->device_bindings.empty())
+    // Bound and named slots go from the top, so that those of the next deploy stay.
+    if (!state::may_be_bound(*service) && service->device_bindings.empty() &&
+        container_name_pattern(*service->spec.task).empty())
       occupied = sorted_for_scale_down(std::move(occupied));
     for (size_t i = wanted; i < occupied.size(); ++i) remove_all(round, occupied[i]);
     occupied.resize(wanted);

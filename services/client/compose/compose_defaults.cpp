@@ -1,6 +1,7 @@
 #include "services/client/compose/compose_defaults.h"
 
 #include "core/base/text.h"
+#include "core/model/container_name.h"
 #include "core/model/health.h"
 #include "core/model/mount.h"
 #include "core/model/stack.h"
@@ -37,6 +38,20 @@ void set_restart_policy(const Value& service, Json& spec) {
     container(spec)["Labels"][kRestartInterruptedLabel] = "true";
 }
 
+void name_containers(Project& project, const Value& service, Json& labels) {
+  labels.emplace("com.docker.compose.project", project.name);
+  labels.emplace("com.docker.compose.service", service.key);
+  const Value& name = service["container_name"];
+  if (is_container_name_pattern(name.text))
+    labels.emplace(kContainerNameLabel, name.text);
+  else if (!name.text.empty())
+    project.warnings.push_back(
+        name.diagnostic("cannot name a container; use letters, digits, '_', '.' and '-'"));
+  // The error for an invalid name of a service must not be one about this label.
+  const std::string numbered = project.name + "-" + service.key + "-#";
+  if (is_container_name_pattern(numbered)) labels.emplace(kContainerNameLabel, numbered);
+}
+
 }  // namespace
 
 Status apply_compose_defaults(Project& project, std::vector<StackObject>& services) {
@@ -50,6 +65,7 @@ Status apply_compose_defaults(Project& project, std::vector<StackObject>& servic
         *project.document["services"].find(one.name.substr(project.name.size() + 1));
     if (project.follows_swarm(service)) continue;
     set_restart_policy(service, one.spec);
+    name_containers(project, service, container(one.spec)["Labels"]);
     names.push_back(service.key);
     // Compose only labels a container as unhealthy, so its users never learn that a check is too strict.
     labels.emplace_back(&container(one.spec)["Labels"])->emplace(kUnhealthyLabel, "report");

@@ -41,7 +41,9 @@ constexpr KeyGroup kKeyGroups[] = {
     {"services", "group_add*", kTranslated, "a name means the node's group"},
     {"services", "build*", kTranslated,
      "to the image that Compose would name, which --build makes"},
-    {"services", "container_name links*", kTranslated, "to aliases in the service's networks"},
+    {"services", "container_name", kTranslated,
+     "to an alias and, unless the service follows Swarm, the container's name"},
+    {"services", "links*", kTranslated, "to aliases in the service's networks"},
     {"services", "network_mode", kTranslated,
      "host and none to these networks, bridge to the stack's default network; "
      "service:NAME and container:NAME of the same stack to the label edgeswarm.network-mode"},

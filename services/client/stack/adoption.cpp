@@ -40,6 +40,8 @@ std::vector<Json> containers_of(const compose::Project& project) {
           .value_or("");
   for (const std::string_view id : split_nonempty(ids, '\n')) {
     Json one = docker_inspect("container", id);
+    // `docker` may reach this cluster, whose tasks have the labels of Compose, too.
+    if (!text_at(one, "/Config/Labels/com.docker.swarm.task.id").empty()) continue;
     if (compose_label(one, "project") == project.name ||
         os::resolved_path(compose_label(one, "project.working_dir")) ==
             os::resolved_path(project.directory))

@@ -94,6 +94,8 @@ TEST_CASE("docs/labels.md lists each label") {
       {"volume.disposable", "`true`: its tasks may start on another node without its data"},
       {"managers.replace-delay", "as `--manager-replace-delay`"},
       {"manager-candidate", "`true`: it may [replace a manager](guide/managers.md)"},
+      {"container-name",
+       "its [name](compose-files.md#names-of-containers); a final `#` is the slot"},
       {"files.", kInternal},
       {"one-off", kInternal},
       {"stack.in-place", kInternal},
