@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/ascii.h"
+#include "core/model/container_name.h"
 #include "core/model/placeholders.h"
 #include "core/model/static_address.h"
 #include "core/state/addresses.h"
@@ -129,6 +130,8 @@ std::set<wire::NetworkStateId> state_ids_of(const state::Tables& tables, Network
 std::optional<wire::ServiceEntry> entry_of(const state::Ref<Service>& service) {
   if (!service) return std::nullopt;
   wire::ServiceEntry entry{service->id, service->spec.name, {}, service->endpoint.ports};
+  entry.stack = label_value(service->spec.labels, kStackLabel);
+  entry.container_name = lowered(container_name_pattern(*service->spec.task));
   std::erase_if(entry.ports, [](const auto& port) { return !is_ingress(port); });
   const auto& vips = service->endpoint.vips;
   for (const NetworkAttachmentConfig& one : service->spec.task->networks) {

@@ -277,4 +277,9 @@ bool has_truncation_flag(std::string_view response) {
   return response.size() >= kHeaderSize && (byte_at(response, 2) & kFlagTc) != 0;
 }
 
+bool is_encodable_name(std::string_view name) {
+  std::string bytes;
+  return append_name(bytes, name) && bytes.size() <= kMaxNameBytes;
+}
+
 }  // namespace es::dns

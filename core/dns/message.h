@@ -89,4 +89,7 @@ bool has_rcode(std::string_view response, Rcode rcode);
 bool is_conclusive(std::string_view response);
 bool has_truncation_flag(std::string_view response);
 
+// Returns false if the name or one of its labels is too long, or if a label is empty.
+bool is_encodable_name(std::string_view name);
+
 }  // namespace es::dns

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/ascii.h"
+#include "core/model/container_name.h"
 
 namespace es::dns {
 
@@ -221,11 +222,17 @@ std::vector<NameTable::Owner>::iterator NameTable::owner_of(uint32_t address) {
   return std::ranges::lower_bound(owners_, address, {}, &Owner::first);
 }
 
-std::vector<ServiceId> NameTable::services_named(NetworkId network, std::string_view name) const {
+bool NameTable::is_in_stack(ServiceId id, std::string_view stack) const {
+  const wire::ServiceEntry* const entry = service(id);
+  return stack.empty() || (entry != nullptr && entry->stack == stack);
+}
+
+std::vector<ServiceId> NameTable::services_named(Scope scope, std::string_view name) const {
   std::vector<ServiceId> services;
-  for (auto one = names_.lower_bound({network, std::string(name), {}});
-       one != names_.end() && one->network == network && one->text == name; ++one)
-    services.push_back(one->service);
+  for (auto one = names_.lower_bound({scope.network, std::string(name), {}});
+       one != names_.end() && one->network == scope.network && one->text == name; ++one) {
+    if (is_in_stack(one->service, scope.stack)) services.push_back(one->service);
+  }
   return services;
 }
 
@@ -248,7 +255,7 @@ std::optional<std::string> NameTable::respond(TaskId client, std::string_view me
 
 std::optional<Answer> NameTable::resolve(TaskId client, const Query& query) {
   std::optional<Answer> found;
-  if (const wire::Endpoint* known = task(client)) found = find(known->addresses, query.name);
+  if (const wire::Endpoint* known = task(client)) found = find(*known, query.name);
   // The daemon has just started, and upstream servers would respond with NXDOMAIN.
   if (!found && !is_ready_ && may_be_cluster_name(query.name))
     return Answer{Rcode::kServFail, {}, {}};
@@ -263,34 +270,46 @@ std::optional<Answer> NameTable::resolve(TaskId client, const Query& query) {
   return found;
 }
 
-std::optional<Answer> NameTable::find(const std::vector<NetworkAddress>& attachments,
-                                      std::string_view name) {
-  if (auto found = find_in_networks(attachments, name, &NameTable::find_service)) return found;
-  if (auto found = find_task(attachments, name)) return found;
-  if (auto found = find_ptr(attachments, name)) return found;
-  return find_in_networks(attachments, name, &NameTable::find_hostname);
+std::optional<Answer> NameTable::find(const wire::Endpoint& client, std::string_view name) {
+  if (auto found = find_task(client.addresses, name)) return found;
+  if (auto found = find_ptr(client.addresses, name)) return found;
+  const auto find_in_stack = [&](std::string_view stack) -> std::optional<Answer> {
+    for (const Finder finder :
+         {&NameTable::find_service, &NameTable::find_container, &NameTable::find_hostname}) {
+      if (auto found = find_in_networks(client.addresses, stack, name, finder)) return found;
+    }
+    return std::nullopt;
+  };
+  const wire::ServiceEntry* const own = service(client.service);
+  if (own != nullptr && !own->stack.empty()) {
+    if (auto found = find_in_stack(own->stack)) return found;
+  }
+  return find_in_stack({});
 }
 
 // Looks for "name" in each network, and then for "name.network".
 std::optional<Answer> NameTable::find_in_networks(const std::vector<NetworkAddress>& attachments,
-                                                  std::string_view name, Finder finder) {
+                                                  std::string_view stack, std::string_view name,
+                                                  Finder finder) {
   for (const NetworkAddress& attachment : attachments) {
-    if (auto found = (this->*finder)(attachment.network, name)) return found;
+    if (auto found = (this->*finder)({attachment.network, stack}, name)) return found;
   }
   const size_t dot = std::min(name.rfind('.'), name.size());
   for (const NetworkAddress& attachment : attachments) {
     const auto range = ranges_.find(attachment.network);
     if (dot == name.size() || range == ranges_.end()) continue;
     if (lowered(range->second.name) != name.substr(dot + 1)) continue;
-    if (auto found = (this->*finder)(attachment.network, name.substr(0, dot))) return found;
+    if (auto found = (this->*finder)({attachment.network, stack}, name.substr(0, dot)))
+      return found;
   }
   return std::nullopt;
 }
 
-std::optional<Answer> NameTable::find_service(NetworkId network, std::string_view name) {
-  std::vector<ServiceId> services = services_named(network, name);
+std::optional<Answer> NameTable::find_service(Scope scope, std::string_view name) {
+  const NetworkId network = scope.network;
+  std::vector<ServiceId> services = services_named(scope, name);
   const bool wants_tasks = services.empty() && name.starts_with(kTasksPrefix);
-  if (wants_tasks) services = services_named(network, name.substr(kTasksPrefix.size()));
+  if (wants_tasks) services = services_named(scope, name.substr(kTasksPrefix.size()));
   if (services.empty()) return std::nullopt;
   Answer answer;
   answer.ipv6_prefix = ipv6_prefix(network);
@@ -310,16 +329,39 @@ std::optional<Answer> NameTable::find_service(NetworkId network, std::string_vie
   return answer;
 }
 
-std::optional<Answer> NameTable::find_hostname(NetworkId network, std::string_view name) {
+std::optional<Answer> NameTable::find_container(Scope scope, std::string_view name) {
+  std::vector<const wire::Endpoint*> tasks;
+  bool is_first_slot = false;  // whose name exists also without a task
+  for (const auto& [id, entry] : services_) {
+    const std::string& pattern = entry.container_name;
+    if (pattern.empty() || !name.starts_with(cut_at(pattern, '#').first)) continue;
+    if (!is_in_stack(id, scope.stack)) continue;
+    if (std::ranges::count(entry.vips, scope.network, &wire::ServiceVip::network) == 0) continue;
+    is_first_slot = is_first_slot || container_name_in_slot(pattern, 1) == name;
+    for (const wire::Endpoint* endpoint : tasks_of(id)) {
+      if (container_name_in_slot(pattern, endpoint->slot) == name) tasks.push_back(endpoint);
+    }
+  }
+  if (tasks.empty() && !is_first_slot) return std::nullopt;
+  keep_serving(tasks);
+  return answer_with(tasks, scope.network);
+}
+
+std::optional<Answer> NameTable::find_hostname(Scope scope, std::string_view name) {
   std::vector<const wire::Endpoint*> tasks;
   for (auto one = hostnames_.lower_bound({name, TaskId()});
        one != hostnames_.end() && one->first == name; ++one) {
     const wire::Endpoint* const endpoint = task(one->second);
-    const NetworkAddress* const address = address_in(endpoint->addresses, network);
+    if (!is_in_stack(endpoint->service, scope.stack)) continue;
+    const NetworkAddress* const address = address_in(endpoint->addresses, scope.network);
     if (address != nullptr && is_shared(*address)) tasks.push_back(endpoint);
   }
   keep_serving(tasks);
   if (tasks.empty()) return std::nullopt;
+  return answer_with(tasks, scope.network);
+}
+
+Answer NameTable::answer_with(const std::vector<const wire::Endpoint*>& tasks, NetworkId network) {
   Answer answer;
   answer.ipv6_prefix = ipv6_prefix(network);
   for (const wire::Endpoint* endpoint : tasks) {
@@ -372,8 +414,12 @@ std::optional<Answer> NameTable::find_ptr(const std::vector<NetworkAddress>& att
   if (owner != owners_.end() && owner->first == address &&
       (prefix == 0 || range != ranges_.end())) {
     const wire::Endpoint& endpoint = *owner->second;
-    if (common_address(endpoint, attachments) != nullptr)
-      return Answer{Rcode::kNoError, {}, name_of(endpoint)};
+    if (const NetworkAddress* const common = common_address(endpoint, attachments)) {
+      const bool is_attached = range != ranges_.end() && !range->second.is_ingress &&
+                               address_in(attachments, range->first) != nullptr;
+      return Answer{
+          Rcode::kNoError, {}, ptr_name_of(endpoint, is_attached ? range->first : common->network)};
+    }
   }
   if (range == ranges_.end()) return std::nullopt;
   for (const auto& [id, entry] : services_) {
@@ -393,6 +439,17 @@ std::string NameTable::name_of(const wire::Endpoint& endpoint) const {
   const std::string slot =
       endpoint.slot != 0 ? std::to_string(endpoint.slot) : endpoint.node.to_string();
   return service->second.name + "." + slot + "." + id;
+}
+
+// "shop-db-1.shop_default", as with Docker. Not every name of a container fits into DNS.
+std::string NameTable::ptr_name_of(const wire::Endpoint& endpoint, NetworkId network) const {
+  const wire::ServiceEntry* const entry = service(endpoint.service);
+  const auto range = ranges_.find(network);
+  if (entry == nullptr || entry->container_name.empty() || range == ranges_.end())
+    return name_of(endpoint);
+  const std::string name =
+      container_name_in_slot(entry->container_name, endpoint.slot) + "." + range->second.name;
+  return is_encodable_name(name) ? name : name_of(endpoint);
 }
 
 }  // namespace es::dns

@@ -6,9 +6,11 @@
 //   tasks.web                   each of its tasks
 //   web.backend                 the service in this one of several networks
 //   web.1.<task ID>             one task; also <task ID>, or its first 12 characters
+//   shop-web-1                  the task whose container has this name
 //   broker, broker.backend      each task with this host name, unless it is one of the names above
 //
-// A task finds only what is in one of its own networks.
+// A task finds only what is in one of its own networks. A name in its own stack hides the same name
+// elsewhere, also while that service has no task.
 
 #include <cstddef>
 #include <cstdint>
@@ -79,6 +81,11 @@ class NameTable {
     ServiceId service;
     auto operator<=>(const Name&) const = default;
   };
+  // Where a name is looked up.
+  struct Scope {
+    NetworkId network;
+    std::string_view stack;  // empty: all services
+  };
   using Endpoints = std::vector<std::unique_ptr<const wire::Endpoint>>;  // by ID
   using Owner = std::pair<uint32_t, const wire::Endpoint*>;              // of an address
 
@@ -89,15 +96,19 @@ class NameTable {
   void remove(wire::NetworkStateId state_id);
   Endpoints::const_iterator lower_bound_of(TaskId id) const;
   std::vector<Owner>::iterator owner_of(uint32_t address);
-  std::vector<ServiceId> services_named(NetworkId network, std::string_view name) const;
+  bool is_in_stack(ServiceId id, std::string_view stack) const;
+  std::vector<ServiceId> services_named(Scope scope, std::string_view name) const;
 
   std::optional<Answer> resolve(TaskId client, const Query& query);
-  std::optional<Answer> find(const std::vector<NetworkAddress>& attachments, std::string_view name);
-  using Finder = std::optional<Answer> (NameTable::*)(NetworkId network, std::string_view name);
+  std::optional<Answer> find(const wire::Endpoint& client, std::string_view name);
+  using Finder = std::optional<Answer> (NameTable::*)(Scope scope, std::string_view name);
   std::optional<Answer> find_in_networks(const std::vector<NetworkAddress>& attachments,
-                                         std::string_view name, Finder finder);
-  std::optional<Answer> find_service(NetworkId network, std::string_view name);
-  std::optional<Answer> find_hostname(NetworkId network, std::string_view name);
+                                         std::string_view stack, std::string_view name,
+                                         Finder finder);
+  std::optional<Answer> find_service(Scope scope, std::string_view name);
+  std::optional<Answer> find_container(Scope scope, std::string_view name);
+  std::optional<Answer> find_hostname(Scope scope, std::string_view name);
+  Answer answer_with(const std::vector<const wire::Endpoint*>& tasks, NetworkId network);
   void keep_serving(std::vector<const wire::Endpoint*>& tasks) const;
   void rotate(Answer& answer);
   std::optional<Answer> find_task(const std::vector<NetworkAddress>& attachments,
@@ -105,6 +116,7 @@ class NameTable {
   std::optional<Answer> find_ptr(const std::vector<NetworkAddress>& attachments,
                                  std::string_view name);
   std::string name_of(const wire::Endpoint& endpoint) const;
+  std::string ptr_name_of(const wire::Endpoint& endpoint, NetworkId network) const;
 
   std::map<NetworkId, wire::NetworkRange> ranges_;
   std::map<ServiceId, wire::ServiceEntry> services_;

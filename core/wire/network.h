@@ -92,10 +92,14 @@ struct ServiceEntry {
   std::string name;
   std::vector<ServiceVip> vips;
   std::vector<PublishedPort> ports;  // published on all nodes
+  std::string stack = {};            // empty: it is in none
+  std::string container_name = {};   // container_name_pattern(), in lower case
 
   static constexpr auto kFields =
       field_list(field(1, "ID", &ServiceEntry::id), field(2, "Name", &ServiceEntry::name),
-                 field(3, "Places", &ServiceEntry::vips), field(4, "Ports", &ServiceEntry::ports));
+                 field(3, "Places", &ServiceEntry::vips), field(4, "Ports", &ServiceEntry::ports),
+                 field(5, "Stack", &ServiceEntry::stack),
+                 field(6, "ContainerName", &ServiceEntry::container_name));
   bool operator==(const ServiceEntry&) const = default;
 };
 

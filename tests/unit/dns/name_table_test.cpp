@@ -230,4 +230,41 @@ TEST_CASE("names from the disk are found, and other cluster names get SERVFAIL")
   CHECK(lookup(names, kSecond, "newer") == "rcode 2");
 }
 
+TEST_CASE("the name of a container leads to the task of its slot, and back") {
+  NameTable names = example();
+  wire::ServiceEntry web = *names.service(kWeb);
+  web.container_name = "shop-web-#";
+  names.update({web, task({{4, 4}}, kWeb, 2, {at(kFront, "10.1.0.9")}, false)}, {});
+  CHECK(lookup(names, kFirst, "shop-web-1") == "10.1.0.2");
+  CHECK(lookup(names, kFirst, "Shop-Web-2") == "10.1.0.3");
+  CHECK(lookup(names, kSecond, "shop-web-2.back") == "10.2.0.3");
+  CHECK(lookup(names, kFirst, "shop-web-3") == "relayed");
+  const auto reverse = [&] { return lookup(names, kSecond, "3.0.2.10.in-addr.arpa", kTypePtr); };
+  CHECK(reverse().starts_with("\12shop-web-2\4back"));
+  for (const std::string& unfit : {std::string("a..b"), std::string(64, 'a')}) {
+    web.container_name = unfit;
+    names.update({web}, {});
+    CHECK(reverse().starts_with("\3Web"));
+  }
+}
+
+TEST_CASE("a name in the client's stack hides that of another stack, also without a task") {
+  NameTable names = example();
+  wire::ServiceEntry web = *names.service(kWeb);
+  wire::ServiceEntry own = service(kDatabase, "shop_db", {{kBack, {"db"}, 0}});
+  web.stack = own.stack = "shop";
+  own.container_name = "pg";
+  wire::ServiceEntry other = service(
+      {{3, 3}}, "blog_db",
+      {{kFront, {"db", "pg"}, *parse_ipv4("10.1.0.8")}, {kBack, {"db"}, *parse_ipv4("10.2.0.8")}});
+  other.stack = "blog";
+  names.update({web, own, other}, {});
+  const auto own_names = {"db", "db.back", "tasks.db", "pg"};
+  for (const char* name : own_names) CHECK(lookup(names, kSecond, name) == "10.2.0.4");
+  CHECK(lookup(names, kSecond, "blog_db") == "10.1.0.8");
+  CHECK(lookup(names, kSecond, "db.front") == "10.1.0.8");
+  names.update({}, {wire::NetworkStateId{kHidden.bits}});
+  for (const char* name : own_names) CHECK(lookup(names, kSecond, name).empty());
+}
+
 }  // namespace es::dns
