@@ -92,18 +92,6 @@ std::string task_name(const Task& task) {
   return task.service_name + "." + part;
 }
 
-std::string container_name(const Task& task) { return task_name(task) + "." + task.id.to_string(); }
-
-Labels container_labels(const Task& task) {
-  Labels labels = task.spec->container.labels;
-  const std::string swarm = "com.docker.swarm.";
-  labels[swarm + "node.id"] = task.node_id.to_string();
-  labels[swarm + "service.id"] = task.service_id.to_string();
-  labels[swarm + "service.name"] = task.service_name;
-  labels[swarm + "task"] = "";
-  labels[swarm + "task.id"] = task.id.to_string();
-  labels[swarm + "task.name"] = container_name(task);
-  return labels;
-}
+std::string full_task_name(const Task& task) { return task_name(task) + "." + task.id.to_string(); }
 
 }  // namespace es::daemon::api

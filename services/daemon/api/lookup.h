@@ -26,10 +26,7 @@ Result<state::Ref<Task>> find_task(const state::Tables& tables, const std::strin
 
 // "web.3"; for a task of a global service "web.<node id>".
 std::string task_name(const Task& task);
-// "web.1.<task id>": Docker's full name of a task, and the name of its container.
-std::string container_name(const Task& task);
-
-// The labels that Docker gives to the container of a task.
-Labels container_labels(const Task& task);
+// "web.1.<task id>", which no other task has.
+std::string full_task_name(const Task& task);
 
 }  // namespace es::daemon::api

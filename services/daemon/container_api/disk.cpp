@@ -6,6 +6,7 @@
 
 #include "platform/linux/layers/tree_archive.h"
 #include "platform/linux/os/file.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/containers.h"
@@ -149,8 +150,10 @@ void reply_disk_usage(const CallPtr& call, Json volumes) {
   for (const ports::Image& image : all)
     usage["Images"].emplace_back(api::image_summary(image))["Containers"] =
         call->storage.images().count_users(image.id);
-  for (const Task& task : call->tasks.local_tasks())
-    usage["Containers"].push_back(api::container_summary(*call, task));
+  const std::vector<Task> tasks = call->tasks.local_tasks();
+  for (const Task& task : tasks)
+    usage["Containers"].push_back(
+        api::container_summary(*call, task, api::holds_slot_name(*call, tasks, task)));
   reply_later(call, [all, usage, &store = context_of(call).store](const loop::Job& job) mutable {
     add_sizes(job, store, all, usage);
     return Result<Json>(std::move(usage));

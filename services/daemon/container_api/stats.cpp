@@ -4,7 +4,7 @@
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
-#include "services/daemon/api/lookup.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/routes/containers.h"
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/json/time_text.h"

@@ -133,7 +133,7 @@ void RemoteAccess::connect_task(NodeId from, const wire::TaskAccess& target,
     return done(conflict("the task does not run there"));
   if (target.purpose != StreamPurpose::kInspect && from != task->node_id) {
     const std::string purpose(to_string(target.purpose));
-    const std::string name = api::container_name(*task);
+    const std::string name = api::full_task_name(*task);
     if (!node_.settings.allows_remote_exec) {
       log_.warn("remote access refused", {{"purpose", purpose}, {"task", name}, {"manager", from}});
       return done(remote_exec_forbidden());

@@ -1,5 +1,6 @@
 #include "services/daemon/api/documents/event_document.h"
 
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/lookup.h"
 #include "services/shared/json/write.h"
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/model/container_name.h"
 #include "core/model/static_address.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/state/constraint.h"
@@ -297,6 +298,25 @@ class ReleasePlanner {
     return std::nullopt;
   }
 
+  // A service of the same stack counts as the release has it, since the name may be moving.
+  void warn_of_shared_name(const StackObject& one, const ServiceSpec& spec,
+                           const StackRelease& release) {
+    const auto name_of = [](const ServiceSpec& any) {
+      return container_name_in_slot(container_name_pattern(*any.task), 1);
+    };
+    const std::string name = name_of(spec);
+    const auto compare_with = [&](const ServiceSpec& other) {
+      if (name.empty() || name_of(other) != name) return;
+      plan_.response.warnings.push_back(one.location + "service " + other.name +
+                                        " has the container name " + name +
+                                        ", too; commands refuse that name until you change one");
+    };
+    for (const ServiceSpec& other : release.services) compare_with(other);
+    for (const Ref<Service>& other : draft_.all<Service>()) {
+      if (label_value(other->spec.labels, kStackLabel) != release.stack) compare_with(other->spec);
+    }
+  }
+
   Status add_service(const StackObject& one, StackRelease& release) {
     const Ref<Service> existing = draft_.service_by_name(one.name);
     json::UnknownNames unknown;
@@ -324,6 +344,7 @@ class ReleasePlanner {
     for (const std::string& warning :
          warnings_of(call_, unknown, existing ? &existing->spec : nullptr, spec))
       plan_.response.warnings.push_back(one.location + warning);
+    warn_of_shared_name(one, spec, release);
     const auto sets = [&](const char* at) { return !json::text_at(one.spec, at).empty(); };
     ServicePlan& plan = release.plans.emplace_back();
     if (spec.update && sets("/UpdateConfig/FailureAction"))

@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/containers.h"
 #include "services/shared/json/json.h"
@@ -116,20 +117,22 @@ bool ContainerFilters::matches_usage(const Backends& backends, const Json& summa
          (!filters_.has("ancestor") || std::ranges::any_of(filters_.values("ancestor"), is_image));
 }
 
-bool ContainerFilters::matches(const Backends& backends, const Task& task,
+bool ContainerFilters::matches(const Backends& backends, const Task& task, bool is_holder,
                                const Json& summary) const {
   const Health* health = backends.tasks.health_of(task.id);
   const std::string& state = summary["State"].get_ref<const std::string&>();
-  const std::string name = container_name(task);
+  const auto has_name = [&](const std::string& name) {
+    return filters_.matches_pattern("name", name) || filters_.matches_pattern("name", "/" + name);
+  };
   // A task that was rejected has the exit code 0, too.
   const bool has_exited = state == "exited" && !task.status.container.container_id.empty();
   const std::string code = has_exited ? std::to_string(task.status.container.exit_code) : "";
   return !excludes_tasks_ && filters_.matches_prefix("id", task.id.to_string()) &&
-         (filters_.matches_pattern("name", name) || filters_.matches_pattern("name", "/" + name)) &&
+         (has_name(container_name(task, is_holder)) || has_name(full_task_name(task))) &&
          filters_.matches_exactly("status", state) && filters_.matches_exactly("exited", code) &&
          filters_.matches_exactly("health",
                                   health != nullptr ? to_string(health->state) : "none") &&
-         filters_.matches_labels("label", container_labels(task)) &&
+         filters_.matches_labels("label", container_labels(task, is_holder)) &&
          std::ranges::all_of(before_,
                              [&](const Task& one) { return is_newer_container(one, task); }) &&
          std::ranges::all_of(since_,

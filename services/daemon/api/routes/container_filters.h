@@ -18,8 +18,10 @@ class ContainerFilters {
 
   // True if containers that do not run count, even without --all.
   bool includes_stopped() const { return filters_.has("status"); }
-  // `summary` is the task's container_summary().
-  bool matches(const Backends& backends, const Task& task, const Json& summary) const;
+  // `summary` is the task's container_summary(). The filter "name" also matches the full name of
+  // the task, so that the name of a service finds its containers.
+  bool matches(const Backends& backends, const Task& task, bool is_holder,
+               const Json& summary) const;
 
  private:
   struct PortRange {

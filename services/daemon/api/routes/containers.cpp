@@ -13,6 +13,7 @@
 #include "core/model/stack.h"
 #include "core/model/task_settings.h"
 #include "core/model/task_spec.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/documents/shapes.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/container_filters.h"
@@ -193,8 +194,9 @@ void list_containers(const CallPtr& call) {
   for (const Task& task : tasks) {
     if (limit != 0 && list.size() == limit) break;
     if (!shows_all && !container_runs(task.status)) continue;
-    Json summary = container_summary(*call, task);
-    if (filters.matches(*call, task, summary)) list.push_back(std::move(summary));
+    const bool is_holder = holds_slot_name(*call, tasks, task);
+    Json summary = container_summary(*call, task, is_holder);
+    if (filters.matches(*call, task, is_holder, summary)) list.push_back(std::move(summary));
   }
   call->reply(list);
 }
@@ -239,7 +241,6 @@ Json config_document(const Backends& backends, const Task& task,
                            config.args.end());
   out["Image"] = container.image;
   out["WorkingDir"] = config.dir;
-  out["Labels"] = json::write(container_labels(task));
   return out;
 }
 
@@ -273,6 +274,7 @@ std::string network_mode_text(const Call& call, const TaskSpec& spec) {
 void inspect_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, find_container(*call));
   const ports::ContainerConfig config = config_of(*call, task);
+  const bool is_holder = holds_slot_name(*call, call->tasks.local_tasks(), task);
   const auto arguments = config.args.begin() + (config.args.empty() ? 0 : 1);
   Json out;
   out["Id"] = task.id.to_string();
@@ -281,7 +283,7 @@ void inspect_container(const CallPtr& call) {
   out["Args"] = std::vector(arguments, config.args.end());
   out["State"] = state_document(task, call->tasks.health_of(task.id));
   out["Image"] = image_id_of(call->storage, task);
-  out["Name"] = "/" + container_name(task);
+  out["Name"] = "/" + container_name(task, is_holder);
   out["RestartCount"] = 0;
   out["Driver"] = "overlay2";
   out["Platform"] = "linux";
@@ -289,6 +291,7 @@ void inspect_container(const CallPtr& call) {
   out["HostConfig"]["NetworkMode"] = network_mode_text(*call, *task.spec);
   out["Mounts"] = mount_points(call->storage, config);
   out["Config"] = config_document(*call, task, config);
+  out["Config"]["Labels"] = json::write(container_labels(task, is_holder));
   out["NetworkSettings"] = network_settings(*call, task);
   call->reply(out);
 }
@@ -305,6 +308,12 @@ void wait_for_container(const CallPtr& call) {
     return await_container(call, task.id, ContainerAction::kRemoved, respond);
   if (!container_runs(task.status)) return respond(task.status.container.exit_code);
   await_container(call, task.id, ContainerAction::kEnded, respond);
+}
+
+std::string advice_for_other_node(const state::Tables& tables, const Task& task) {
+  const auto node = tables.node(task.node_id);
+  if (!node) return "its node was removed";
+  return "it runs on " + node->description.hostname + "; select that board with -H";
 }
 
 // Says what a name is that no container of this node has, and which command takes it.
@@ -328,10 +337,23 @@ std::string advice_for_name(const Call& call, const std::string& name) {
   // The name of a container ends with the ID of its task.
   const auto task = find_task(*tables, name.substr(name.rfind('.') + 1));
   if (!task.ok() || !container_runs((*task)->status)) return kUnknownName;
-  const bool is_meant = name.find('.') == name.npos || name == container_name(**task);
-  const auto node = tables->node((*task)->node_id);
-  if (!is_meant || !node) return kUnknownName;
-  return "it runs on " + node->description.hostname + "; select that board with -H";
+  const bool is_meant = name.find('.') == name.npos || name == full_task_name(**task);
+  return is_meant ? advice_for_other_node(*tables, **task) : kUnknownName;
+}
+
+// Says where the container with this name of `service` is, which this node does not have.
+std::string advice_for_slot(const Call& call, const Service& service, const std::string& name) {
+  const state::Tables& tables = *call.cluster.tables();
+  const std::string& owner = service.spec.name;
+  if (service.spec.mode.replicated && service.spec.mode.replicated->replicas.value_or(1) == 0)
+    return "start it with `edgeswarm service scale " + owner + "=1`";
+  if (service.spec.mode.replicated && call.request.target.path.ends_with("/stop"))
+    return "stop it with `edgeswarm service scale " + owner + "=0`";
+  for (const auto& task : tables.tasks_of_service(service.id)) {
+    if (container_runs(task->status) && slot_name(*task) == name)
+      return advice_for_other_node(tables, *task);
+  }
+  return "it is not running; see `edgeswarm service ps " + owner + "`";
 }
 
 constexpr std::array kContainerRoutes{
@@ -344,13 +366,24 @@ constexpr std::array kContainerRoutes{
 
 Result<Task> find_container(const Call& call, const std::string& text) {
   std::vector<Task> tasks = call.tasks.local_tasks();
-  std::erase_if(tasks, [&](const Task& task) {
-    return !task.id.to_string().starts_with(text) && container_name(task) != text;
-  });
+  for (const Task& task : tasks) {
+    if (task.id.to_string() == text || full_task_name(task) == text) return task;
+  }
+  ES_TRY(const std::string owner, service_with_slot_name(call, tasks, text));
+  for (const Task& task : tasks) {
+    if (slot_name(task) == text && holds_slot_name(call, tasks, task)) return task;
+  }
+  const auto missing = [&](const std::string& advice) {
+    return not_found("No such container: " + shortened(text) + " (" + advice + ")");
+  };
+  // A name such as "db" may also be the prefix of an ID.
+  const state::Tables* const tables = call.cluster.tables();
+  if (const auto service = tables != nullptr ? tables->service_by_name(owner) : nullptr)
+    return missing(advice_for_slot(call, *service, text));
+  std::erase_if(tasks, [&](const Task& task) { return !task.id.to_string().starts_with(text); });
   if (tasks.size() == 1) return std::move(tasks.front());
   if (!tasks.empty()) return invalid("multiple IDs found with provided prefix: " + text);
-  return not_found("No such container: " + shortened(text) + " (" + advice_for_name(call, text) +
-                   ")");
+  return missing(advice_for_name(call, text));
 }
 
 Result<Task> find_running_container(const Call& call) {
@@ -359,18 +392,18 @@ Result<Task> find_running_container(const Call& call) {
   return conflict("container " + task.id.to_string() + " is not running");
 }
 
-Json container_summary(const Backends& backends, const Task& task) {
+Json container_summary(const Backends& backends, const Task& task, bool is_holder) {
   const ports::ContainerConfig config = config_of(backends, task);
   std::string command;
   for (const std::string& word : config.args) command += (command.empty() ? "" : " ") + word;
   return {{"Id", task.id.to_string()},
-          {"Names", {"/" + container_name(task)}},
+          {"Names", {"/" + container_name(task, is_holder)}},
           {"Image", task.spec->container.image},
           {"ImageID", image_id_of(backends.storage, task)},
           {"Command", command},
           {"Created", task.meta.created_at.ns / seconds(1).ns},
           {"Ports", summary_ports(backends.storage, task)},
-          {"Labels", json::write(container_labels(task))},
+          {"Labels", json::write(container_labels(task, is_holder))},
           {"State", container_state(task)},
           {"Status", status_text(task, backends.tasks.health_of(task.id), backends.system.now())},
           {"HostConfig", Json::object()},

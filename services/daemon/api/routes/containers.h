@@ -7,8 +7,8 @@
 
 namespace es::daemon::api {
 
-// Finds a container by its ID, a prefix of its ID, or its name. Errors: kNotFound; kInvalid if
-// several match.
+// Finds a container by its ID or the full name of its task, then by its name, then by a prefix of
+// its ID. Errors: kNotFound; kInvalid if several match.
 Result<Task> find_container(const Call& call, const std::string& text);
 // The same for the first argument of the call.
 inline Result<Task> find_container(const Call& call) {
@@ -18,7 +18,8 @@ inline Result<Task> find_container(const Call& call) {
 // match; kConflict if it is not running.
 Result<Task> find_running_container(const Call& call);
 
-Json container_summary(const Backends& backends, const Task& task);
+// `is_holder`: the result of holds_slot_name().
+Json container_summary(const Backends& backends, const Task& task, bool is_holder);
 
 // Responds to `docker attach` with the output from now on. In logs.cpp.
 void attach_output(const CallPtr& call);

@@ -46,13 +46,15 @@ bool passes_filters(const Filters& filters, const DockerEvent& event) {
   const bool has_action =
       filters.matches_exactly("event", event.action) ||
       filters.matches_exactly("event", event.action.substr(0, event.action.find(':')));
+  const std::string task = label_value(event.attributes, "com.docker.swarm.task.name");
   return filters.matches_exactly("type", event.type) && has_action &&
          filters.matches_exactly("scope", scope_of(event)) &&
          filters.matches_labels("label", event.attributes) && has_image(filters, event) &&
          std::all_of(kEventFilters.begin(), kEventFilters.begin() + kActorFilters,
                      [&](std::string_view key) {
                        return filters.matches_prefix(key, event.id) ||
-                              filters.matches_prefix(key, label_value(event.attributes, "name"));
+                              filters.matches_prefix(key, label_value(event.attributes, "name")) ||
+                              filters.matches_prefix(key, task);
                      });
 }
 

@@ -14,6 +14,7 @@
 #include "core/base/amount.h"
 #include "core/base/utf8.h"
 #include "core/model/ipv6.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/documents/documents.h"
 #include "services/daemon/api/documents/network_request.h"
 #include "services/daemon/api/documents/shapes.h"
@@ -79,15 +80,17 @@ Json common_document(const NetworkSummary& summary) {
 }
 
 // The tasks of this node that are in the network.
-Json containers_in(const TaskBackend& local, NetworkId network) {
+Json containers_in(const Backends& backends, NetworkId network) {
   Json containers = Json::object();
-  for (const Task& task : local.local_tasks()) {
+  const std::vector<Task> local = backends.tasks.local_tasks();
+  for (const Task& task : local) {
     for (const NetworkAddress& one : task.addresses) {
       if (one.network != network || is_terminal(task.status.state)) continue;
       const std::vector<std::string> texts = address_texts(one, one.prefix_bits);
-      containers[task.id.to_string()] = {{"Name", container_name(task)},
-                                         {"IPv4Address", texts[0]},
-                                         {"IPv6Address", texts.size() > 1 ? texts[1] : ""}};
+      containers[task.id.to_string()] = {
+          {"Name", container_name(task, holds_slot_name(backends, local, task))},
+          {"IPv4Address", texts[0]},
+          {"IPv6Address", texts.size() > 1 ? texts[1] : ""}};
     }
   }
   return containers;
@@ -202,7 +205,7 @@ void inspect_local_network(const CallPtr& call) {
   if (found == known.end())
     return call->fail(not_found("network " + shortened(wanted) + " not found"));
   Json document = network_document(*found);
-  document["Containers"] = containers_in(call->tasks, found->id);
+  document["Containers"] = containers_in(*call, found->id);
   call->reply(document);
 }
 
@@ -220,7 +223,7 @@ void inspect_network(const CallPtr& call) {
   if (tables == nullptr) return inspect_local_network(call);
   ES_REPLY_TRY(const auto network, call, find_network(*tables, call->argument(0)));
   Json document = network_document(*network);
-  document["Containers"] = containers_in(call->tasks, network->id);
+  document["Containers"] = containers_in(*call, network->id);
   if (call->flag("verbose")) {
     document["Peers"] = peers(*tables);
     document["Services"] = services_in(*tables, network->id);

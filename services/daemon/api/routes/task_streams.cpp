@@ -9,6 +9,7 @@
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "services/daemon/api/access.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/lookup.h"
 #include "services/daemon/api/routes/containers.h"
 #include "services/daemon/api/routes/routes.h"
@@ -41,14 +42,15 @@ TaskRefs known_tasks(const Call& call) {
   return tasks;
 }
 
-// A name wins over a prefix of an ID. Errors: kNotFound, kInvalid, kConflict.
+// The name of a service or task wins over that of a container, and both over a prefix of an ID.
+// Errors: kNotFound, kInvalid, kConflict.
 Result<TaskRefs> running_tasks_named(const Call& call, const std::string& text) {
   const TaskRefs all = known_tasks(call);
   TaskRefs found;
   std::ranges::copy_if(all, std::back_inserter(found), [&](const auto& task) {
     if (!text.starts_with(task->service_name)) return false;
     return text == task->service_name || text == task_name(*task) ||
-           text == container_name(*task) ||
+           text == full_task_name(*task) ||
            (task->slot == 0 &&
             text == task->service_name + "." + host_name_of(call, task->node_id));
   });
@@ -56,7 +58,15 @@ Result<TaskRefs> running_tasks_named(const Call& call, const std::string& text) 
   const auto is_service = [&](std::string_view name) {
     return tables != nullptr && tables->service_by_name(std::string(name)) != nullptr;
   };
-  const bool is_name = !found.empty() || is_service(text) || is_service(cut_at(text, '.').first);
+  std::string owner;  // the service that the name belongs to
+  if (found.empty() && !is_service(text)) {
+    ES_TRY(owner, service_with_slot_name(call, call.tasks.local_tasks(), text));
+    std::ranges::copy_if(all, std::back_inserter(found), [&](const auto& task) {
+      return task->service_name == owner && slot_name(*task) == text;
+    });
+  }
+  if (owner.empty()) owner = cut_at(text, '.').first;
+  const bool is_name = !found.empty() || is_service(text) || is_service(owner);
   if (!is_name) {
     std::ranges::copy_if(all, std::back_inserter(found),
                          [&](const auto& task) { return task->id.to_string().starts_with(text); });
@@ -68,8 +78,7 @@ Result<TaskRefs> running_tasks_named(const Call& call, const std::string& text) 
               (tables == nullptr ? "; only a manager reaches the tasks of other nodes" : ""),
           Reason::kNoSuchTask};
   }
-  const std::string service =
-      found.empty() ? std::string(cut_at(text, '.').first) : found.front()->service_name;
+  const std::string service = found.empty() ? owner : found.front()->service_name;
   std::erase_if(found, [](const auto& task) { return !container_runs(task->status); });
   if (!found.empty()) return found;
   return conflict(shortened(text) + " is not running; see `edgeswarm service ps " + service + "`");
@@ -112,7 +121,7 @@ Result<state::Ref<Task>> find_stream_task(const Call& call) {
 
 void log_request(const Call& call, const wire::TaskAccess& target, const Task& task,
                  const std::string& node) {
-  const std::string name = container_name(task);
+  const std::string name = full_task_name(task);
   const std::string purpose(to_string(target.purpose));
   if (target.purpose == wire::StreamPurpose::kExec)
     call.log.info("remote exec requested", {{"task", name}, {"node", node}});

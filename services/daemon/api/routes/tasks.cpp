@@ -53,7 +53,7 @@ bool is_up_to_date(const state::Tables& tables, const Service* service, const Ta
 bool passes_filters(const state::Tables& tables, const Filters& filters, const Task& task) {
   static const Labels kNoLabels;
   const auto service = tables.service(task.service_id);
-  return filters.matches_prefix("name", container_name(task)) &&
+  return filters.matches_prefix("name", full_task_name(task)) &&
          filters.matches_prefix("id", task.id.to_string()) &&
          filters.matches_exactly("service", task.service_id.to_string()) &&
          filters.matches_exactly("node", task.node_id.to_string()) &&
