@@ -1,5 +1,6 @@
 // `docker kill`, `stop`, `restart`, `rm` and `top`. As in Swarm, the task ends with its container,
 // and its restart policy applies. After `restart`, it is replaced whatever that policy says.
+// Users of Compose expect a stopped container to rest until `start`, so theirs is not stopped.
 
 #include <signal.h>
 
@@ -10,8 +11,10 @@
 #include "core/base/amount.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/model/restart_policy.h"
 #include "core/model/signal_name.h"
 #include "platform/linux/os/file.h"
+#include "services/daemon/api/container_names.h"
 #include "services/daemon/api/routes/containers.h"
 #include "services/daemon/container_api/container_api.h"
 
@@ -23,6 +26,51 @@ Result<int> signal_in(const api::Call& call, const std::string& fallback) {
   const std::string name(call.query("signal").empty() ? fallback : call.query("signal"));
   if (const auto number = signal_number(name)) return *number;
   return invalid("invalid signal: " + shortened(name));
+}
+
+std::string stop_signal_of(const api::Call& call, const ContainerSpec& container) {
+  if (!container.stop_signal.empty()) return container.stop_signal;
+  const auto image = call.storage.images().find(container.image);
+  return image && !image->config.stop_signal.empty() ? image->config.stop_signal : "TERM";
+}
+
+// A job is meant to end, and a global service cannot be scaled.
+bool is_compose_replica(const Task& task) {
+  return !api::slot_name(task).empty() && !is_of_job(task) && task.slot != 0;
+}
+
+// Returns null on a worker.
+state::Ref<Service> known_service_of(const api::Call& call, const Task& task) {
+  const state::Tables* const tables = call.cluster.tables();
+  return tables == nullptr ? nullptr : tables->service(task.service_id);
+}
+
+// `verb`: "stop", "pause" or "remove".
+Error stop_refusal(const api::Call& call, const Task& task, const std::string& verb) {
+  const auto service = known_service_of(call, task);
+  const uint64_t replicas = service ? slot_count_of(service->spec.mode) : task.slot;
+  const std::string scale = "`edgeswarm service scale " + task.service_name + "=";
+  const std::string stack = label_value(task.spec->container.labels, kStackLabel);
+  std::string text =
+      "cannot " + verb + " " + api::container_name(task) + ", which belongs to a service; ";
+  if (!service) text += "on a manager, ";
+  text += "stop that with " + scale + "0`, and start it with " + scale +
+          std::to_string(std::max<uint64_t>(replicas, 1)) + "`";
+  if (!service) text += " (or its number of replicas)";
+  if (!stack.empty()) text += "; `edgeswarm stack stop " + stack + "` stops the whole stack";
+  return conflict(std::move(text));
+}
+
+Error start_refusal(const api::Call& call, const Task& task) {
+  const auto service = known_service_of(call, task);
+  const std::string fault = "container " + task.id.to_string() + " is not running; ";
+  if (service && service->stopped_by == StoppedBy::kUser)
+    return conflict(fault + "its stack is stopped, so use `edgeswarm stack start " +
+                    label_value(service->spec.labels, kStackLabel) + "`");
+  if (service && service->spec.mode.replicated && slot_count_of(service->spec.mode) == 0)
+    return conflict(fault + "use `edgeswarm service scale " + task.service_name + "=1`");
+  return conflict(fault + "to get new tasks, use `docker service update --force " +
+                  task.service_name + "`");
 }
 
 Status send_signal(const CallPtr& call, const Task& task, int number) {
@@ -42,6 +90,14 @@ void kill_with(const CallPtr& call, const Task& task, int number) {
 void kill_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
   ES_REPLY_TRY(const int number, call, signal_in(*call, "KILL"));
+  // The program would end with 0, and its service would count as finished. SIGKILL is a failure,
+  // which the restart policy repairs or `status` reports.
+  const bool asks_to_end = number == SIGTERM || number == SIGINT ||
+                           number == signal_number(stop_signal_of(*call, task.spec->container));
+  const bool may_finish =
+      number != SIGKILL && task.spec->restart.condition != RestartCondition::kAny;
+  if (is_compose_replica(task) && asks_to_end && may_finish)
+    return call->fail(stop_refusal(*call, task, "stop"));
   kill_with(call, task, number);
 }
 
@@ -53,16 +109,11 @@ void remove_container(const CallPtr& call) {
     return call->fail(
         unsupported("the cluster removes ended containers itself; `docker swarm update "
                     "--task-history-limit` sets how many it keeps"));
+  if (is_compose_replica(task)) return call->fail(stop_refusal(*call, task, "remove"));
   if (!call->flag("force"))
     return call->fail(
         conflict("container is running: stop the container before removing or force remove"));
   kill_with(call, task, SIGKILL);
-}
-
-std::string stop_signal_of(const api::Call& call, const ContainerSpec& container) {
-  if (!container.stop_signal.empty()) return container.stop_signal;
-  const auto image = call.storage.images().find(container.image);
-  return image && !image->config.stop_signal.empty() ? image->config.stop_signal : "TERM";
 }
 
 void stop_gracefully(const CallPtr& call, const Task& task, bool is_restart) {
@@ -96,17 +147,29 @@ void stop_gracefully(const CallPtr& call, const Task& task, bool is_restart) {
 
 void stop_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  // Between two attempts, a container does not run, but it is not at rest either.
+  if (is_compose_replica(task) && !has_done_its_work(task))
+    return call->fail(stop_refusal(*call, task, "stop"));
   if (!container_runs(task.status)) return call->reply_empty(304);
   stop_gracefully(call, task, false);
 }
 
+void pause_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  call->fail(is_compose_replica(task)
+                 ? stop_refusal(*call, task, "pause")
+                 : unsupported("a task cannot be paused; scale its service to 0, or remove it"));
+}
+
+void start_container(const CallPtr& call) {
+  ES_REPLY_TRY(const Task task, call, api::find_container(*call));
+  if (!container_runs(task.status)) return call->fail(start_refusal(*call, task));
+  call->reply_empty(304);
+}
+
 void restart_container(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_container(*call));
-  if (!container_runs(task.status))
-    return call->fail(conflict("container " + task.id.to_string() +
-                               " is not running; to get new tasks, use `docker "
-                               "service update --force " +
-                               task.service_name + "`"));
+  if (!container_runs(task.status)) return call->fail(start_refusal(*call, task));
   stop_gracefully(call, task, true);
 }
 
@@ -154,6 +217,8 @@ void list_processes(const CallPtr& call) {
 constexpr std::array kProcessRoutes{
     api::Route{"POST", "/containers/{}/kill", api::Access::kAnyNode, kill_container},
     api::Route{"POST", "/containers/{}/stop", api::Access::kAnyNode, stop_container},
+    api::Route{"POST", "/containers/{}/pause", api::Access::kAnyNode, pause_container},
+    api::Route{"POST", "/containers/{}/start", api::Access::kAnyNode, start_container},
     api::Route{"POST", "/containers/{}/restart", api::Access::kAnyNode, restart_container},
     api::Route{"DELETE", "/containers/{}", api::Access::kAnyNode, remove_container},
     api::Route{"GET", "/containers/{}/top", api::Access::kAnyNode, list_processes},
