@@ -257,6 +257,11 @@ inline bool is_suspended(const Service& service) {
   return service.stopped_by != StoppedBy::kNobody || service.is_skipped;
 }
 
+// Returns true if the service has no replicas. Its tasks are then only history.
+inline bool is_scaled_to_zero(const Service& service) {
+  return service.spec.mode.replicated && service.spec.mode.replicated->replicas.value_or(1) == 0;
+}
+
 inline bool is_one_off(const TaskSpec& spec) {
   return spec.container.labels.contains(kOneOffLabel);
 }

@@ -107,8 +107,19 @@ std::vector<Slot> sorted_for_scale_down(std::vector<Slot> slots) {
   return ordered;
 }
 
-void remove_all(Round& round, const Slot& slot) {
-  for (const Ref<Task>& task : slot.tasks) round.set_desired(*task, TaskState::kRemove);
+// Scaling to 0 is the way to stop one service. A slot with anonymous volumes then keeps its history,
+// because only that says on which node they are.
+void vacate_slot(Round& round, const Slot& slot, uint64_t replicas) {
+  const bool keeps_history =
+      replicas == 0 && std::ranges::any_of(slot.tasks, [](const Ref<Task>& task) {
+        return task->status.container.has_kept_volumes;
+      });
+  for (const Ref<Task>& task : slot.tasks)
+    round.set_desired(*task, keeps_history ? TaskState::kShutdown : TaskState::kRemove);
+  if (!keeps_history || slot.tasks.back()->is_suspended) return;
+  Task last = *round.draft.task(slot.tasks.back()->id);
+  last.is_suspended = true;
+  round.draft.put(std::move(last));
 }
 
 // New slots wait for this in a release, or a bad version could take the room of the good one.
@@ -161,7 +172,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
     if (!state::may_be_bound(*service) && service->device_bindings.empty() &&
         container_name_pattern(*service->spec.task).empty())
       occupied = sorted_for_scale_down(std::move(occupied));
-    for (size_t i = wanted; i < occupied.size(); ++i) remove_all(round, occupied[i]);
+    for (size_t i = wanted; i < occupied.size(); ++i) vacate_slot(round, occupied[i], wanted);
     occupied.resize(wanted);
   }
   updates.advance(round, *service, without_moves(round, occupied));
@@ -169,7 +180,7 @@ void reconcile_replicated(Round& round, RestartSupervisor& restarts, UpdateSuper
   const std::set<uint64_t> in_use = fill_free_slots(round, *service, occupied, wanted);
   // The history of a slot is removed with the slot.
   for (const Slot& slot : free) {
-    if (!in_use.contains(slot.key.number)) remove_all(round, slot);
+    if (!in_use.contains(slot.key.number)) vacate_slot(round, slot, wanted);
   }
 }
 

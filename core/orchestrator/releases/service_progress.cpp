@@ -93,7 +93,7 @@ class SlotSurvey {
         break;
       }
     }
-    if (!current) return false;
+    if (!current || (is_scaled_to_zero(service_) && working_count == 0)) return false;
     const bool is_prepared = is_new(*current) && current->status.state >= TaskState::kReady;
     if (last_end && (last_end == current || !is_prepared) &&
         awaits_image(draft_, liveness_, *last_end))

@@ -212,6 +212,20 @@ TaskProgress job_progress(const Json& tasks, const Json& nodes, uint64_t total, 
   return progress;
 }
 
+// For a service without replicas. A script may copy its data next, so its programs must have ended.
+TaskProgress stop_progress(const Json& tasks, const Json& nodes) {
+  const std::set<std::string> live = live_nodes(nodes);
+  const auto running = static_cast<uint64_t>(std::ranges::count_if(tasks, [&](const Json& task) {
+    const std::string state = text_at(task, "/Status/State");
+    return (state == "running" || state == "starting") && live.contains(text_at(task, "/NodeID"));
+  }));
+  TaskProgress progress;
+  progress.lines.push_back({"overall progress", sum_text(running, 0, "tasks"), 0, false});
+  progress.summary = std::to_string(running) + "/0 running";
+  progress.is_converged = progress.is_idle = running == 0;
+  return progress;
+}
+
 }  // namespace
 
 std::string cause_of(const Json& task, const Json& nodes) {
@@ -235,6 +249,7 @@ TaskProgress measure_progress(const Json& service, const Json& tasks, const Json
                         static_cast<uint64_t>(number_at(mode, "/ReplicatedJob/TotalCompletions")),
                         by_node);
   }
+  if (!by_node && number_at(mode, "/Replicated/Replicas") == 0) return stop_progress(tasks, nodes);
   const std::vector<TaskView> current = current_tasks(tasks, nodes, by_node);
   const auto running = static_cast<uint64_t>(std::ranges::count_if(current, &TaskView::is_running));
   // The control loop creates all tasks of a global service at once, so the existing ones are all.
@@ -252,7 +267,6 @@ TaskProgress measure_progress(const Json& service, const Json& tasks, const Json
   summarize_slots(current, progress);
   // While a global service is updated node by node, all its tasks may run.
   progress.is_converged = running == total && (!by_node || (total > 0 && !is_updating));
-  progress.is_idle = progress.is_converged && total == 0;
   if (!is_updating) detect_stall(current, total, progress);
   return progress;
 }

@@ -67,7 +67,7 @@ Error start_refusal(const api::Call& call, const Task& task) {
   if (service && service->stopped_by == StoppedBy::kUser)
     return conflict(fault + "its stack is stopped, so use `edgeswarm stack start " +
                     label_value(service->spec.labels, kStackLabel) + "`");
-  if (service && service->spec.mode.replicated && slot_count_of(service->spec.mode) == 0)
+  if (service && is_scaled_to_zero(*service))
     return conflict(fault + "use `edgeswarm service scale " + task.service_name + "=1`");
   return conflict(fault + "to get new tasks, use `docker service update --force " +
                   task.service_name + "`");

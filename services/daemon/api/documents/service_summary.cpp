@@ -226,8 +226,10 @@ ServiceOverview service_overview(const Backends& backends, const Service& servic
     out.ports.push_back({port.published, port.protocol, port.mode});
   out.reserved_memory_bytes = service.spec.task->resources.reservations.memory_bytes;
   out.is_suspended = is_suspended(service);
-  count_slots(out, tasks, backends.cluster);
-  count_recurring(out, service, backends);
+  if (!is_scaled_to_zero(service)) {
+    count_slots(out, tasks, backends.cluster);
+    count_recurring(out, service, backends);
+  }
   if (const auto schedule = schedule_of(service.spec); schedule && !schedule->crons.empty())
     out.job = job_overview(*schedule, *service.job_status, tasks, backends.system.now());
   out.duplicate_device = duplicate_device(backends.cluster, service);

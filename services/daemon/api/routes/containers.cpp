@@ -345,8 +345,7 @@ std::string advice_for_name(const Call& call, const std::string& name) {
 std::string advice_for_slot(const Call& call, const Service& service, const std::string& name) {
   const state::Tables& tables = *call.cluster.tables();
   const std::string& owner = service.spec.name;
-  if (service.spec.mode.replicated && service.spec.mode.replicated->replicas.value_or(1) == 0)
-    return "start it with `edgeswarm service scale " + owner + "=1`";
+  if (is_scaled_to_zero(service)) return "start it with `edgeswarm service scale " + owner + "=1`";
   if (service.spec.mode.replicated && call.request.target.path.ends_with("/stop"))
     return "stop it with `edgeswarm service scale " + owner + "=0`";
   for (const auto& task : tables.tasks_of_service(service.id)) {
