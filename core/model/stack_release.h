@@ -63,6 +63,7 @@ enum class ServiceChange : uint8_t {
   kStopped = 8,
   kPaused = 9,
   kStopsForStep = 10,
+  kEnded = 11,
 };
 constexpr auto enum_names(ServiceChange) {
   using enum ServiceChange;
@@ -76,7 +77,8 @@ constexpr auto enum_names(ServiceChange) {
                     EnumName{kLeftByReplacedRelease, "the last release has not finished with it"},
                     EnumName{kStopped, "it starts again"},
                     EnumName{kPaused, "its paused update continues"},
-                    EnumName{kStopsForStep, "it stops for a step that shares its data"}};
+                    EnumName{kStopsForStep, "it stops for a step that shares its data"},
+                    EnumName{kEnded, "it has ended, and starts again"}};
 }
 
 // What a release does with one of its services. It never changes after the release was accepted.

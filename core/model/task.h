@@ -212,8 +212,8 @@ struct Task {
   Shared<TaskWait> waits_for = {};
   // Only in assignments, with `waits_for`: a task with this specification has run before.
   bool has_spec_run = false;
-  // The task was shut down because its service was stopped. It gets a successor when the service
-  // starts again, whatever its restart policy says.
+  // The task was shut down because its service was stopped, or had ended before a deploy or `stack
+  // start`. It gets a successor when the service may run, whatever its restart policy says.
   bool is_suspended = false;
   // The missing sources of bind mounts that its node creates, with commas; only for messages.
   Shared<std::string> created_paths = {};

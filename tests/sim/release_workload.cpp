@@ -208,8 +208,9 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
   return {};
 }
 
-// A deploy runs each step once, and a rollback none. Neither restarts an unchanged service, except for
-// a changed step with its data. Pre: no board has failed since `before`.
+// A deploy runs each step once, also one that nothing awaits, and a rollback none.
+// Neither restarts another unchanged service, except for a changed step with its data.
+// Pre: no board has failed since `before`.
 std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t first_container) {
   const StackRelease& release = *newest();
   if (release.phase != ReleasePhase::kSucceeded) return {};
@@ -231,8 +232,8 @@ std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t fi
              other.task->container.mounts == spec.task->container.mounts;
     };
     std::optional<int> expected;
-    if (DrawnStack::is_step(spec) &&
-        (spec.mode.replicated_job || std::ranges::any_of(release.services, awaits_it)))
+    if (DrawnStack::is_step(spec) && (spec.mode.replicated_job || is_unchanged(spec) ||
+                                      std::ranges::any_of(release.services, awaits_it)))
       expected = release.restored_number == 0 && !release.plans[i].is_orphan ? 1 : 0;
     else if (is_unchanged(spec) && std::ranges::none_of(release.services, is_changed_with_its_data))
       expected = 0;

@@ -7,6 +7,7 @@
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/image_inventory.h"
+#include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/planning.h"
 #include "core/orchestrator/releases/release_supervisor.h"
@@ -172,6 +173,20 @@ bool is_repeated(const Releases& earlier, const ReleaseOrigin& origin) {
   });
 }
 
+// Steps run only in a release, and one that is under way must see how its own tasks have ended.
+void start_ended_services(Draft& draft, const std::vector<Ref<Service>>& services) {
+  std::set<std::string> steps;
+  for (const Ref<Service>& service : services) {
+    for (const Dependency& one : dependencies_of(service->spec.task->container.labels)) {
+      if (one.condition == DependencyCondition::kCompleted) steps.insert(one.service);
+    }
+  }
+  for (const Ref<Service>& service : services) {
+    if (!steps.contains(service->spec.name) && !service->is_skipped && !is_rolling_out(*service))
+      start_ended_slots(draft, *service);
+  }
+}
+
 }  // namespace
 
 Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
@@ -265,6 +280,7 @@ Result<CommandResult> stop_stack(const StopStack& command, Draft& draft,
       one.stopped_by = command.starts ? StoppedBy::kNobody : StoppedBy::kUser;
     });
   }
+  if (command.starts) start_ended_services(draft, services);
   return CommandResult();
 }
 

@@ -5,6 +5,7 @@
 #include "core/model/config_archive.h"
 #include "core/model/job_schedule.h"
 #include "core/orchestrator/crash_loop.h"
+#include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/release_view.h"
 #include "core/orchestrator/releases/service_changes.h"
@@ -165,12 +166,15 @@ void plan_services(const Draft& draft, const StackRelease* proven, WallTime wall
     // Clients never see the login, so a service keeps its own unless they send another one.
     if (service && spec.task->container.login.empty())
       spec.task.own().container.login = service->spec.task->container.login;
-    if (is_declared_step(release, spec) ||
-        (is_same_spec(service.get(), spec) && service->is_skipped))
+    const bool is_skipped = is_same_spec(service.get(), spec) && service->is_skipped;
+    if (is_declared_step(release, spec) || (is_skipped && !starts_if_ended(release, plan)))
       plan.is_step = true;
     plan.was_crashing = service && is_crashing(draft, *service, wall);
     plan.change =
         change_of(release, i, service.get(), proven != nullptr && has_version(*proven, spec));
+    if (plan.change == ServiceChange::kNone && starts_if_ended(release, plan) &&
+        (is_skipped || has_ended_slots(draft, *service)))
+      plan.change = ServiceChange::kEnded;
     const std::set<std::string> prerequisites = prerequisites_of(release, i);
     for (size_t step = 0; step < i; ++step) {
       if (!prerequisites.contains(release.services[step].name)) continue;

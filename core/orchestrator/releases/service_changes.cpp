@@ -7,6 +7,7 @@
 #include "core/model/static_address.h"
 #include "core/model/task_volumes.h"
 #include "core/orchestrator/commands/service_commands.h"
+#include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_progress.h"
 #include "core/orchestrator/slot.h"
@@ -265,6 +266,7 @@ Result<CommandResult> apply_service(Draft& draft, const CommandContext& context,
     // An old migration may refuse newer data, so a rollback does not run it.
     after.is_skipped = plan.is_step && !plan.runs_step();
   });
+  if (starts_if_ended(release, plan)) start_ended_slots(draft, *draft.service(before->id));
   return result;
 }
 

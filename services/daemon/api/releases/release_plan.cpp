@@ -373,7 +373,8 @@ class ReleasePlanner {
       // For a new specification, the differences say more than the name of the reason.
       const bool is_explained = !service || (change == ServiceChange::kNewSpec && !changes.empty());
       if (change != ServiceChange::kNone && !is_explained) changes.emplace_back(to_string(change));
-      if (change == ServiceChange::kStep || change == ServiceChange::kAwaitedStep)
+      if (change == ServiceChange::kStep || change == ServiceChange::kAwaitedStep ||
+          change == ServiceChange::kEnded)
         lines.push_back("Service " + spec.name + " is unchanged; " +
                         std::string(to_string(change)));
       else if (!service || !changes.empty())
