@@ -44,6 +44,7 @@ const BindSource* NodePaths::lost_source(const LocalTask& local) const {
   for (const BindSource& source : local.bind_sources) {
     const HostPath* const found = find_path(found_, source.path);
     if (found == nullptr || found->kind != HostPathKind::kMissing) continue;
+    if (is_created_again(*local.task.spec, found)) continue;
     if (had_data(local, source) || (found->lacks_disk && source.is_written)) return &source;
   }
   return nullptr;
@@ -61,6 +62,7 @@ bool NodePaths::ties(const LocalTask& local) const {
 
 bool NodePaths::may_create(const LocalTask& local, const BindSource& source) const {
   const HostPath* const found = find_path(found_, source.path);
+  if (found != nullptr && found->volatile_kind > HostPathKind::kDirectory) return false;
   return !had_data(local, source) && (found == nullptr || !found->lacks_disk) &&
          (source.is_written || local.status.container.container_id.empty());
 }

@@ -34,7 +34,7 @@ class NodePaths {
   const HostPaths& found() const { return found_; }
   // Returns true if the task's data has been at this source of it, so it must not be created anew.
   bool had_data(const LocalTask& local, const BindSource& source) const;
-  // Returns false if an empty directory could hide that, or an absent disk.
+  // Returns false if an empty directory could hide that, an absent disk, a file or a socket.
   bool may_create(const LocalTask& local, const BindSource& source) const;
   // Returns a source that had data and is missing now, or a written one that lacks its disk; null
   // if there is none.

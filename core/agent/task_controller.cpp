@@ -147,6 +147,7 @@ void TaskController::start(WallTime wall, LocalTask& local) {
         config->health_check ? HealthState::kStarting : HealthState::kHealthy;
   }
   local.status.container.has_kept_volumes = has_kept_volumes(local.task, *config);
+  config->recreated_host_paths = config->settings.created_host_paths;
   for (const BindSource& source : local.bind_sources) {
     if (volumes_.paths().may_create(local, source)) continue;
     std::erase_if(config->settings.created_host_paths,

@@ -2,15 +2,24 @@
 
 #include <algorithm>
 
+#include "core/model/task_settings.h"
+
 namespace es {
 
 namespace {
 
-bool may_hold_data(const Mount& mount) {
+bool is_creatable(const TaskSpec& spec, const std::string& path) {
+  const Labels& labels = spec.container.labels;
+  return labels.contains(kCreateHostPathsLabel) &&
+         std::ranges::count(task_settings_of(labels).created_host_paths, path, normalized_path) > 0;
+}
+
+bool may_hold_data(const TaskSpec& spec, const Mount& mount) {
   if (mount.type != MountType::kBind) return false;
   const std::string path = normalized_path(mount.source);
+  if (is_within(path, "/run")) return is_creatable(spec, path);
   return !path.empty() &&
-         std::ranges::none_of(std::array{"/dev", "/proc", "/sys", "/run", "/var/run"},
+         std::ranges::none_of(std::array{"/dev", "/proc", "/sys", "/var/run"},
                               [&](const char* top) { return is_within(path, top); });
 }
 
@@ -31,14 +40,20 @@ const HostPath* find_path(const HostPaths& paths, std::string_view path) {
   return found != paths.end() && found->path == path ? &*found : nullptr;
 }
 
+bool is_created_again(const TaskSpec& spec, const HostPath* found) {
+  return found != nullptr && found->volatile_kind == HostPathKind::kDirectory &&
+         is_creatable(spec, found->path);
+}
+
 bool has_bind_sources(const TaskSpec& spec) {
-  return std::ranges::any_of(spec.container.mounts, may_hold_data);
+  return std::ranges::any_of(spec.container.mounts,
+                             [&](const Mount& mount) { return may_hold_data(spec, mount); });
 }
 
 std::vector<BindSource> bind_sources(const TaskSpec& spec, const PlaceholderValues* values) {
   std::vector<BindSource> sources;
   for (const Mount& mount : spec.container.mounts) {
-    if (!may_hold_data(mount)) continue;
+    if (!may_hold_data(spec, mount)) continue;
     std::string source = mount.source;
     if (source.find("{{") != source.npos) {
       ContainerSpec container;

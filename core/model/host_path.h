@@ -36,13 +36,16 @@ struct HostPath {
   HostPathKind kind = HostPathKind::kMissing;
   // It is kMissing, because it belongs on a disk that the node's /etc/fstab lists and that is absent.
   bool lacks_disk = false;
+  // If it is kMissing from a tmpfs or from /tmp: what the node has last seen there.
+  HostPathKind volatile_kind = HostPathKind::kMissing;
 
   // A missing path counts, because it would be created as a directory.
   bool holds_data() const;
 
   static constexpr auto kFields =
       field_list(field(1, "Path", &HostPath::path), field(2, "Kind", &HostPath::kind),
-                 field(3, "LacksDisk", &HostPath::lacks_disk));
+                 field(3, "LacksDisk", &HostPath::lacks_disk),
+                 field(4, "VolatileKind", &HostPath::volatile_kind));
   bool operator==(const HostPath&) const = default;
 };
 using HostPaths = std::vector<HostPath>;  // sorted by path
@@ -53,6 +56,10 @@ const HostPath* find_path(const HostPaths& paths, std::string_view path);
 // Returns true if `path` is `directory`, or is in it. Both are normalized.
 bool is_within(std::string_view path, std::string_view directory);
 
+// Returns true if the directory is missing from a tmpfs or from /tmp, and the start of a task with
+// this specification creates it again. `found` may be null.
+bool is_created_again(const TaskSpec& spec, const HostPath* found);
+
 struct BindSource {
   std::string path;  // normalized
   bool is_written = false;
@@ -60,8 +67,8 @@ struct BindSource {
 
 // Returns true if bind_sources() may return something.
 bool has_bind_sources(const TaskSpec& spec);
-// Returns the sources of the bind mounts, except for the root and those in /dev, /proc, /sys and
-// /run. Without `values`, it leaves out those with placeholders.
+// Returns the sources of the bind mounts, except for the root, those in /dev, /proc and /sys, and
+// those in /run that the task may not create. Without `values`, it leaves out those with placeholders.
 std::vector<BindSource> bind_sources(const TaskSpec& spec,
                                      const PlaceholderValues* values = nullptr);
 // Returns true if the container has the label kBindsLabel.

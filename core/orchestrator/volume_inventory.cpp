@@ -172,7 +172,10 @@ void record_host_paths(state::Draft& draft, NodeId node, const HostPaths& paths)
     const bool is_needed = !state::tasks_using(draft, *known).empty() ||
                            (known->exists() && !live_claims(draft, {known}).empty());
     VolumeCopy copy = *known;
-    if (!is_missing)
+    const auto creates_it = [&](const auto& one) {
+      return is_created_again(*one->spec.task, found);
+    };
+    if (!is_missing || std::ranges::any_of(draft.services(), creates_it))
       copy.presence = CopyPresence::kPresent;
     else if (copy.exists())
       copy.presence = CopyPresence::kAbsent;

@@ -87,6 +87,8 @@ std::string SourceCheck::obstacle_to_create(const BindSource& source,
         std::ranges::count(bind_sources(*other->spec), source.path, &BindSource::path) == 0 ||
         !(has_run || (state::holds_reservation(*other) && !other->created_paths->empty())))
       continue;
+    if (is_created_again(*task_.spec, find_path(liveness_.paths_of(other->node_id), source.path)))
+      continue;
     if (!has_run) holders.insert(other->node_id);
     obstacle = "was on " + state::hostname_of(draft_, other->node_id) +
                ", and is missing now; connect its disk";

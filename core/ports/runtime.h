@@ -88,6 +88,8 @@ struct ContainerConfig {
   std::string name;  // "SERVICE.SLOT.TASK"; only for the journal
   Labels labels;
   TaskSettings settings;  // from the labels of the specification, never from those of the image
+  // Sources of bind mounts that are created only if they were directories on a tmpfs or in /tmp.
+  std::vector<std::string> recreated_host_paths = {};
   std::optional<HealthCheck> health_check;  // its test begins with "CMD"
 };
 

@@ -21,6 +21,7 @@
 #include "platform/linux/runtime/resolv_conf_updater.h"
 #include "platform/linux/runtime/secret_mounts.h"
 #include "platform/linux/runtime/user_database.h"
+#include "platform/linux/volumes/volatile_paths.h"
 
 namespace es::runtime {
 
@@ -187,6 +188,8 @@ Result<Bundle> write_bundle(const BundleContext& context, const TaskDirectory& d
   info.default_oom_score_adj = default_oom_score_adj(config);
   info.network_namespace = std::move(network_namespace);
   ES_CHECK(resolve_permissions(context, config, info));
+  ES_CHECK(volumes::recreate_volatile_directories(context.options.volatile_paths_file,
+                                                  config.recreated_host_paths));
   ES_CHECK(check_sources(config));
   ES_TRY(OciConfig oci_config, write_oci_config(config, info));
 

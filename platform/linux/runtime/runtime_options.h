@@ -24,9 +24,10 @@ struct RuntimeOptions {
   std::string run_directory;
   // For the logs of tasks whose log driver writes to the disk; absolute. Empty: they are in memory.
   std::string disk_log_directory;
-  std::string volumes_directory;  // absolute; the files of named volumes
-  std::string oci_runtime;        // absolute path of crun or runc; empty: finds one
-  std::string api_socket;         // the daemon's; see is_api_mount()
+  std::string volumes_directory;         // absolute; the files of named volumes
+  std::string volatile_paths_file = {};  // see volumes::track_volatile_paths()
+  std::string oci_runtime;               // absolute path of crun or runc; empty: finds one
+  std::string api_socket;                // the daemon's; see is_api_mount()
   // A client waits at the API socket of a task. Call uv_accept(), or no further one is reported.
   std::function<void(const loop::Handle<uv_pipe_t>& listener, ApiAccess)> on_api_client;
   CdiResolver resolve_cdi = nullptr;  // null: no CDI name is known

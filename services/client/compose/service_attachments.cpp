@@ -209,8 +209,14 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
 // An empty directory in the place of a file, or of a part of the system, would only hide the fault.
 Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
   constexpr std::string_view kSystem =
-      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /run/* /sbin/* /sys /sys/* "
-      "/usr/bin* /usr/lib* /var/lib/docker/volumes* /var/run*";
+      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /sbin/* /sys /sys/* "
+      "/usr/bin* /usr/lib* /var/lib/docker/volumes* /var/run* "
+      "/run/*.pid /run/*socket /run/avahi-daemon* /run/containerd* /run/cups* /run/dbus* "
+      "/run/docker* "
+      "/run/edgeswarm* /run/*lock /run/log /run/log/* /run/media /run/media/* /run/mount* "
+      "/run/netns* "
+      "/run/NetworkManager* /run/pcscd* /run/pulse* /run/secrets* /run/systemd* /run/udev* "
+      "/run/user* /run/utmp";
   constexpr std::string_view kFiles =
       "*/timezone */localtime */TZ */machine-id */hostname */hosts */passwd */os-release "
       "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py "

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "platform/linux/cgroup/self_protection.h"
+#include "platform/linux/volumes/volatile_paths.h"
 #include "services/daemon/cdi/specification.h"
 
 namespace es::daemon {
@@ -27,6 +28,7 @@ Containers::Containers(loop::Loop& loop, const config::Settings& settings, std::
     : loop_(loop), host_(host), images_(images), member_(member) {
   options_.run_directory = settings.run_dir;
   options_.volumes_directory = settings.data_dir + "/volumes";
+  options_.volatile_paths_file = settings.data_dir + volumes::kVolatilePathsFile;
   options_.disk_log_directory = settings.disk_logs_dir();
   options_.api_socket = config::socket_in(settings.run_dir);
   options_.oci_runtime = settings.runtime;

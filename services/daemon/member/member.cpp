@@ -5,6 +5,7 @@
 #include "platform/linux/crypto/random.h"
 #include "platform/linux/crypto/sha256.h"
 #include "platform/linux/volumes/host_paths.h"
+#include "platform/linux/volumes/volatile_paths.h"
 
 namespace es::daemon {
 
@@ -122,7 +123,12 @@ void Member::describe(const crypto::NodeIdentity& identity) {
 
 void Member::scan_paths(std::vector<std::string> paths) {
   path_scans_.start<HostPaths>(
-      [paths = std::move(paths)](const loop::Job&) { return volumes::examine_paths(paths); },
+      [paths = std::move(paths),
+       record = ports_.data_dir + volumes::kVolatilePathsFile](const loop::Job&) {
+        HostPaths found = volumes::examine_paths(paths);
+        volumes::track_volatile_paths(record, found);
+        return found;
+      },
       [this](Result<HostPaths> found) {
         if (found.ok() && !node().has_left())
           driver_->handle(node::PathsScanned{std::move(*found)});

@@ -139,10 +139,11 @@ TEST_CASE("keys become other settings of the task") {
     CHECK(translated("image: a, " + std::string(one.keys),
                      "/TaskTemplate" + std::string(one.pointer)) == one.expected);
   }
-  const std::string binds = "image: a, volumes: ['/a:/a', '/b:/b:ro', '/run/c:/c', '/d:/d']";
+  const std::string binds =
+      "image: a, volumes: ['/a:/a', '/b:/b:ro', '/run/dbus:/c', '/run/d:/d', '/run/media/e:/e']";
   const std::string label = "/TaskTemplate/ContainerSpec/Labels/edgeswarm.create-host-paths";
   CHECK(translated(binds + ", deploy: {placement: {max_replicas_per_node: 1}}", label) == "null");
-  CHECK(translated(binds, label) == R"("/a,/b,/d")");
+  CHECK(translated(binds, label) == R"("/a,/b,/run/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
 }
