@@ -86,6 +86,12 @@ std::string kept_volume(const Task& task, const std::string& target) {
   return anonymous_volume_prefix(task) + std::to_string(hash.value() >> 24);
 }
 
+// A tmpfs stands for the key `tmpfs` of a Compose file, and so is empty at each start.
+bool passes_to_successor(const Task& task, const Mount& anonymous) {
+  return keeps_anonymous_volumes(task) &&
+         !Volume{{}, {}, anonymous.volume.driver.options}.is_tmpfs();
+}
+
 // Each VOLUME of the image gets an anonymous volume, unless the service mounts something there.
 std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
                              const ports::ImageConfig& image) {
@@ -104,8 +110,8 @@ std::vector<Mount> mounts_of(const Task& task, const ContainerSpec& spec,
   size_t count = 0;
   for (Mount& mount : mounts) {
     if (!mount.is_volume() || !mount.source.empty()) continue;
-    mount.source = keeps_anonymous_volumes(task) ? kept_volume(task, mount.target)
-                                                 : anonymous_volume(task.id, count++);
+    mount.source = passes_to_successor(task, mount) ? kept_volume(task, mount.target)
+                                                    : anonymous_volume(task.id, count++);
     mount.volume.labels[kAnonymousLabel] = "";
   }
   return mounts;
@@ -261,9 +267,9 @@ void add_file_images(const Task& task, const std::vector<std::string>& roots,
 }
 
 bool has_kept_volumes(const Task& task, const ports::ContainerConfig& config) {
-  return keeps_anonymous_volumes(task) && std::ranges::any_of(config.mounts, [](const Mount& one) {
-           return one.volume.labels.contains(kAnonymousLabel);
-         });
+  return std::ranges::any_of(config.mounts, [&](const Mount& one) {
+    return one.volume.labels.contains(kAnonymousLabel) && passes_to_successor(task, one);
+  });
 }
 
 std::vector<std::string> named_volumes(const Task& task, const NodeDescription& node) {

@@ -600,9 +600,11 @@ Status VolumeStore::move_seed(const std::string& name) const {
   return os::remove_tree(seed);
 }
 
-// It stays until the volume is removed, or the node restarts.
+// It stays until the volume is removed, or the node restarts. An anonymous one is new for each
+// container, also if the node restarts the same task.
 Status VolumeStore::mount_tmpfs(const Volume& volume, int source) const {
   const std::string data = data_path(volume.name);
+  if (volume.labels.contains(kAnonymousLabel)) umount2(data.c_str(), MNT_DETACH | UMOUNT_NOFOLLOW);
   if (os::device_of(data) != os::device_of(directory_of(volume.name))) return {};
   ES_TRY(const os::FileHandle memory, new_tmpfs(volume.option("o")));
   if (source >= 0) ES_CHECK(copy_tree(source, memory.get()));
