@@ -20,7 +20,7 @@ Status check_bind(const Volume& volume) {
     return invalid("a volume with o=bind needs the option device with an absolute path");
   const auto has = [&](const char* flag) { return volume.has_flag(flag); };
   const auto known = std::ranges::count_if(
-      std::array{"bind", "rbind", "ro", "rw", "nosuid", "nodev", "noexec"}, has);
+      std::array{"bind", "rbind", "ro", "rw", "nosuid", "nodev", "noexec", "defaults"}, has);
   if (known == std::ranges::count(volume.option("o"), ',') + 1) return {};
   return unsupported("a volume with o=bind supports only ro, rw, nosuid, nodev and noexec");
 }

@@ -139,6 +139,13 @@ constexpr KeyGroup kKeyGroups[] = {
     {"configs", "name external* labels* file environment content template_driver"},
 };
 
+// Returns true if the value asks for nothing, as when it comes from a variable that is not set.
+bool is_default_value(const Value& value) {
+  if (value.key == "runtime" && (value.text == "runc" || value.text == "crun")) return true;
+  if (value.key == "use_api_socket" && !bool_of(value).value_or(true)) return true;
+  return value.text.empty() && value.children.empty();
+}
+
 }  // namespace
 
 std::span<const KeyGroup> key_groups() { return kKeyGroups; }
@@ -152,6 +159,7 @@ Status check_section(const Value& map, std::string_view section,
       known.append(key).append(group.support < kIgnored ? " " : "* ");
       const Value& value = map[key];
       if (!value || group.support < kIgnored) continue;
+      if (group.support == kRefused && is_default_value(value)) continue;
       if (group.support == kRefused)
         return value.make_error(std::string("stacks do not allow this key; ") + group.note);
       warnings.push_back(value.diagnostic(std::string("stacks ignore this key; ") + group.note));

@@ -153,6 +153,7 @@ Result<Value> Project::parse(std::string_view text, const std::string& file) {
     if (!added["version"] || is_written_for_swarm(added)) return invalid(message);
     warnings.push_back(message + "; as in Compose 1, the last one counts");
   }
+  if (!added) added.kind = kMapping;  // An override or an included file may have only comments.
   if (added.kind != kMapping)
     return added.make_error("a compose file must be a mapping with the key services");
   std::erase_if(added.children, [](const Value& one) {
@@ -270,8 +271,8 @@ Result<Project> load_project(const std::vector<std::string>& paths, std::string 
 
 Result<bool> bool_of(const Value& value) {
   const std::string word = lowered(value.text);
-  if (word == "true" || word == "yes" || word == "on") return true;
-  if (!value || word == "false" || word == "no" || word == "off") return false;
+  if (word == "true" || word == "yes" || word == "y" || word == "on") return true;
+  if (!value || word == "false" || word == "no" || word == "n" || word == "off") return false;
   return value.make_error("must be true or false");
 }
 

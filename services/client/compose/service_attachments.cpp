@@ -138,29 +138,31 @@ Status ServiceBuilder::read_file_reference(const Value& value, const char* flag)
 
 // "/run:size=1m,mode=755"
 Status ServiceBuilder::read_tmpfs(const Value& value, const char* flag) {
+  if (value.kind == Value::Kind::kScalar && value.text.empty()) return {};
   const auto [target, options] = cut_at(value.text, ':');
   std::string fields = "type=tmpfs" + csv_field("target", target);
   std::string flags = "o=nosuid,nodev";
   bool has_exec = false;
-  bool has_owner = false;
+  bool needs_volume = false;
   for (const std::string_view option : split_nonempty(options, ',')) {
     const std::string_view name = cut_at(option, '=').first;
     if (name == "exec" || name == "noexec") {
       has_exec = name == "exec";
     } else if (name == "size" || name == "mode") {
+      needs_volume = needs_volume || option.ends_with('%');
       fields.append(",tmpfs-").append(option);
       flags.append(",").append(option);
     } else if (name == "uid" || name == "gid") {
-      has_owner = true;
+      needs_volume = true;
       flags.append(",").append(option);
     } else if (name != "rw" && name != "nosuid" && name != "nodev" && name != "relatime") {
       project_.warnings.push_back(
           value.diagnostic("stacks ignore the option " + shortened(option)));
     }
   }
-  // A tmpfs mount has neither setting, but an anonymous volume of that type has. Images with
+  // A tmpfs mount lacks these settings, but an anonymous volume of that type has them. Images with
   // s6-overlay run programs in /run.
-  if (has_exec || has_owner) {
+  if (has_exec || needs_volume) {
     fields = "type=volume,volume-nocopy,volume-opt=type=tmpfs,volume-opt=device=tmpfs" +
              csv_field("volume-opt", has_exec ? flags : flags + ",noexec") +
              csv_field("target", target);

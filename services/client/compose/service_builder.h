@@ -51,6 +51,7 @@ class ServiceBuilder {
 
   // Each of these reads one value, or one entry, for the flag of its rule.
   Status read_text(const Value& value, const char* flag);
+  Status read_optional_text(const Value& value, const char* flag);
   Status read_bool(const Value& value, const char* flag);
   Status read_pair(const Value& value, const char* flag);
   Status read_variable(const Value& value, const char* flag);
@@ -60,6 +61,7 @@ class ServiceBuilder {
   Status read_stdin_open(const Value& value, const char* flag);
   Status read_health_test(const Value& value, const char* flag);
   Status read_restart(const Value& value, const char* flag);
+  Status read_restart_condition(const Value& value, const char* flag);
   Status read_host(const Value& value, const char* flag);
   Status read_ulimit(const Value& value, const char* flag);
   Status read_preference(const Value& value, const char* flag);

@@ -48,6 +48,12 @@ Status ServiceBuilder::read_text(const Value& value, const char* flag) {
   return set(flag, value.text, value);
 }
 
+// An empty text comes from a variable that is not set.
+Status ServiceBuilder::read_optional_text(const Value& value, const char* flag) {
+  ES_CHECK(check_scalar(value));
+  return value.text.empty() ? Status() : set(flag, value.text, value);
+}
+
 Status ServiceBuilder::read_bool(const Value& value, const char* flag) {
   ES_TRY(const bool is_on, bool_of(value));
   return is_on || value.key == "init" ? set(flag, is_on ? "true" : "false", value) : Status();
@@ -61,7 +67,7 @@ Status ServiceBuilder::read_pair(const Value& value, const char* flag) {
 
 // A variable without a value takes it from the client's environment.
 Status ServiceBuilder::read_variable(const Value& value, const char* flag) {
-  if (value) return read_pair(value, flag);
+  if (value || value.key.empty()) return read_pair(value, flag);
   const auto own = project_.variables.find(value.key);
   return set(flag, own == project_.variables.end() ? value.key : value.key + "=" + own->second,
              value);
@@ -104,17 +110,28 @@ Status ServiceBuilder::read_restart(const Value& value, const char*) {
         value.diagnostic("stacks ignore this value; use deploy.restart_policy"));
     return {};
   }
-  if (when == "no" || when == "false") return set("restart-condition", "none", value);
+  if (when == "no" || when == "none" || when == "false")
+    return set("restart-condition", "none", value);
   if (when != "on-failure")
     return value.make_error("must be no, always, unless-stopped or on-failure[:ATTEMPTS]");
   ES_CHECK(set("restart-condition", "on-failure", value));
   return attempts.empty() ? Status() : set("restart-max-attempts", std::string(attempts), value);
 }
 
-// "name:ip", "name=ip", or a member of a mapping
+// Compose also takes the values of `restart` here.
+Status ServiceBuilder::read_restart_condition(const Value& value, const char* flag) {
+  if (value.text == "always" || value.text == "unless-stopped") return set(flag, "any", value);
+  return set(flag, value.text == "no" ? "none" : value.text, value);
+}
+
+// "name:ip", "name=ip", or a member of a mapping, which may have a list of addresses
 Status ServiceBuilder::read_host(const Value& value, const char* flag) {
-  const bool is_member = service_["extra_hosts"].kind == Value::Kind::kMapping;
-  return set(flag, host_entry(is_member ? value.key + ":" + value.text : value.text), value);
+  if (service_["extra_hosts"].kind != Value::Kind::kMapping)
+    return set(flag, host_entry(value.text), value);
+  for (const Value& one :
+       value.kind == Value::Kind::kSequence ? value.children : std::span(&value, 1))
+    ES_CHECK(set(flag, host_entry(value.key + ":" + one.text), value));
+  return {};
 }
 
 Status ServiceBuilder::read_ulimit(const Value& value, const char* flag) {

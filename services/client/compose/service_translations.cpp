@@ -114,6 +114,7 @@ Status ServiceBuilder::read_cpu_quota(const Value& value, const char*) {
 }
 
 Status ServiceBuilder::read_uts(const Value& value, const char* flag) {
+  if (value.text.empty()) return {};
   if (value.text != "host") return value.make_error("must be host");
   return set(flag, "{{.Node.Hostname}}", value);
 }

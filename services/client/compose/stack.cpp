@@ -50,7 +50,10 @@ Result<Json> network_spec(Project& project, const Value& network) {
   if (!reserved.empty()) spec["Labels"][kReservedAddressesLabel] = joined_with(reserved, ",");
   ES_TRY(spec["Options"], object_of(network["driver_opts"]));
   for (const Value& option : network["driver_opts"].children) {
-    if (!option.key.starts_with(kBridgeOptionPrefix)) continue;
+    if (option.text.empty() && option.key != "encrypted") spec["Options"].erase(option.key);
+    const bool is_for_bridge = option.key.starts_with(kBridgeOptionPrefix) ||
+                               option.key == "com.docker.network.enable_ipv6";
+    if (!is_for_bridge) continue;
     spec["Options"].erase(option.key);
     project.warnings.push_back(
         option.diagnostic("stacks ignore this key; an overlay has no bridge"));
@@ -123,6 +126,18 @@ bool is_used(const std::vector<StackObject>& services, const char* list, const c
   });
 }
 
+// Some files make a volume an NFS share or a directory by variables, and leave these empty otherwise.
+void remove_empty_driver_options(Value& document) {
+  Value* const volumes = document.find("volumes");
+  if (volumes == nullptr) return;
+  const auto is_empty = [](const Value& one) { return one.text.empty() && one.children.empty(); };
+  for (Value& volume : volumes->children) {
+    const Value& options = volume["driver_opts"];
+    if (!options.children.empty() && std::ranges::all_of(options.children, is_empty))
+      volume.erase("driver_opts");
+  }
+}
+
 // Adds the volumes that a service mounts, unless options say where their data is.
 void add_volumes(const Project& project, const std::vector<StackObject>& services,
                  std::vector<StackObject>& objects) {
@@ -145,6 +160,7 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
   project.find_swarm_services();
   ES_CHECK(convert_jobs_to_services(project));
   ES_CHECK(apply_profiles(project));
+  remove_empty_driver_options(project.document);
   const Value& document = project.document;
   if (document["services"].children.empty())
     return document.make_error("the stack has no services");
@@ -167,6 +183,10 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
       ES_CHECK(check_section(file, kind + "s", project.warnings));
       // Only a build may need it, or a service whose profile is off.
       if (kind == "secret" && !is_used(services, "Secrets", "/SecretName", project.name_of(file)))
+        continue;
+      // Another stack may use a config, so one is left out only if this stack cannot provide it.
+      if (kind == "config" && !is_used(services, "Configs", "/ConfigName", project.name_of(file)) &&
+          (is_external(file) || (file["file"] && !os::exists(project.absolute(file["file"].text)))))
         continue;
       ES_TRY(Json spec, file_spec(project, file));
       objects.push_back({kind, project.name_of(file), file.diagnostic(""), std::move(spec)});

@@ -76,7 +76,9 @@ TEST_CASE("an ignored key warns, a refused key fails, and no value of a key cras
         Project project{"s", "/none", {}, {}, {}};
         const std::string result =
             last_service(project, "services: {web: {image: a, " + key + ": " + shape + "}}", "");
-        CHECK((result.find("do not allow") != result.npos) == (group.support == Support::kRefused));
+        const bool is_refused =
+            group.support == Support::kRefused && std::string_view(shape) != "''";
+        CHECK((result.find("do not allow") != result.npos) == is_refused);
         if (group.support == Support::kIgnored) CHECK(project.warnings.size() == 1);
       }
     }
@@ -118,6 +120,14 @@ TEST_CASE("keys become other settings of the task") {
            Case{"mem_reservation: 2k", "/Resources/Reservations/MemoryBytes", "2048"},
            Case{"cpus: 0.5", "/Resources/Limits/NanoCPUs", "500000000"},
            Case{"cpu_quota: 25000", "/Resources/Limits/NanoCPUs", "250000000"},
+           Case{"deploy: {restart_policy: {condition: always}}", "/RestartPolicy/Condition",
+                R"("any")"},
+           Case{"deploy: {restart_policy: {condition: 'no'}}", "/RestartPolicy/Condition",
+                R"("none")"},
+           Case{"runtime: runc, volumes_from: [], uts: '', tmpfs: '', dns: '', environment: ['']",
+                "/ContainerSpec/DNSConfig", "null"},
+           Case{"extra_hosts: {a: [10.0.0.1, '::1']}", "/ContainerSpec/Hosts",
+                R"(["10.0.0.1 a","::1 a"])"},
            Case{"pids_limit: -1", "/Resources", "null"},
            Case{"ipc: host, shm_size: 1m", "/ContainerSpec/Labels/edgeswarm.shm-size", "null"},
            Case{"restart: 'no'", "/RestartPolicy/Condition", R"("none")"},
@@ -146,6 +156,16 @@ TEST_CASE("keys become other settings of the task") {
   CHECK(translated(binds, label) == R"("/a,/b,/run/d")");
   CHECK(translated("build: .", "/BuiltImages") ==
         R"(["s-web:latest","myproject-web:latest","s_web:latest","myproject_web:latest"])");
+}
+
+TEST_CASE("empty files, empty driver options and unused configs ask for nothing") {
+  Project project{"s", "/none", {}, {}, {}};
+  CHECK(project.add_file("# nothing", "f").ok());
+  CHECK(last_service(project,
+                     "services: {web: {image: a, volumes: ['data:/data']}}\n"
+                     "volumes: {data: {driver_opts: {type: '', o: '', device: ''}}}\n"
+                     "configs: {unused: {file: absent}}",
+                     "/TaskTemplate/ContainerSpec/Mounts/0/VolumeOptions/DriverConfig") == "null");
 }
 
 TEST_CASE("in a file for Compose 1, the last of repeated keys counts, with a warning") {

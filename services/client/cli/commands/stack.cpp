@@ -275,7 +275,10 @@ Result<int> stack_config(Call& call) {
   if (!add_default_file(source.files)) return syntax.usage_error(kNoComposeFile);
 
   ES_TRY(compose::Project project, source.load("stack"));
-  ES_CHECK(plan_with_warnings(call.console, project));
+  // A file that others include may have only networks or volumes.
+  const compose::Value& document = project.document;
+  if (document.children.empty() || !document["services"].children.empty() || document["jobs"])
+    ES_CHECK(plan_with_warnings(call.console, project));
   call.console.out(compose::write_yaml(project.document));
   return kExitSuccess;
 }
