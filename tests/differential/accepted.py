@@ -69,6 +69,10 @@ ROWS = (
     Row(r"process after edit keys: new \| same",
         "An edit that does not concern the container, as of `ports` or `expose`, restarts nothing.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose"}),
+    Row(r"process after .*: new \| same|image after .*: version N \| version N",
+        "`pull_policy: always` updates only its own service. Compose also updates the others that name the same image.",
+        "A deploy [changes what was asked](releases.md#what-changes), and the others may have data. `--pull` updates all.",
+        lambda one: one.keys.get("pull_policy") != "always" and has_pulled_for_another(one)),
     Row(r"process after edit files: same \| new",
         "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
         "The files [travel with the stack](differences-from-swarm.md#relative-bind-mounts), so an edit can be rolled back.",
@@ -125,6 +129,20 @@ def has_ended(difference):
         if "service" not in step and step["event"] not in ("reboot", "power cut"):
             break
     return False
+
+
+def has_pulled_for_another(difference):
+    """Whether a service with `pull_policy: always` has taken a moved tag: for a process in this step, for an image since the last pull."""
+    is_moved = is_pulled = False
+    for step in difference.day:
+        is_moved |= step["event"] == "move tag"
+        is_pulled &= difference.aspect == "image"
+        is_deploy = "service" not in step and step["event"] not in ("reboot", "power cut", "stop and start")
+        if step["event"] == "pull":
+            is_moved = is_pulled = False
+        elif is_moved and is_deploy and any(keys.get("pull_policy") == "always" for keys in step["document"]["services"].values()):
+            is_moved, is_pulled = False, True
+    return is_pulled
 
 
 def row_for(difference):
