@@ -160,7 +160,8 @@ class HostBackend {
 class TaskBackend {
  public:
   virtual ~TaskBackend() = default;
-  // Each has only its listed_addresses().
+  // Each has only its listed_addresses(). The `host_ports` of one with a container name also have
+  // the ports that its service publishes on all nodes.
   virtual std::vector<Task> local_tasks() const = 0;
   // Returns the status that this node has observed since it started, for one of its own tasks.
   virtual std::optional<TaskStatus> observed_status(TaskId task) const = 0;

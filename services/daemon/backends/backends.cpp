@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "core/model/container_name.h"
 #include "platform/linux/board/health_conditions.h"
 #include "platform/linux/cgroup/host.h"
 #include "platform/linux/crypto/ca.h"
@@ -113,17 +114,22 @@ std::vector<Network> LocalTasks::local_networks() const {
 std::vector<Task> LocalTasks::local_tasks() const {
   std::vector<Task> tasks;
   const runtime::ContainerRuntime* const runtime = node_.containers.runtime();
-  const auto publishes = [&](ServiceId id) {
-    if (runtime == nullptr) return false;
+  const auto ingress_ports = [&](ServiceId id) -> std::vector<PublishedPort> {
+    if (runtime == nullptr) return {};
     const wire::ServiceEntry* const service = runtime->network().name_server().names().service(id);
-    return service != nullptr && !service->ports.empty();
+    return service != nullptr ? service->ports : std::vector<PublishedPort>();
   };
   if (const Member* member = node_.member.get()) {
     for (const auto& [id, local] : member->node().agent().tasks()) {
       tasks.push_back(local.task);
       tasks.back().status = local.status;
+      // A container of Compose shows the published ports as its own, and has no ingress network.
+      // Traefik takes the port from there, and any network, although it reaches nothing in that one.
+      const bool is_compose = !container_name_pattern(*local.task.spec).empty();
+      const std::vector<PublishedPort> published = ingress_ports(local.task.service_id);
+      if (is_compose) std::ranges::copy(published, std::back_inserter(tasks.back().host_ports));
       tasks.back().addresses =
-          listed_addresses(local.task.addresses, publishes(local.task.service_id));
+          listed_addresses(local.task.addresses, !is_compose && !published.empty());
     }
   }
   return tasks;

@@ -91,6 +91,11 @@ std::string name_of(const Backends& backends, NetworkId id) {
   return network == known.end() ? id.to_string() : network->spec.name;
 }
 
+// Docker's clients expect one address, so a range appears without its length.
+std::string host_ip_of(const PublishedPort& port) {
+  return port.address.empty() ? "0.0.0.0" : std::string(cut_at(port.address, '/').first);
+}
+
 Json network_settings(const Backends& backends, const Task& task) {
   Json ports = Json::object();
   // Without a label that names the port, Traefik takes the lowest of these.
@@ -100,7 +105,7 @@ Json network_settings(const Backends& backends, const Task& task) {
   for (const PublishedPort& port : task.host_ports) {
     const std::string key =
         std::to_string(port.target) + "/" + std::string(to_string(port.protocol));
-    ports[key].push_back({{"HostIp", "0.0.0.0"}, {"HostPort", std::to_string(port.published)}});
+    ports[key].push_back({{"HostIp", host_ip_of(port)}, {"HostPort", std::to_string(port.published)}});
   }
   Json networks = Json::object();
   for (const NetworkAddress& one : task.addresses) {
@@ -170,7 +175,7 @@ Json summary_ports(StorageBackend& storage, const Task& task) {
   std::vector<std::string> exposed;
   if (image) exposed = image->config.exposed_ports;
   for (const PublishedPort& port : task.host_ports) {
-    ports.push_back({{"IP", "0.0.0.0"},
+    ports.push_back({{"IP", host_ip_of(port)},
                      {"PrivatePort", port.target},
                      {"PublicPort", port.published},
                      {"Type", to_string(port.protocol)}});
