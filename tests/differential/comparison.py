@@ -20,6 +20,7 @@ from .projects import SERVICES
 from .sides import Compose, Edgeswarm
 
 PATIENCE_S = 4  # A new difference must last this long, because names and routes take a moment to reach the other board.
+DIVERGENCES = ("command", "running", "owner's network")  # When one of these aspects differs, nothing else can be compared.
 PEER_SCRIPT = b'#!/bin/sh\nprintf "Content-Type: text/plain\\r\\n\\r\\n%s %s" "$PROBE_SERVICE" "$REMOTE_ADDR"\n'
 
 
@@ -76,7 +77,7 @@ def observe_patiently(side, step):
 def differing_keys(theirs, ours):
     """Leaves out what only follows from another difference."""
     keys = sorted(key for key in theirs.keys() | ours.keys() if theirs.get(key) != ours.get(key))
-    for cause in ("command", "running"):
+    for cause in DIVERGENCES:
         if causes := [key for key in keys if key[1] == cause]:
             return causes
     keys = [key for key in keys if not (key[1].startswith(("data /layer", "data /mnt/tmpfs")) and (key[0], "process") in keys)]
@@ -157,6 +158,6 @@ class Comparison:
             if is_last or not new:
                 unaccepted.update(without_row)
                 self.used_rows.update(filter(None, rows))
-                return new, any(one.aspect in ("command", "running") for one in differences) or self._sides[0].error
+                return new, any(one.aspect in DIVERGENCES for one in differences) or self._sides[0].error
             deadline = deadline or time.monotonic() + PATIENCE_S * TIMEOUT_SCALE
             time.sleep(1)

@@ -6,7 +6,7 @@ import re
 
 from lib.waiting import TIMEOUT_SCALE
 
-from .projects import SERVICES, STATIC_PREFIX
+from .projects import GUEST, SERVICES, STATIC_PREFIX
 
 INTERNET_CLIENT = "203.0.113.9"
 LABELS = ("own.zone", "own.file", "com.docker.compose.project", "com.docker.compose.service")
@@ -21,9 +21,13 @@ def observe(side, step):
     targets = " ".join(target for name in services if name in running for target in targets_of(side, name, services))
     for container in containers:
         name = container.service
-        for aspect, value in (*seen_by_program(side, name, container, targets), *seen_in_api(side, name, container, services),
+        for aspect, value in (*seen_by_program(side, name, container, services, targets), *seen_in_api(side, name, container, services),
                               *seen_at_ports(side, name, services.get(name, {}))):
             seen[name, aspect].add(anonymous(side, value))
+    namespaces = {name: seen.pop((name, "namespace"), None) for name in SERVICES}
+    for name in running:
+        if services.get(name, {}).get("network_mode") == GUEST:
+            seen[name, "owner's network"].add("shared" if namespaces[name] == namespaces[SERVICES[0]] else "lost")
     return {(name, "command"): "fails" for name in [step.get("service", SERVICES[0])] if side.error} | {
         key: ", ".join(sorted(values)) for key, values in seen.items() if any(values)}
 
@@ -46,17 +50,23 @@ def targets_of(side, name, services):
     return [f"{kind}:{name}={host}:800{number}" for kind, host in hosts.items()]
 
 
-def seen_by_program(side, name, container, targets):
+def network_owner(name, services):
+    """The service in whose network namespace this one runs."""
+    return SERVICES[0] if services.get(name, {}).get("network_mode") == GUEST else name
+
+
+def seen_by_program(side, name, container, services, targets):
     answer = side.ask(container, f"look {targets}")
     yield "process", "same" if answer.pop("start") in side.starts else "new"
+    owner = network_owner(name, services)
     addresses = answer.pop("addresses").split()
     for aspect, value in answer.items():
         if aspect.startswith("reach ") and value:
             value, peer = value.split()
             # With a name, it is open which of several networks carries the connection.
-            is_static = aspect.startswith("reach static") and peer == f"{STATIC_PREFIX}{SERVICES.index(name)}"
+            is_static = aspect.startswith("reach static") and peer == f"{STATIC_PREFIX}{SERVICES.index(owner)}"
             kind = "static address" if is_static else "own address" if peer in addresses else "other"
-            yield aspect.replace("reach", "peer").replace(f":{name}", ":itself"), kind
+            yield aspect.replace("reach", "peer").replace(f":{owner}", ":itself"), kind
         yield aspect, value
 
 

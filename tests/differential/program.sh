@@ -40,6 +40,7 @@ look() {
   echo "process 1=$((PROBE_PID == 1))"
   echo "image=$(cat /version)"
   echo "hostname=$(hostname)"
+  echo "namespace=$(readlink /proc/self/ns/net)"
   echo "addresses=$(ip -o -4 address | awk -F '[ /]+' '{ printf "%s ", $4 }')"
   echo "open files=$(awk '/open files/ { print $4, $5 }' /proc/self/limits)"
   echo "oom_score_adj=$(cat /proc/self/oom_score_adj)"

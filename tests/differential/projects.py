@@ -9,6 +9,7 @@ from hypothesis import strategies
 
 SERVICES = ("app", "db", "web")
 STATIC_PREFIX = "172.29.7.1"  # The number of the service follows.
+GUEST = f"service:{SERVICES[0]}"  # This `network_mode` shares the network of the first service.
 EVENTS = ("deploy again", "edit keys", "edit files", "move tag", "pull", "crash", "finish", "stop and start", "stop container",
           "reboot", "power cut", "remove and deploy")
 
@@ -40,7 +41,7 @@ LIFE = (
      "/volumes": {"schema": {}}},
 )
 NAMES = (
-    {"container_name": "PROJECT-own-@"}, {"hostname": "host-@"}, {"links": ["app:link-app"]},
+    {"container_name": "PROJECT-own-@"}, {"hostname": "host-@"}, {"links": ["app:link-app"]}, {"network_mode": GUEST},
     {"networks": {"default": {"aliases": ["alias-@"]}}},
     {"networks": {"back": {}}, "/networks": {"back": {"driver": "bridge"}}},
     {"networks": {"default": {}, "inner": {}}, "/networks": {"inner": {"internal": True}}},
@@ -91,6 +92,8 @@ def conflicting_keys(name, service, first):
         yield from ("networks", "links")
     if "network_mode" in first:
         yield "links"
+    if service.get("network_mode") == GUEST:
+        yield from ("ports", "expose", "hostname", "extra_hosts", "dns_search", "dns_opt", "sysctls", "scale")
     if service.get("network_mode") == "host":
         yield from ("sysctls", "scale")
     if "container_name" in service or "ports" in service or "fixed" in service.get("networks", ()):
@@ -106,6 +109,8 @@ def document_of(fragments_by_service):
         for fragment in (BASE, *fragments):
             service = services[name] = merged(service, json.loads(json.dumps(fragment).replace("@", name).replace("#", str(number))))
         top = merged(top, {key[1:]: service.pop(key) for key in list(service) if key.startswith("/")})
+        if service.get("network_mode") == GUEST and (number == 0 or "scale" in services[SERVICES[0]]):
+            del service["network_mode"]
         for key in list(conflicting_keys(name, service, services[SERVICES[0]])):
             service.pop(key, None)
     return merged({"services": services}, top)
