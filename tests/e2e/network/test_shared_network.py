@@ -1,0 +1,88 @@
+"""A guest in the network of another service: `network_mode: service:NAME`."""
+import json
+import os
+import signal
+import subprocess
+
+import pytest
+
+from lib.name_server import replaced_resolv_conf
+from lib.waiting import wait_for
+
+pytestmark = pytest.mark.story
+
+
+@pytest.fixture(scope="module")
+def manager(lab):
+    return lab.form(("m1",), ("w1",))
+
+
+def deploy(manager, **guest):
+    services = {"vpn": {"hostname": "tunnel", "cap_add": ["NET_ADMIN"], "sysctls": {"net.ipv4.tcp_keepalive_time": 77}},
+                "app": {"network_mode": "service:vpn", "restart": "no", "command": "httpd -f -h /etc",
+                        "healthcheck": {"test": "wget -qO- 127.0.0.1/hostname", "interval": "1s"},
+                        "deploy": {"placement": {"constraints": ["node.hostname==w1"]}}, **guest},
+                "peer": {}}
+    services = {name: {"image": "busybox", "init": True, "command": "sleep 1d", **one} for name, one in services.items()}
+    return manager.call("stack", "deploy", "-c", manager.lab.write("c.yaml", json.dumps({"services": services})), "s")
+
+
+def pid_of(manager, service):
+    return manager.running(service)[0]["Status"]["ContainerStatus"]["PID"]
+
+
+def answers(manager):
+    return manager.es("exec", "s_peer", "timeout", "2", "wget", "-qO-", "vpn/hostname", check=False) == "tunnel"
+
+
+def test_settings_of_the_owner_are_refused(manager):
+    for key, value in {"ports": ["80:80"], "hostname": "a", "dns": "192.0.2.1", "extra_hosts": ["a:192.0.2.1"]}.items():
+        assert f"cannot have its own {key}" in " ".join(deploy(manager, **{key: value}).stderr.split())
+
+
+def test_guest_has_the_names_of_its_owner(lab, manager):
+    result = deploy(manager)
+    assert result.returncode == 0, result.stderr
+    assert answers(manager)
+    seen = manager.es("exec", "s_app", "sh", "-c", "hostname; echo $HOSTNAME; cat /proc/sys/net/ipv4/tcp_keepalive_time")
+    assert seen.split() == ["tunnel", "tunnel", "77"]
+    assert manager.es("stack", "run", "s_app", "wget", "-qO-", "127.0.0.1/hostname") == "tunnel"
+    guest, owner = (manager.running(name)[0]["ID"] for name in ("s_app", "s_vpn"))
+    assert lab["w1"].get(f"/containers/{guest}/json")["HostConfig"]["NetworkMode"] == f"container:{owner}"
+
+
+def test_queries_take_the_routes_of_the_owner(lab, manager):
+    def closed_port_count():
+        return int(manager.es("exec", "s_vpn", "grep", "^Udp: [0-9]", "/proc/net/snmp").split()[2])
+
+    # Only the shared namespace has this address, so a query from the board would not arrive.
+    manager.es("exec", "s_vpn", "ip", "address", "add", "192.0.2.53", "dev", "lo")
+    assert closed_port_count() == 0
+    with replaced_resolv_conf(lab["w1"], "nameserver 192.0.2.53\n"):
+        manager.es("exec", "s_app", "nslookup", "-type=a", "example.org", check=False)
+    assert closed_port_count() > 0
+    manager.es("exec", "s_vpn", "sh", "-c", "echo nameserver 127.0.0.1 >/etc/resolv.conf")
+    assert manager.es("exec", "s_app", "cat", "/etc/resolv.conf") == "nameserver 127.0.0.1"
+
+
+def test_owner_ends_while_no_daemon_runs(lab, manager):
+    guest, owner = pid_of(manager, "s_app"), pid_of(manager, "s_vpn")
+
+    def routes():
+        return subprocess.check_output(["nsenter", "-n", "-t", str(guest), "ip", "route"])
+
+    lab["w1"].kill_daemon()
+    assert routes()
+    os.kill(owner, signal.SIGKILL)
+    wait_for("the end of all routes", lambda: not routes())
+    lab["w1"].start_daemon()
+    wait_for("the guest in the new network", lambda: answers(manager), 40)
+    assert len(manager.tasks("s_app")) == 1
+
+
+def test_status_names_the_owner(lab, manager):
+    manager.expect_refusal("only one task", "service", "scale", "s_vpn=2")
+    manager.es("service", "scale", "s_vpn=0")
+    wait_for("the reason", lambda: "waiting for service s_vpn" in " ".join(manager.call("status").stdout.split()))
+    manager.es("stack", "rm", "s")
+    wait_for("a clean board", lab["w1"].has_no_task_leftovers)
