@@ -29,6 +29,11 @@ uint64_t bound_slot_of(const Service& service, const Task& task) {
   return service.spec.mode.replicated ? task.slot % kMaxBoundSlots : 0;
 }
 
+// The device with which a VPN makes its tunnel has no wires, and is the same on every node.
+bool depends_on_wiring(const DeviceMapping& device) {
+  return !has_identity(device.host) && device.host != "/dev/net/tun";
+}
+
 const DeviceBinding* find_device_binding(const Service& service, uint64_t slot,
                                          const TaskSpec& spec) {
   const uint64_t placement = placement_hash_of(spec);
@@ -43,6 +48,7 @@ const DeviceBinding* find_device_binding(const Service& service, uint64_t slot,
 }  // namespace
 
 const DeviceBinding* device_binding_of(const Service& service, const Task& task) {
+  if (std::ranges::none_of(devices_of(*task.spec), depends_on_wiring)) return nullptr;
   return find_device_binding(service, bound_slot_of(service, task), *task.spec);
 }
 
@@ -58,7 +64,7 @@ void bind_devices(Draft& draft, const Task& task, const TaskSpec& spec) {
   const Ref<Service> service = draft.service(task.service_id);
   if (!service || service->spec.mode.global || service->spec.mode.global_job) return;
   const DeviceList devices = devices_of(spec);
-  const auto plain = std::ranges::find_if_not(devices, has_identity, &DeviceMapping::host);
+  const auto plain = std::ranges::find_if(devices, depends_on_wiring);
   if (plain == devices.end()) return;
   const uint64_t slot = bound_slot_of(*service, task);
   const DeviceBinding* const known = find_device_binding(*service, slot, spec);
