@@ -3,6 +3,7 @@
 Run this file to rewrite docs/differences-from-compose.md.
 """
 import collections
+import itertools
 import pathlib
 import re
 
@@ -17,6 +18,7 @@ It lists the differences that are intended. [Keys of Compose files](compose-keys
 """
 
 # `kind` is a regular expression for the whole of Difference.kind, which is "ASPECT[ after EVENT]: COMPOSE | EDGESWARM".
+# A row for something that the test does not draw has a kind that never occurs.
 # `applies` gets the Difference, and narrows the row further.
 Row = collections.namedtuple("Row", "kind difference reason applies", defaults=[lambda _: True])
 
@@ -37,9 +39,12 @@ ROWS = (
     Row(r"change through docker\.sock:ro: 2\d\d \| 403",
         "A task that binds `docker.sock` with `:ro` [can only read](guide/security.md#the-read-only-socket).",
         "Otherwise, a fault in a proxy would give root on every board."),
-    Row(r"running after stop container: 0 \| [12]",
+    Row(r"command after docker stop: - \| fails",
         "`docker stop`, `pause` and `rm -f` are refused, and `docker kill` counts as a crash.",
         "A task that has ended cannot start again. The refusal names [`service scale`](compose-files.md#stopping-one-service)."),
+    Row(r"running after (reboot|power cut|stop and start): [12] \| 0",
+        "A service that was scaled to 0 stays so until a deploy. Compose starts a stopped container with `start`, and some at a boot.",
+        "The number of replicas is a setting of the service.", lambda one: is_scaled_to_zero(one)),
     Row(r"ports of expose in the API: .+ \| -",
         "The API does not list the ports of `expose`. Traefik needs the label `loadbalancer.server.port` for a port that is only there.",
         "The key opens nothing. Published ports, and those that the image exposes, are listed."),
@@ -81,7 +86,7 @@ ROWS = (
         "A task sends from its `ipv4_address` and is reached there, but its interface has another address, so it cannot bind that one.",
         "The boards translate the address, so that it can move while a lost board still runs the old task."),
     Row(r"process after edit keys: new \| same",
-        "An edit that does not concern the container, as of `ports` or `expose`, restarts nothing.",
+        "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose"}),
     Row(r"process after .*: new \| same|image after .*: version N \| version N",
         "`pull_policy: always` updates only its own service. Compose also updates the others that name the same image.",
@@ -101,9 +106,11 @@ ROWS = (
     Row(r"mode (/mnt/config|/run/secrets/password): -rw-r--r-- \| -r--r--r--",
         "A config or secret has the mode 0444 unless `mode` is set. With Compose, it has that of its file.",
         "This is the default of the Compose specification. It is read-only in both."),
-    Row(r"mode /mnt/tmpfs(-owned: drwxr-xr-x \| drwx------|: drwxr-xr-x \| drwxrwxrwt)|writable /mnt/tmpfs: - \| yes",
+    Row(r"mode /mnt/tmpfs(-owned: drwxr-xr-x \| drwx------|: drwxr-xr-x \| drwxrwxrwt)"
+        r"|(writable|data) /mnt/tmpfs( after .*)?: - \| (yes|marks)",
         "A `tmpfs` keeps its mode when the program starts again. Docker may change it to 0755.",
-        "The program needs the same permissions at each start.", lambda one: len(one.day) > 1),
+        "The program needs the same permissions at each start.",
+        lambda one: len(one.day) > 1 and (one.aspect.startswith("mode") or "user" in one.keys)),
     Row(r"reach link:SERVICE: - \| SERVICE",
         "An alias in `links` resolves for all services that share a network with its target.",
         "It becomes an alias of the target, which they reach by its name anyway.",
@@ -132,6 +139,7 @@ def uses_the_host(step):
 
 def edited_keys(difference):
     old, new = difference.day[-2]["document"]["services"][difference.service], difference.keys
+    old, new = ({**keys, "volumes": sorted(keys.get("volumes", ()))} for keys in (old, new))
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
 
 
@@ -145,16 +153,24 @@ def has_ended(difference):
     return False
 
 
+def is_deploy(step):
+    return "service" not in step and step["event"] not in ("reboot", "power cut", "stop and start")
+
+
+def is_scaled_to_zero(difference):
+    since_deploy = itertools.takewhile(lambda step: not is_deploy(step), reversed(difference.day))
+    return any(step["event"] == "stop container" and step["service"] == difference.service for step in since_deploy)
+
+
 def has_pulled_for_another(difference):
     """Whether a service with `pull_policy: always` has taken a moved tag: for a process in this step, for an image since the last pull."""
     is_moved = is_pulled = False
     for step in difference.day:
         is_moved |= step["event"] == "move tag"
         is_pulled &= difference.aspect == "image"
-        is_deploy = "service" not in step and step["event"] not in ("reboot", "power cut", "stop and start")
         if step["event"] == "pull":
             is_moved = is_pulled = False
-        elif is_moved and is_deploy and any(keys.get("pull_policy") == "always" for keys in step["document"]["services"].values()):
+        elif is_moved and is_deploy(step) and any(keys.get("pull_policy") == "always" for keys in step["document"]["services"].values()):
             is_moved, is_pulled = False, True
     return is_pulled
 

@@ -3,6 +3,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +18,7 @@ Container = collections.namedtuple("Container", "service id board")
 
 
 class Side:
-    """Subclasses give `COMMANDS`, `call`, `containers` (those that run), `is_busy` and `remove_project`."""
+    """Subclasses give `COMMANDS`, `call`, `containers` (those that run), `is_busy`, `stop_containers` and `remove_project`."""
 
     def __init__(self, *boards):
         self.boards, self.first = boards, boards[0]
@@ -61,6 +62,8 @@ class Side:
                 (board.shut_down if event == "reboot" else board.power_off)()
             for board in self.boards:
                 board.power_on()
+        elif event == "stop container":
+            self.stop_containers([one for one in self.containers() if one.service == service])
         elif service:
             for container in (one for one in self.containers() if one.service == service):
                 self._end_program(event, container)
@@ -70,11 +73,8 @@ class Side:
 
     def _end_program(self, event, container):
         start = self.ask(container, "true")["start"]
-        if event == "stop container":
-            container.board.docker("stop", container.id)
-        else:
-            with contextlib.suppress(Failed):  # The program may end before it has answered.
-                self.ask(container, f"kill -{'USR2' if event == 'crash' else 'USR1'} $PROBE_PID", timeout_s=3)
+        with contextlib.suppress(Failed):  # The program may end before it has answered.
+            self.ask(container, f"kill -{'USR2' if event == 'crash' else 'USR1'} $PROBE_PID", timeout_s=3)
         self._ending.add(start)
 
     def _has_settled(self):
@@ -125,6 +125,10 @@ class Compose(Side):
     def is_busy(self):
         return any(one["State"] == "restarting" for one in self.first.get("/containers/json"))
 
+    def stop_containers(self, containers):
+        for one in containers:
+            self.first.docker("stop", one.id)
+
     def remove_project(self):
         for one in self.first.get("/containers/json?all=1"):
             self.first.request("DELETE", f"/containers/{one['Id']}?force=1")
@@ -149,6 +153,15 @@ class Edgeswarm(Side):
     def is_busy(self):
         return any((task["DesiredState"] in ("ready", "running")) != (task["Status"]["State"] == "running")
                    for task in self.first.get("/tasks"))
+
+    def stop_containers(self, containers):
+        """Does what the refusal of `docker stop` says, so that the day can go on."""
+        if not containers:
+            return
+        refusal = containers[0].board.docker("stop", containers[0].id, check=False).stderr
+        if not (advice := re.search("`edgeswarm (.*?)`", refusal)):
+            raise Failed(f"docker stop names no command: {refusal}")
+        self.first.es(*advice[1].split())
 
     def remove_project(self):
         self.call("rm", "--detach=false")
