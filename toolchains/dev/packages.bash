@@ -209,6 +209,10 @@ fetch_e2e_tools() {
   fetch_packages "$EDGESWARM_CACHE/exfat" exfatprogs exfat-fuse $(apt-cache depends exfat-fuse | awk '/Depends: libfuse/ { print $2 }') ||
     warn "cannot fetch the programs for exFAT"
   fetch_podman || warn "cannot fetch Podman"
+  command -v gpg-agent >/dev/null || ./dev setup gnupg || warn "cannot install GnuPG"
+  fetch_packages "$EDGESWARM_CACHE/pass" golang-docker-credential-helpers pass tree || warn "cannot fetch docker-credential-pass"
+  [[ -x $EDGESWARM_CACHE/tofu/bin/tofu ]] ||
+    micromamba create -q -y -p "$EDGESWARM_CACHE/tofu" -c conda-forge opentofu terraform-provider-docker=4.2.0 || warn "cannot fetch OpenTofu"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
   fetch_from_conda ntfy=2.21.0 ntfy "$EDGESWARM_CACHE/bin" || warn "cannot fetch ntfy"

@@ -1,4 +1,4 @@
-"""Tools that know Docker Swarm and not edgeswarm: Ansible manages a service, Prometheus finds nodes and tasks."""
+"""Tools that know Docker Swarm and not edgeswarm: Ansible and OpenTofu manage a service, Prometheus finds nodes and tasks."""
 import json
 import os
 import shutil
@@ -7,6 +7,7 @@ import urllib.request
 
 import pytest
 
+from lib.lab import CACHE
 from lib.waiting import TIMEOUT_SCALE, wait_for
 
 PROMETHEUS_PORT = 19_090  # on loopback
@@ -54,6 +55,48 @@ def test_ansible(lab):
                         "failed_when": "swarm.nodes | length != 2"}])
     lab["m1"].wait_running("web", 3)
     run_playbook(lab, [service(True, state="absent"), service(False, state="absent")])
+
+
+def test_ansible_with_defaults(lab):
+    """A network with the default driver, and a port that the cluster chooses, are no change the second time."""
+    require_program("ansible-playbook")
+    modules = {"docker_network": {"name": "lobby", "driver_options": {"com.docker.network.bridge.name": "lobby0"}},
+               "docker_swarm_service": {"name": "any", "image": "busybox:latest", "replicas": 0, "networks": ["lobby"],
+                                        "publish": [{"target_port": 80}]}}
+    run_playbook(lab, [{f"community.docker.{module}": {"docker_host": f"unix://{lab['m1'].socket_path}", **options},
+                        "register": "result", "failed_when": f"result is failed or result.changed != {is_first}"}
+                       for is_first in (True, False) for module, options in modules.items()])
+    assert "PublishedPort" not in lab["m1"].get("/services/any")["Spec"]["EndpointSpec"]["Ports"][0]
+    lab["m1"].es("service", "rm", "any")
+
+
+def test_terraform(lab):
+    """After the first run with a loaded image, the plan is empty."""
+    tofu = f"{CACHE}/tofu/bin/tofu"
+    require_program(tofu)
+    container = {"image": "busybox:latest", "args": ["sleep", "1d"]}
+    path = lab.write("tofu/main.tf.json", json.dumps({
+        "terraform": {"required_providers": {"docker": {"source": "registry.terraform.io/hashicorp/docker"}}},
+        "provider": {"docker": {"host": f"unix://{lab['m1'].socket_path}"}},
+        "resource": {"docker_network": {"yard": {"name": "yard", "driver": "bridge"}},
+                     "docker_service": {"planned": {"name": "planned", "task_spec": {"container_spec": container}}}}}))
+    for step in (("init", f"-plugin-dir={CACHE}/tofu/plugins"), ("apply", "-auto-approve"), ("plan", "-detailed-exitcode")):
+        subprocess.run([tofu, *step, "-no-color"], cwd=os.path.dirname(path), timeout=120 * TIMEOUT_SCALE, check=True)
+    lab["m1"].wait_running("planned", 1)
+    lab["m1"].es("service", "rm", "planned")
+
+
+def test_bridge_spans_the_boards(lab):
+    """Many projects begin with `docker network create`, which asks for a bridge."""
+    board = lab["m1"]
+    board.docker("network", "create", "front")
+    for node in ("m1", "w1"):
+        service = {"image": "busybox", "command": "httpd -f -h /etc", "hostname": node,
+                   "deploy": {"placement": {"constraints": [f"node.hostname=={node}"]}}}
+        file = {"services": {"web": service}, "networks": {"default": {"name": "front", "external": True}}}
+        board.es("stack", "deploy", "-d", "-c", lab.write("front.yaml", json.dumps(file)), node)
+    wait_for("an answer", lambda: board.es("exec", "m1_web", "wget", "-qO-", "w1_web/hostname", check=False) == "w1", 30)
+    board.es("stack", "rm", "--detach=false", "m1", "w1")
 
 
 def nodes_found():
