@@ -41,6 +41,9 @@ bool is_attached_to(const Json& container, const std::string& network) {
   return value_at(container, "/NetworkSettings/Networks").contains(network);
 }
 
+// Only such a network of Docker keeps its subnet from edgeswarm.
+bool has_host_route(const Json& network) { return text_at(network, "/Driver") == "bridge"; }
+
 bool subnets_overlap(const std::string& first, const std::string& second) {
   if (const auto prefix = parse_ipv6_range(first)) return prefix == parse_ipv6_range(second);
   const auto one = parse_subnet(first), other = parse_subnet(second);
@@ -110,7 +113,23 @@ void warn_of_neighbours(const Console& console, const std::set<std::string>& net
       lines + "Adopt their projects too, or use published ports at the board's address.\n");
 }
 
-// What the user must do before the stack can have its networks.
+// Returns the arguments of `network create` for a network like Docker's. Both clients take them.
+std::string creation_arguments(const Json& network, bool with_addresses) {
+  std::string text = flag_at(network, "/Internal") ? "--internal " : "";
+  if (flag_at(network, "/EnableIPv6")) text += "--ipv6 ";
+  for (const Json& range : value_at(network, "/IPAM/Config")) {
+    if (!with_addresses || !parse_subnet(text_at(range, "/Subnet"))) continue;
+    for (const auto& [flag, member] : {std::pair("--subnet ", "/Subnet"),
+                                       {"--ip-range ", "/IPRange"},
+                                       {"--gateway ", "/Gateway"}}) {
+      if (!text_at(range, member).empty()) text += flag + text_at(range, member) + " ";
+    }
+  }
+  return text + text_at(network, "/Name");
+}
+
+// What the user must do before the stack can have its networks. Each `network` is a result of
+// `docker network inspect`.
 class NetworkRemedy {
  public:
   // `others` are the containers that do not belong to the project, and must outlive this object.
@@ -118,38 +137,48 @@ class NetworkRemedy {
 
   // `docker compose down` would free the subnet, too, but only the containers know their anonymous
   // volumes. A neighbour that runs would block the removal, and a stopped one could not start again.
-  void free_subnet(const std::string& network, const std::string& subnet) {
-    if (std::ranges::count(removed_, network) > 0) return;
-    removed_.push_back(network);
-    faults_.push_back("Docker's network " + network + " still has subnet " + subnet);
+  void free_subnet(const Json& network, const std::string& subnet) {
+    const std::string name = text_at(network, "/Name");
+    if (std::ranges::count(removed_, name) > 0) return;
+    removed_.push_back(name);
+    faults_.push_back("Docker's network " + name + " still has " + subnet);
+    std::vector<std::string> neighbours;
     for (const Json& other : others_) {
-      if (is_attached_to(other, network))
-        disconnects_ +=
-            "docker network disconnect " + network + " " + docker_name_of(other) + " && ";
+      if (!is_attached_to(other, name)) continue;
+      neighbours.push_back(docker_name_of(other));
+      disconnects_ += "docker network disconnect " + name + " " + neighbours.back() + " && ";
     }
+    if (!neighbours.empty())
+      faults_.push_back("its removal also cuts " + joined_with(neighbours, ", ") +
+                        " off from everything in it, so adopt all their projects together, or drop "
+                        "the fixed addresses from this one");
+    // Compose creates only its own networks again.
+    if (!value_at(network, "/Labels").contains("com.docker.compose.network"))
+      way_back_ += "  docker network create " + one_line(creation_arguments(network, true)) + "\n";
   }
 
-  // `subnet` is empty if any will do.
-  void create_external(const std::string& network, const std::string& subnet, bool is_internal) {
-    faults_.push_back("network " + network + " is external, and only Docker has it");
-    creations_.push_back("`edgeswarm network create " +
-                         std::string(is_internal ? "--internal " : "") +
-                         (subnet.empty() ? "" : "--subnet " + subnet + " ") + network + "`");
-    if (!subnet.empty()) free_subnet(network, subnet);
+  void create_external(const Json& network, bool needs_subnet) {
+    faults_.push_back("network " + text_at(network, "/Name") +
+                      " is external, and only Docker has it");
+    creations_.push_back("`edgeswarm network create " + creation_arguments(network, needs_subnet) +
+                         "`");
+    if (needs_subnet && has_host_route(network))
+      free_subnet(network, "the subnet of an ipv4_address");
   }
 
-  Status verdict() const {
+  // Prints how to undo the remedy, and returns the refusal, if there is one.
+  Status conclude(const Console& console) const {
     if (faults_.empty()) return {};
     std::vector<std::string> steps = creations_;
-    if (!removed_.empty())
+    if (!removed_.empty()) {
       steps.insert(steps.begin(),
                    "`" + disconnects_ + "docker network rm " + joined_with(removed_, " ") + "`");
-    return precondition(joined_with(faults_, "; ") + "; run " + joined_with(steps, ", then ") +
-                        ", and deploy again" +
-                        (removed_.empty()
-                             ? ""
-                             : "; containers and volumes stay, but to go back, Compose will need "
-                               "--force-recreate"));
+      console.err("The removal of a network keeps all containers and volumes. To undo it:\n" +
+                  way_back_ +
+                  "  docker compose up -d --force-recreate   # in each project that was in it\n");
+    }
+    return precondition(joined_with(faults_, "; ") + "; to go on, run " +
+                        joined_with(steps, ", then ") + ", and deploy again");
   }
 
  private:
@@ -158,6 +187,7 @@ class NetworkRemedy {
   std::string disconnects_;             // the start of a command line
   std::vector<std::string> removed_;    // names of Docker's networks
   std::vector<std::string> creations_;  // quoted commands
+  std::string way_back_;                // lines with commands
 };
 
 }  // namespace
@@ -181,16 +211,16 @@ Status check_docker_networks(const Console& console, EngineClient& engine,
     if (existing.ok()) continue;
     if (existing.error().code != Errc::kNotFound) return existing.error();
     for (const Json& network : networks) {
-      if (text_at(network, "/Driver") != "bridge")
-        continue;  // only a bridge has a route on the board
-      const std::string name = text_at(network, "/Name");
+      const std::string name = text_at(network, "/Name"), driver = text_at(network, "/Driver");
       if (one.spec.is_null() && name == one.name) {
-        const bool needs_subnet = has_static_address_in(project, name);
-        remedy.create_external(name, needs_subnet ? text_at(network, "/IPAM/Config/0/Subnet") : "",
-                               flag_at(network, "/Internal"));
+        if (driver != "bridge" && driver != "overlay")
+          return precondition(
+              one.location + "Docker's network has the driver " + driver +
+              ", which is not supported; to put a task on the LAN, use network_mode: host");
+        remedy.create_external(network, has_static_address_in(project, name));
       }
       const std::string subnet = contested_subnet(one.spec, network);
-      if (subnet.empty()) continue;
+      if (subnet.empty() || !has_host_route(network)) continue;
       const bool is_of_others =
           !used.contains(name) && std::ranges::any_of(others, [&](const Json& other) {
             return is_attached_to(other, name);
@@ -198,10 +228,10 @@ Status check_docker_networks(const Console& console, EngineClient& engine,
       if (is_of_others || name == kBridgeNetwork)
         return precondition(one.location + "subnet " + subnet + " overlaps with Docker's network " +
                             name + ", which is not of this project; choose another subnet");
-      remedy.free_subnet(name, subnet);
+      remedy.free_subnet(network, "subnet " + subnet);
     }
   }
-  return remedy.verdict();
+  return remedy.conclude(console);
 }
 
 }  // namespace es::client

@@ -57,6 +57,9 @@ def test_named_commands_let_the_project_in(sh):
         assert "proxy, in network front" in refusal and "stranger" not in refusal, refusal
     assert sh("edgeswarm volume ls -q; edgeswarm image ls -q") == ""
     removal, creation = re.findall("`(.*?)`", refusal.splitlines()[-1])
+    assert "also cuts proxy off" in refusal, refusal
+    way_back = "\n".join(re.findall("^  (docker .*)", refusal, re.M)).replace("docker compose", "docker-compose")
+    sh(f"{removal}\n{way_back}\ndocker-compose stop; docker network connect front proxy")
     sh(removal)
     wait_for("the subnet, before the node's next poll", lambda: "overlaps" not in sh(f"{creation} || true"), 3)
     sh("edgeswarm stack deploy --adopt")
