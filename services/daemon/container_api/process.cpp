@@ -174,7 +174,7 @@ void restart_container(const CallPtr& call) {
 }
 
 // See proc_pid_stat(5). Empty if the process has ended.
-std::vector<std::string> process_row(int pid) {
+std::vector<std::string> process_row(int pid, bool with_arguments) {
   const auto read = [pid](const char* name) {
     return os::read_small_file("/proc/" + std::to_string(pid) + name, 4096).value_or("");
   };
@@ -189,7 +189,7 @@ std::vector<std::string> process_row(int pid) {
   char time[32];
   std::snprintf(time, sizeof time, "%02lld:%02lld:%02lld", used_s / 3600, used_s / 60 % 60,
                 used_s % 60);
-  std::string command = read("/cmdline");
+  std::string command = read(with_arguments ? "/cmdline" : "/comm");
   std::ranges::replace_if(command, [](unsigned char c) { return c < ' '; }, ' ');
   return {std::to_string(std::atoll(&status[user_at + 5])),
           std::to_string(pid),
@@ -203,12 +203,15 @@ void list_processes(const CallPtr& call) {
   ES_REPLY_TRY(const Task task, call, api::find_running_container(*call));
   if (!call->query("ps_args").empty() && call->query("ps_args") != "-ef")
     return call->fail(unsupported("options of ps are not supported; run ps with `docker exec`"));
-  reply_later(call, [pids = context_of(call).runtime()->cgroups().processes(task.id.to_string())](
-                        const loop::Job&) {
+  // A script may pass the content of a secret as an argument.
+  const bool with_arguments = !call->is_read_only;
+  reply_later(call, [with_arguments, pids = context_of(call).runtime()->cgroups().processes(
+                                         task.id.to_string())](const loop::Job&) {
     Json out;
     out["Titles"] = std::vector<std::string>{"UID", "PID", "PPID", "STAT", "TIME", "CMD"};
     for (const int pid : pids) {
-      if (const auto row = process_row(pid); !row.empty()) out["Processes"].push_back(row);
+      if (const auto row = process_row(pid, with_arguments); !row.empty())
+        out["Processes"].push_back(row);
     }
     return Result<Json>(std::move(out));
   });

@@ -120,7 +120,7 @@ def test_reads_give_no_access(lab, sockets):
     manager = lab["m1"]
     manager.es("swarm", "update", "--autolock")
     manager.es("alert", "add", "phone", "--url", f"http://user:{PRIVATE}@127.0.0.1:9/{PRIVATE}")
-    manager.es("exec", "tool", "true", PRIVATE)
+    manager.es("exec", "-d", "tool", "sh", "-c", f"sleep 1d; : {PRIVATE}")
     login = base64.urlsafe_b64encode(json.dumps({"username": "pi", "password": PRIVATE, "serveraddress": "docker.io"}).encode())
     spec = {"Name": "login", "TaskTemplate": {"ContainerSpec": {"Image": "busybox"}}}
     assert manager.request("POST", "/services/create", spec, {"X-Registry-Auth": login})[0] == 201
@@ -128,6 +128,7 @@ def test_reads_give_no_access(lab, sockets):
                *manager.request("GET", "/swarm")[1]["JoinTokens"].values(),
                re.search(r"Manager-Proof: (\S+)", ask(manager.socket_path, "GET", "/_ping")[1])[1]]
     (task,) = manager.running("tool")
+    wait_for("the process", lambda: PRIVATE in ask(manager.socket_path, "GET", f"/containers/{task['ID']}/top")[1])
     names = {"images": "busybox", "networks": "ingress", "volumes": "data", "nodes": "m1", "services": "tool", "stacks": "shop",
              "readings": task["NodeID"]}
     now = manager.request("GET", "/info")[1]["SystemTime"]
