@@ -40,6 +40,8 @@ Status ApiServer::open() {
   node_.log.info("API listening", {{"path", options.path}});
   options.path.clear();
   task_server_ = std::move(http::Server::open(node_.loop, options, api_)).value();
+  // A dashboard that leaks connections must not lock out the proxy.
+  options.drops_idle_clients = true;
   read_only_server_ = std::move(http::Server::open(node_.loop, options, read_only_api_)).value();
   metrics_server_.open();
   return {};

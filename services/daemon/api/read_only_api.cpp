@@ -10,8 +10,8 @@ namespace es::daemon::api {
 namespace {
 
 // A call may outlive its connection, so the limit of connections does not bound the calls. These
-// limits leave the owner a part of the waiting requests of a manager, and of the threads, readings
-// and log streams of a node.
+// limits leave the owner a part of the waiting requests of a manager, and of the threads and
+// readings of a node. A call for logs still takes one stream for each task on another node.
 constexpr ptrdiff_t kMaxReadOnlyCalls = 256;
 constexpr ptrdiff_t kMaxCostlyCalls = 12;
 

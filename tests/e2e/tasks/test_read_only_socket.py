@@ -103,7 +103,7 @@ def test_restart_and_connection_limit(lab, sockets):
     with contextlib.ExitStack() as clients:
         for _ in range(150):
             clients.enter_context(socket.socket(socket.AF_UNIX)).connect(sockets["w1"])
-        assert [ask(path, "POST", "/build/prune")[0] for path in (full, lab["w1"].socket_path)] == [200, 200]
+        assert [ask(path, "POST", "/build/prune")[0] for path in (full, lab["w1"].socket_path, sockets["w1"])] == [200, 200, 403]
 
 
 def test_command_line(lab, sockets):
