@@ -93,6 +93,11 @@ void ReadOnlyApi::handle(http::Request request, http::Responder responder) {
 Status ReadOnlyApi::admit(const Route* route, const CallPtr& call) {
   const AllowedRead* const read = find_allowed_read(route);
   if (read == nullptr) {
+    if (route != nullptr && std::ranges::count(refused_routes_, route) == 0) {
+      refused_routes_.push_back(route);
+      call->log.warn("refused a request of a task that binds docker.sock with :ro",
+                     {{"method", route->method}, {"route", route->pattern}});
+    }
     return Error{Errc::kUnauthorized,
                  call->request.method + " " + shortened(call->request.target.path) +
                      " is refused, because the task binds docker.sock read-only (:ro); to allow "

@@ -29,6 +29,8 @@ class ReadOnlyApi : public http::Handler {
 
   DockerApi& api_;
   std::vector<OpenCall> open_calls_;
+  // Each route is logged once, so that a client that polls does not wear the card.
+  std::vector<const Route*> refused_routes_;
 };
 
 }  // namespace es::daemon::api

@@ -61,6 +61,15 @@ def sockets(lab):
     return {"m1": start(lab, "tool", flags=flags), "w1": start(lab, "other", "w1")}
 
 
+def test_owner_is_told(lab, sockets):
+    """The first deploy says what :ro means, and the log names a refused route once."""
+    manager = lab["m1"]
+    assert "can only read" in manager.call("service", "create", "-d", "--name", "told", "--replicas", "0",
+                                           "--mount", f"type=bind,ro,src={SOURCE},dst=/s", *SLEEPER).stderr
+    assert is_refused(sockets["m1"], "POST", "/containers/a/exec") and is_refused(sockets["m1"], "POST", "/containers/b/exec")
+    assert manager.log_tail(1000).count("/containers/{}/exec") == 1
+
+
 @pytest.mark.parametrize("node", ["m1", "w1"])
 def test_all_other_routes_are_refused(sockets, node):
     others = all_routes() - {("GET", pattern) for pattern in READS}

@@ -84,7 +84,7 @@ TEST_CASE("missing settings have Docker's defaults") {
   CHECK(read_text(R"({"Mode":{"Global":{}}})")->mode.global.has_value());
 }
 
-TEST_CASE("a mount that gives the full API causes a warning") {
+TEST_CASE("a mount that gives the full API causes a warning at each update") {
   struct Case {
     const char* source;
     bool is_read_only;
@@ -99,7 +99,7 @@ TEST_CASE("a mount that gives the full API causes a warning") {
     ServiceSpec spec;
     spec.task.own().container.mounts = {
         Mount{MountType::kBind, one.source, "/x", one.is_read_only}};
-    CHECK(setting_warnings(nullptr, spec).size() == one.warning_count);
+    CHECK(setting_warnings(&spec, spec).size() == one.warning_count);
   }
 }
 

@@ -40,9 +40,17 @@ void complete_platforms(const ports::Images& images, const ServiceSpec* previous
     task.placement.image_platforms = image->platforms;
 }
 
+constexpr const char* kUsualApiSocket = "/run/edgeswarm/docker.sock";
+
+bool binds_api_read_only(const ServiceSpec& spec) {
+  return std::ranges::any_of(spec.task->container.mounts, [](const Mount& mount) {
+    return mount.read_only && is_api_mount(mount, kUsualApiSocket);
+  });
+}
+
 // Says which mount gives the tasks the full API; nothing if none does.
 std::optional<std::string> full_api_warning(const ServiceSpec& spec) {
-  const std::string socket = "/run/edgeswarm/docker.sock";
+  const std::string socket = kUsualApiSocket;
   const std::string power = "root on their node and, on a manager, root on the cluster";
   for (const Mount& mount : spec.task->container.mounts) {
     if (is_api_mount(mount, socket) && !mount.read_only) {
@@ -81,7 +89,14 @@ std::vector<std::string> setting_warnings(const ServiceSpec* previous, const Ser
       if (is_log_option_ignored(name)) warnings.push_back("the log option " + name + " is ignored");
     }
   }
-  if (auto warning = full_api_warning(spec)) warnings.push_back(std::move(*warning));
+  if (auto warning = full_api_warning(spec)) {
+    warnings.push_back(std::move(*warning));
+  } else if (binds_api_read_only(spec) &&
+             (previous == nullptr || !binds_api_read_only(*previous))) {
+    warnings.push_back("service " + spec.name +
+                       " binds docker.sock with :ro, so it can only read; remove :ro if it must "
+                       "stop containers or run commands in them");
+  }
   return warnings;
 }
 
