@@ -6,6 +6,7 @@
 #include "core/orchestrator/commands/guest_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
+#include "core/orchestrator/commands/warnings.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
@@ -46,7 +47,12 @@ Status try_services(Draft& scratch, const CommandContext& context, const SubmitR
     if (before && !same_mode(spec.mode, before->spec.mode))
       return invalid(location + "the mode of a service cannot change; run `edgeswarm service rm " +
                      spec.name + "` first");
-    if (release.plans[i].change == ServiceChange::kNone) continue;
+    if (release.plans[i].change == ServiceChange::kNone) {
+      // The nodes may have changed since the last deploy.
+      for (const std::string& warning : warnings_about(spec, scratch))
+        warnings.push_back(location + warning);
+      continue;
+    }
     const Result<CommandResult> applied = apply_service(scratch, context, release, i);
     if (!applied.ok()) return prefixed(location, applied.error());
     for (const std::string& warning : applied->warnings) warnings.push_back(location + warning);

@@ -40,7 +40,7 @@ std::string nodes_and_their(const std::vector<std::string>& names) {
 
 // Returns an empty text if the tasks see their clients on each node that may run them.
 std::string masquerade_warning(const ServiceSpec& spec, const state::Draft& draft) {
-  if (!spec.endpoint || draft.count<Node>() < 2) return {};
+  if (!spec.endpoint) return {};
   std::vector<std::string> ports;
   for (const PublishedPort& port : spec.endpoint->ports) {
     if (port.keeps_source && port.mode == PublishMode::kIngress)
@@ -52,7 +52,7 @@ std::string masquerade_warning(const ServiceSpec& spec, const state::Draft& draf
     if (node->description.lacks_policy_routing &&
         state::meets_constraints(spec.task->placement.constraints, *node))
       return "the client's address is not kept at port " + joined_with(ports, ", ") +
-             " while a task runs on " + node->description.hostname +
+             " of other nodes while a task runs on " + node->description.hostname +
              ", whose kernel lacks CONFIG_IP_MULTIPLE_TABLES; exclude that node with a constraint, "
              "or publish in host mode";
   }

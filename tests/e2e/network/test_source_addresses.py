@@ -94,7 +94,8 @@ def test_task_sends_from_its_static_address(lab):
     wait_for("UDP from the board", lambda: ask(board.machine, FIRST, 53, "udp"))
     assert ask(lab.lan.machine, lab["w1"].ip, 5300, "udp")
     stop(echo)
-    assert "does not send from it" in deploy(lab, proxy=service("m1", FIRST, replicas=2), **others)
+    for _ in ("changed", "unchanged"):
+        assert "does not send from it" in deploy(lab, proxy=service("m1", FIRST, replicas=2), **others)
     wait_seen_as(lab, "peer", FIRST, SECOND)
     assert FIRST not in board.machine.run("ip", "route").stdout.split()
 

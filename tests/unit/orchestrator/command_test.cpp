@@ -297,7 +297,8 @@ TEST_CASE("a warning names a port that cannot keep the client's address") {
   const auto created = cluster.execute(CreateService{spec});
   REQUIRE(created.ok());
   REQUIRE(created->warnings.size() == 1);
-  CHECK(created->warnings[0].find("port 8080/tcp while a task runs on small") != std::string::npos);
+  CHECK(created->warnings[0].find("port 8080/tcp of other nodes while a task runs on small") !=
+        std::string::npos);
   spec.task.own().placement.constraints = {"node.hostname!=small"};
   const auto updated = cluster.execute(
       UpdateService{cluster.service("web").id, cluster.service("web").meta.version, spec});
