@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "core/model/static_address.h"
 #include "core/state/affinity.h"
 
 namespace es::state {
@@ -25,6 +26,9 @@ bool is_prefetch(const Service& service, const Task& old, const Task& successor)
 
 bool starts_first(const Draft& draft, const Service& service) {
   if (shares_network(draft, service.spec)) return false;
+  // The order of a rollback must not give a static address two senders.
+  if (service.spec.labels.contains(kAddressesLabel) && may_send_from_static_address(service.spec))
+    return false;
   if (is_rolling_out(service)) return service.rollout->handover != Handover::kStopFirst;
   const auto& config = is_in_state(service, UpdateState::kRollbackStarted) ? service.spec.rollback
                                                                            : service.spec.update;

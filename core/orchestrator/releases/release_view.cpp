@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/model/static_address.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
 #include "core/placement/data_group.h"
@@ -9,6 +10,19 @@
 #include "core/state/new_task.h"
 
 namespace es::orchestrator {
+
+namespace {
+
+bool takes_static_address(const state::Draft& draft, const ServiceSpec& spec) {
+  for (const uint32_t address : addresses_in(spec.labels, kAddressesLabel)) {
+    for (const state::Ref<Service>& other : draft.services()) {
+      if (other->spec.name != spec.name && has_static_address(other->spec, address)) return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 std::set<std::string> prerequisites_of(const StackRelease& release, size_t index) {
   std::set<std::string> names;
@@ -118,11 +132,13 @@ bool ReleaseView::finds_node(const Member& member,
 }
 
 // A global service stops its tasks as soon as their nodes fail its constraints, and other services stop
-// before the new task exists. Neither may happen for a version that could not start then.
+// or lose a static address before the new task exists. None of this may happen for a version that
+// could not start then.
 std::string ReleaseView::placement_obstacle(size_t index) const {
   const Member& member = members_[index];
   std::vector<state::Ref<Service>> stopping = services_to_stop_first(index);
-  if (std::ranges::all_of(stopping, [](const auto& other) { return is_suspended(*other); }) &&
+  if (!takes_static_address(draft_, member.spec) &&
+      std::ranges::all_of(stopping, [](const auto& other) { return is_suspended(*other); }) &&
       !(member.spec.mode.global && member.progress.ready > 0))
     return {};
   if (member.service) stopping.push_back(member.service);

@@ -8,7 +8,7 @@ from lib.lan import SWITCH_ADDRESS
 from lib.outside import Outside
 from lib.programs import NETSTAT_SERVER, UDP_ECHO, clients_in
 from lib.tasks import enter_netns, fetch_from, stop, vips_of
-from lib.waiting import wait_for
+from lib.waiting import expect_unchanged, wait_for
 
 pytestmark = pytest.mark.usefixtures("empty_cluster")
 
@@ -41,9 +41,10 @@ def service(node, address=None, replicas=1, **keys):
             "deploy": {"replicas": replicas, "placement": placement, "update_config": {"monitor": "500ms"}}}
 
 
-def deploy(lab, succeeds=True, **services):
+def deploy(lab, succeeds=True, flags=(), **services):
     document = {"services": services, "networks": {"fixed": {"ipam": {"config": [{"subnet": "172.30.0.0/24"}]}}}}
-    done = lab["m1"].call("stack", "deploy", "--prune", "-c", lab.write("compose.yaml", json.dumps(document)), "app", timeout=120)
+    path = lab.write("compose.yaml", json.dumps(document))
+    done = lab["m1"].call("stack", "deploy", "--prune", *flags, "-c", path, "app", timeout=120)
     assert (done.returncode == 0) == succeeds, done.stdout + done.stderr
     return " ".join((done.stdout + done.stderr).split())
 
@@ -108,6 +109,9 @@ def test_static_addresses_change(lab):
     deploy(lab, a=service("m1", SECOND), b=service("w1", FIRST))
     wait_seen_as(lab, "a", FIRST, SECOND)
     assert "in use" in deploy(lab, succeeds=False, a=service("m1", FIRST), b=service("w1", FIRST))
+    deploy(lab, flags=["-d"], a=service("m1", SECOND), c=service("absent", FIRST))
+    expect_unchanged("the owner", lambda: addresses("b"), 2)
+    assert addresses("b") == [FIRST]
     # A release that fails gives the addresses back, also to a service that it would have removed.
     for heir in ("b", "c"):
         deploy(lab, succeeds=False, a=service("m1", FIRST), **{heir: service("w1", SECOND, command="/missing")})
