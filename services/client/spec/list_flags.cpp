@@ -222,13 +222,16 @@ Status add_port(Json& spec, const std::string& text) {
       const std::string others = known.value("Address", "");
       if (address.empty() || others.empty()) continue;
       const bool is_listed = std::ranges::count(split_nonempty(others, ','), address) > 0;
-      if (is_there(known))
+      const bool has_same_mode = port["PublishMode"] == known.value("PublishMode", "ingress");
+      if (is_there(known) && (has_same_mode || others == address)) {
         port["Address"] = is_listed ? others : joined_with(std::vector{others, address}, ",");
-      else if (port["PublishedPort"] != 0 &&
-               known.value("PublishedPort", 0) == port["PublishedPort"] &&
-               known.value("Protocol", "tcp") == port.value("Protocol", "tcp"))
+        if (others != address && known.value("KeepSource", false)) port["KeepSource"] = true;
+      } else if (port["PublishedPort"] != 0 &&
+                 known.value("PublishedPort", 0) == port["PublishedPort"] &&
+                 known.value("Protocol", "tcp") == port.value("Protocol", "tcp")) {
         return invalid("the port has another target or mode at " + others +
                        "; use the same at all addresses, or publish another port");
+      }
     }
     replace_in(ports(spec), is_there, port);
   }

@@ -78,6 +78,9 @@ def test_ports_keep_the_client(lab):
     assert ask(manager.machine, "127.0.0.1", 8082)
     assert not ask(outside, lab["w1"].ip, 8082)
     assert "app_web is unchanged" in deploy(lab, web=web)
+    manager.es("service", "update", "-d", "--publish-add", f"{lab['w1'].ip}:8082:80", "app_web")
+    wait_for("the third address", lambda: ask(outside, lab["w1"].ip, 8082))
+    assert INTERNET in clients_in(ask(outside, manager.ip, 8082, source=INTERNET))
     assert "another target" in deploy(lab, succeeds=False, web=service("w1", ports=["127.0.0.1:82:80", f"{manager.ip}:82:81"]))
 
 

@@ -92,8 +92,12 @@ std::string name_of(const Backends& backends, NetworkId id) {
 }
 
 // Docker's clients expect one address, so a range appears without its length.
-std::string host_ip_of(const PublishedPort& port) {
-  return port.address.empty() ? "0.0.0.0" : std::string(cut_at(port.address, '/').first);
+std::vector<std::string> host_ips_of(const PublishedPort& port) {
+  if (port.address.empty()) return {"0.0.0.0"};
+  std::vector<std::string> ips;
+  for (const std::string_view range : split_nonempty(port.address, ','))
+    ips.emplace_back(cut_at(range, '/').first);
+  return ips;
 }
 
 Json network_settings(const Backends& backends, const Task& task) {
@@ -105,7 +109,8 @@ Json network_settings(const Backends& backends, const Task& task) {
   for (const PublishedPort& port : task.host_ports) {
     const std::string key =
         std::to_string(port.target) + "/" + std::string(to_string(port.protocol));
-    ports[key].push_back({{"HostIp", host_ip_of(port)}, {"HostPort", std::to_string(port.published)}});
+    for (const std::string& ip : host_ips_of(port))
+      ports[key].push_back({{"HostIp", ip}, {"HostPort", std::to_string(port.published)}});
   }
   Json networks = Json::object();
   for (const NetworkAddress& one : task.addresses) {
@@ -175,10 +180,11 @@ Json summary_ports(StorageBackend& storage, const Task& task) {
   std::vector<std::string> exposed;
   if (image) exposed = image->config.exposed_ports;
   for (const PublishedPort& port : task.host_ports) {
-    ports.push_back({{"IP", host_ip_of(port)},
-                     {"PrivatePort", port.target},
-                     {"PublicPort", port.published},
-                     {"Type", to_string(port.protocol)}});
+    for (const std::string& ip : host_ips_of(port))
+      ports.push_back({{"IP", ip},
+                       {"PrivatePort", port.target},
+                       {"PublicPort", port.published},
+                       {"Type", to_string(port.protocol)}});
     std::erase(exposed, std::to_string(port.target) + "/" + std::string(to_string(port.protocol)));
   }
   for (const std::string& text : exposed) {
