@@ -23,9 +23,12 @@ obey() {
   echo "start=$PROBE_START"
 }
 
-# Leaves the number of a step in each place that can keep it.
+# Leaves the number of a step in each place that can keep it. Replicas that share a place leave one line each.
 mark() {
-  for directory in /layer /mnt/*; do echo "$1" >"$directory/mark-$PROBE_SERVICE"; done
+  for directory in /layer /mnt/*; do
+    marks=$(grep -x "$1" "$directory/mark-$PROBE_SERVICE"; echo "$1")
+    echo "$marks" >"$directory/mark-$PROBE_SERVICE"
+  done
 }
 
 # Prints KEY=VALUE for what the program sees, and for whom it reaches at each argument, which is LABEL=HOST:PORT.

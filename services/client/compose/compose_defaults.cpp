@@ -27,6 +27,16 @@ const char* single_host_sign(const Value& service, const Json& spec) {
                                          : nullptr;
 }
 
+// On two nodes, the replicas would each have their own data, and nothing would show that.
+bool replicas_share_data(const Json& spec) {
+  if (number_at(spec, "/Mode/Replicated/Replicas") < 2) return false;
+  for (const Json& mount : value_at(spec, "/TaskTemplate/ContainerSpec/Mounts")) {
+    if (text_at(mount, "/Source").empty()) continue;
+    if (text_at(mount, "/Type") == "volume" || !flag_at(mount, "/ReadOnly")) return true;
+  }
+  return false;
+}
+
 // Compose would not restart a program that fails, but in the field, nobody else does.
 void set_restart_policy(const Value& service, Json& spec) {
   constexpr const char* kCondition = "/TaskTemplate/RestartPolicy/Condition";
@@ -58,7 +68,7 @@ Status apply_compose_defaults(Project& project, std::vector<StackObject>& servic
   ES_CHECK(check_keys(project.document["x-edgeswarm"], "spread"));
   ES_TRY(const bool spreads, bool_of(project.document["x-edgeswarm.spread"]));
   std::vector<std::string> names;
-  std::vector<Json*> labels;
+  std::vector<StackObject*> members;
   std::string reason;
   for (StackObject& one : services) {
     const Value& service =
@@ -67,14 +77,21 @@ Status apply_compose_defaults(Project& project, std::vector<StackObject>& servic
     set_restart_policy(service, one.spec);
     name_containers(project, service, container(one.spec)["Labels"]);
     names.push_back(service.key);
+    members.push_back(&one);
     // Compose only labels a container as unhealthy, so its users never learn that a check is too strict.
-    labels.emplace_back(&container(one.spec)["Labels"])->emplace(kUnhealthyLabel, "report");
+    container(one.spec)["Labels"].emplace(kUnhealthyLabel, "report");
     if (const char* const sign = single_host_sign(service, one.spec))
       reason = service.key + " uses " + sign;
   }
-  if (reason.empty() || spreads) return {};
-  for (Json* one : labels) one->emplace(kAffinityLabel, project.name);
-  if (names.size() > 1)
+  if (spreads) return {};
+  for (StackObject* one : members) {
+    Json& labels = container(one->spec)["Labels"];
+    if (!reason.empty())
+      labels.emplace(kAffinityLabel, project.name);
+    else if (replicas_share_data(one->spec))
+      labels.emplace(kAffinityLabel, one->name);
+  }
+  if (!reason.empty() && names.size() > 1)
     project.notes.push_back("Keeping " + joined_with(names, ", ") + " on one node, because " +
                             reason + "; `x-edgeswarm: {spread: true}` lets them spread");
   return {};

@@ -18,7 +18,8 @@ DAYS = {
     "names and ports": ([[PUBLISHED, {"container_name": "PROJECT-own-@"}], [PUBLISHED], [{"scale": 2}]], ["move tag", "pull", "crash"]),
     "static addresses": ([[STATIC, PUBLISHED], [STATIC]], ["crash", "reboot", "edit keys"]),
     "shared network": ([[{"user": "1000"}, PUBLISHED], [{"network_mode": GUEST}], []], ["edit keys", "stop and start", "crash"]),
-    "files": ([[DATA, MEMORY, {"env_file": ["app.env"]}]], ["edit files", "crash", "power cut", "remove and deploy"]),
+    "files": ([[DATA, MEMORY, {"env_file": ["app.env"]}], [{"scale": 2}, DATA]],
+              ["edit files", "crash", "power cut", "remove and deploy"]),
     "finished service": ([[{"restart": "on-failure"}], []], ["finish", "deploy again", "finish", "stop and start", "stop container"]),
 }
 
