@@ -71,10 +71,10 @@ def test_ansible_with_defaults(lab):
 
 
 def test_terraform(lab):
-    """After the first run with a loaded image, the plan is empty."""
+    """After the first run with the ID of a loaded image, the plan is empty."""
     tofu = f"{CACHE}/tofu/bin/tofu"
     require_program(tofu)
-    container = {"image": "busybox:latest", "args": ["sleep", "1d"]}
+    container = {"image": lab["m1"].get("/images/busybox/json")["Id"], "args": ["sleep", "1d"]}
     path = lab.write("tofu/main.tf.json", json.dumps({
         "terraform": {"required_providers": {"docker": {"source": "registry.terraform.io/hashicorp/docker"}}},
         "provider": {"docker": {"host": f"unix://{lab['m1'].socket_path}"}},
