@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "core/model/signal_name.h"
+#include "platform/linux/dataplane/vpn_support.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
@@ -144,8 +145,12 @@ Result<Bundle> ContainerRuntime::prepare_bundle(const ports::ContainerConfig& co
   if (config.network == ports::NetworkMode::kOwn) {
     ES_TRY(network, network_.create(config.task, config.addresses));
   }
-  if (config.network != ports::NetworkMode::kGuest)
-    return write_bundle(context_, directory, config, stop, std::move(network));
+  if (config.network != ports::NetworkMode::kGuest) {
+    ES_TRY(Bundle bundle, write_bundle(context_, directory, config, stop, network));
+    if (!network.empty() && std::ranges::count(bundle.capabilities, "CAP_NET_ADMIN") > 0)
+      ES_CHECK(dataplane::prepare_for_vpn(network, config.addresses));
+    return bundle;
+  }
 
   const TaskDirectory owner(options_, config.network_owner);
   ES_TRY(const os::FileHandle namespaces, open_proc_file(config.network_owner, "ns"));

@@ -1,15 +1,33 @@
 """A guest in the network of another service: `network_mode: service:NAME`."""
 import json
-import os
-import signal
-import subprocess
+import time
 
 import pytest
 
 from lib.name_server import replaced_resolv_conf
+from lib.tasks import run_in_netns
 from lib.waiting import wait_for
 
 pytestmark = pytest.mark.story
+
+# Only the subnets without a gateway, and replies from the first address, bypass the tunnel. A veth pair stands for that.
+FIREWALL = """
+first=$(ip -4 -o address show eth0 | awk -F'[ /]+' '{print $4; exit}')
+for chain in input output; do
+  nft "add table ip vpn; add chain ip vpn $chain { type filter hook $chain priority 0; policy drop; ct state established accept; }"
+done
+nft "add rule ip vpn input iif lo accept; add rule ip vpn output oif lo accept"
+for subnet in $(ip route | awk '!/via/ {print $1}'); do
+  nft "add rule ip vpn input ip daddr $subnet accept; add rule ip vpn output ip saddr $first ip daddr $subnet accept"
+  ip rule add to $subnet lookup main priority 98
+done
+ip route add default via $(ip route | awk '/^default/ {print $3}') table 200
+ip rule add from $first lookup 200 priority 100
+ip link add tun0 up type veth
+ip route add default dev tun0 table 201
+ip rule add lookup 201 priority 101
+echo done
+"""
 
 
 @pytest.fixture(scope="module")
@@ -18,17 +36,13 @@ def manager(lab):
 
 
 def deploy(manager, **guest):
-    services = {"vpn": {"hostname": "tunnel", "cap_add": ["NET_ADMIN"], "sysctls": {"net.ipv4.tcp_keepalive_time": 77}},
+    services = {"vpn": {"hostname": "tunnel", "ports": ["8000:80"], "cap_add": ["NET_ADMIN"], "sysctls": {"net.ipv4.tcp_keepalive_time": 77}},
                 "app": {"network_mode": "service:vpn", "restart": "no", "command": "httpd -f -h /etc",
                         "healthcheck": {"test": "wget -qO- 127.0.0.1/hostname", "interval": "1s"},
                         "deploy": {"placement": {"constraints": ["node.hostname==w1"]}}, **guest},
-                "peer": {}}
+                "peer": {"command": "httpd -f -h /etc"}}
     services = {name: {"image": "busybox", "init": True, "command": "sleep 1d", **one} for name, one in services.items()}
     return manager.call("stack", "deploy", "-c", manager.lab.write("c.yaml", json.dumps({"services": services})), "s")
-
-
-def pid_of(manager, service):
-    return manager.running(service)[0]["Status"]["ContainerStatus"]["PID"]
 
 
 def answers(manager):
@@ -51,6 +65,21 @@ def test_guest_has_the_names_of_its_owner(lab, manager):
     assert lab["w1"].get(f"/containers/{guest}/json")["HostConfig"]["NetworkMode"] == f"container:{owner}"
 
 
+def test_firewall_like_that_of_gluetun(lab, manager):
+    assert run_in_netns(lab["w1"], manager.running("s_vpn")[0], "sh", "-ec", FIREWALL) == "done"
+    assert answers(manager)
+    manager.es("exec", "s_app", "timeout", "5", "wget", "-qO-", "peer/hostname")
+    for board in lab.boards.values():
+        assert lab.lan.machine.run("curl", "-sm5", f"http://{board.ip}:8000/hostname").stdout == "tunnel\n"
+
+
+def test_docker_restart_stops_the_guest_first(lab, manager):
+    lab["w1"].docker("restart", manager.running("s_vpn")[0]["ID"])
+    wait_for("the guest in the new network", lambda: answers(manager), 40)
+    events = lab["w1"].docker("events", "--since", "1", "--until", str(time.time()), "--filter", "event=die").splitlines()
+    assert "s_app" in events[-2] and "s_vpn" in events[-1]
+
+
 def test_queries_take_the_routes_of_the_owner(lab, manager):
     def closed_port_count():
         return int(manager.es("exec", "s_vpn", "grep", "^Udp: [0-9]", "/proc/net/snmp").split()[2])
@@ -66,14 +95,14 @@ def test_queries_take_the_routes_of_the_owner(lab, manager):
 
 
 def test_owner_ends_while_no_daemon_runs(lab, manager):
-    guest, owner = pid_of(manager, "s_app"), pid_of(manager, "s_vpn")
+    (owner,) = manager.running("s_vpn")
 
     def routes():
-        return subprocess.check_output(["nsenter", "-n", "-t", str(guest), "ip", "route"])
+        return run_in_netns(lab["w1"], owner, "ip", "route")
 
     lab["w1"].kill_daemon()
     assert routes()
-    os.kill(owner, signal.SIGKILL)
+    lab["w1"].machine.run("sh", "-c", f"kill -9 {owner['Status']['ContainerStatus']['PID']}")
     wait_for("the end of all routes", lambda: not routes())
     lab["w1"].start_daemon()
     wait_for("the guest in the new network", lambda: answers(manager), 40)

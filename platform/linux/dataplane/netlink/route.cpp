@@ -126,6 +126,17 @@ Message add_route(int device, const IpRange& range, const IpAddress& gateway,
   return message;
 }
 
+Message add_shadowed_route(int device, const IpRange& range) {
+  constexpr uint32_t kShadowedMetric = 65'535;
+  rtmsg header = route_header(range.first.family, RT_SCOPE_LINK);
+  header.rtm_dst_len = range.prefix_bits;
+  Message message(RTM_NEWROUTE, kReplace, header);
+  message.add(RTA_DST, range.first.bytes());
+  message.add_number(RTA_OIF, device);
+  message.add_number(RTA_PRIORITY, kShadowedMetric);
+  return message;
+}
+
 Message remove_route(const IpAddress& destination) {
   rtmsg header{};
   header.rtm_family = static_cast<unsigned char>(destination.family);

@@ -40,6 +40,8 @@ Message add_route(int device, const IpAddress& destination,
 // `mtu`.
 Message add_route(int device, const IpRange& range, const IpAddress& gateway,
                   const IpAddress& source, uint32_t mtu);
+// A route without a gateway, whose metric lets every other route to `range` go first.
+Message add_shadowed_route(int device, const IpRange& range);
 Message remove_route(const IpAddress& destination);
 
 // A VXLAN device (RFC 7348). Learning is off: add_fdb_entry() says where each node is.
