@@ -277,8 +277,15 @@ bool TaskController::interrupt_for_shutdown(WallTime wall, LocalTask& local) {
 
 void TaskController::request_restart(TaskId id) {
   const auto known = tasks_.assigned.find(id);
-  if (known != tasks_.assigned.end() && owns_process(known->second.container))
-    known->second.is_restart_requested = true;
+  if (known == tasks_.assigned.end() || !owns_process(known->second.container)) return;
+  LocalTask& local = known->second;
+  local.is_restart_requested = true;
+  // The API sends no signal to an owner, because its guests must end first.
+  const bool is_owner = std::ranges::any_of(tasks_.assigned, [&](const auto& one) {
+    const TaskSpec& other = *one.second.task.spec;
+    return is_guest(other) && network_owner_of(other) == local.task.service_name;
+  });
+  if (is_owner && local.container != ContainerPhase::kStopping) stop_container(local);
 }
 
 void TaskController::evict(TaskId id, const std::string& reason) {
@@ -335,6 +342,14 @@ void TaskController::supervise_guests() {
 }
 
 void TaskController::stop_owners_now() {
+  for (const auto& [id, local] : tasks_.assigned) {
+    if (stopping_owners_.contains(local.network_owner.task))
+      effects_.emplace_back(KillContainer{id});
+  }
+  for (const auto& [id, container] : tasks_.terminating) {
+    if (stopping_owners_.contains(container.network_owner))
+      effects_.emplace_back(KillContainer{id});
+  }
   for (const TaskId id : std::exchange(stopping_owners_, {})) effects_.push_back(StopContainer{id});
 }
 

@@ -83,6 +83,11 @@ Result<CommandResult> run_one_off(const RunOneOff& command, state::Draft& draft,
   for (const char* label :
        {kContainerNameLabel, kDependsOnLabel, kDevicesLabel, kSharedDevicesLabel})
     container.labels.erase(label);
+  // A guest must still wait for the tunnel.
+  for (const Dependency& one : dependencies_of(service->spec.task->container.labels)) {
+    if (one.service == network_owner_of(task) && one.is_required)
+      container.labels[kDependsOnLabel] = one.service + ":" + std::string(to_string(one.condition));
+  }
   for (NetworkAttachmentConfig& network : task.networks) network.aliases.clear();
   if (!command.args.empty()) container.args = command.args;
   container.hostname.clear();

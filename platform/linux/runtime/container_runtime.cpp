@@ -48,7 +48,11 @@ Status check_options(const RuntimeOptions& options) {
 std::string servers_asked_from_inside(const TaskDirectory& directory) {
   std::string own = os::read_small_file(directory.path() + "/" + kNameServersFile).value_or("");
   if (!own.empty() || !os::exists(directory.path() + "/" + kSharedNetworkFile)) return own;
-  return routable_name_servers(os::read_small_file("/etc/resolv.conf").value_or(""));
+  for (const char* path : {"/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"}) {
+    std::string servers = routable_name_servers(os::read_small_file(path).value_or(""));
+    if (!servers.empty()) return servers;
+  }
+  return {};
 }
 
 }  // namespace

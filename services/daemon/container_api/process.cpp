@@ -124,15 +124,21 @@ void stop_gracefully(const CallPtr& call, const Task& task, bool is_restart) {
                                      : parse_duration(timeout + "s");
   if (!grace.ok() && timeout != "-1")
     return call->fail(invalid("the timeout must be a number of seconds, or -1"));
-  if (is_restart) call->tasks.request_restart(task.id);
-  static_cast<void>(send_signal(call, task, number));  // or it has just ended
+  const std::vector<Task> tasks = call->tasks.local_tasks();
+  // The agent stops the owner of a network after its guests, with the signal and period of its service.
+  const bool starts_again = is_restart || task.spec->restart.condition == RestartCondition::kAny;
+  const bool awaits_guests =
+      starts_again && std::ranges::any_of(tasks, [&](const Task& other) {
+        return is_guest(*other.spec) && network_owner_of(*other.spec) == task.service_name;
+      });
+  if (is_restart || awaits_guests) call->tasks.request_restart(task.id);
+  if (!awaits_guests) static_cast<void>(send_signal(call, task, number));  // or it has just ended
   // The deadline stays if the client disconnects.
   auto& deadlines = context_of(call).stop_deadlines;
-  const std::vector<Task> tasks = call->tasks.local_tasks();
   std::erase_if(deadlines, [&](const auto& one) {
     return std::ranges::count(tasks, one.first, &Task::id) == 0;
   });
-  if (grace.ok())
+  if (grace.ok() && !awaits_guests)
     deadlines[task.id] = call->system.after(std::min(*grace, hours(24 * 365)), [call, task] {
       static_cast<void>(send_signal(call, task, SIGKILL));
     });
