@@ -115,6 +115,13 @@ std::string misfit_of(const state::Draft& draft, const Task& own,
 bool may_move_group(const state::Draft& draft, const Task& task, const Candidate& home) {
   if (task.job_iteration || !state::shares_network(draft, task) || !home.is_available())
     return false;
+  // Replicas that fit on no node together would move the group for ever, and anonymous volumes stay behind.
+  for (const Ref<Service>& member : state::affinity_group(draft, task)) {
+    if (slot_count_of(member->spec.mode) > 1) return false;
+    for (const Ref<Task>& one : draft.tasks_of_service(member->id)) {
+      if (one->node_id == home.node->id && one->status.container.has_kept_volumes) return false;
+    }
+  }
   const Request request = request_for(draft, task);
   if (!first_failure(request, home)) return true;  // The sources of its bind mounts are elsewhere.
   return std::ranges::none_of(draft.tasks_of_service(task.service_id), [&](const Ref<Task>& old) {
