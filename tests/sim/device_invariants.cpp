@@ -14,8 +14,11 @@ std::string DeviceInvariants::check(Board& board) {
     const auto local = board.node()->agent().tasks().find(opening.task);
     if (local == board.node()->agent().tasks().end()) continue;
     const Task& task = local->second.task;
+    const auto is_portable = [](const std::string& name) {
+      return has_identity(name) || name == "/dev/net/tun";
+    };
     if (task.slot == 0 || task.job_iteration ||
-        std::ranges::all_of(devices_of(*task.spec), has_identity, &DeviceMapping::host))
+        std::ranges::all_of(devices_of(*task.spec), is_portable, &DeviceMapping::host))
       continue;
     const Run run{task.node_id, task.spec->placement.constraints};
     const Run last = std::exchange(last_runs_[{task.service_id, task.slot}], run);

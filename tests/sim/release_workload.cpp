@@ -209,7 +209,8 @@ std::string ReleaseWorkload::check_outcome(const state::Tables& before) {
 }
 
 // A deploy runs each step once, also one that nothing awaits, and a rollback none.
-// Neither restarts another unchanged service, except for a changed step with its data.
+// Neither restarts another unchanged service, except for a changed step with its data, and a guest
+// with its owner.
 // Pre: no board has failed since `before`.
 std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t first_container) {
   const StackRelease& release = *newest();
@@ -218,11 +219,15 @@ std::string ReleaseWorkload::check_starts(const state::Tables& before, size_t fi
     const state::Ref<Service> old = before.service_by_name(spec.name);
     return old && is_same_version(old->spec, spec);
   };
+  const auto starts_of = [&](const std::string& service) {
+    return std::count_if(containers_.begin() + static_cast<ptrdiff_t>(first_container),
+                         containers_.end(),
+                         [&](const Container& one) { return one.slot.starts_with(service + "."); });
+  };
   for (size_t i = 0; i < release.plans.size(); ++i) {
     const ServiceSpec& spec = release.services[i];
-    const auto starts = std::count_if(
-        containers_.begin() + static_cast<ptrdiff_t>(first_container), containers_.end(),
-        [&](const Container& one) { return one.slot.starts_with(spec.name + "."); });
+    const auto starts = starts_of(spec.name);
+    if (is_guest(*spec.task) && starts_of(std::string(network_owner_of(*spec.task))) > 0) continue;
     const auto awaits_it = [&](const ServiceSpec& other) {
       return std::ranges::count(dependencies_of(other.task->container.labels), spec.name,
                                 &Dependency::service) > 0;

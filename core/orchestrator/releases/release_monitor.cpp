@@ -59,6 +59,8 @@ bool ReleaseMonitor::may_be_waiting_for_dependency(const Round& round, const Sta
     const ReleaseView::Member& other = view.members()[i];
     const std::optional<Instant> until = watches_[i].starting_until;
     if (i == index || !until) continue;
+    // A guest starts again after each crash of its owner, and would excuse them all.
+    if (network_owner_of(*other.spec.task) == release.services[index].name) continue;
     if (until != kNever && round.now >= *until + kStartOrderTolerance) continue;
     if (is_new || other.stage == RolloutStage::kUntouched) return true;
     if (release.plans[index].is_step && !other.plan.is_step && needed.contains(other.spec.name))
