@@ -17,9 +17,9 @@ bool is_creatable(const TaskSpec& spec, const std::string& path) {
 bool may_hold_data(const TaskSpec& spec, const Mount& mount) {
   if (mount.type != MountType::kBind) return false;
   const std::string path = normalized_path(mount.source);
-  if (is_within(path, "/run")) return is_creatable(spec, path);
+  if (is_within(path, "/run") || is_within(path, "/var/run")) return is_creatable(spec, path);
   return !path.empty() &&
-         std::ranges::none_of(std::array{"/dev", "/proc", "/sys", "/var/run"},
+         std::ranges::none_of(std::array{"/dev", "/proc", "/sys"},
                               [&](const char* top) { return is_within(path, top); });
 }
 

@@ -10,6 +10,16 @@
 
 namespace es::placement {
 
+namespace {
+
+// Returns true if a new directory would take the place of no disk, file or socket.
+bool is_vacant(const HostPath& found) {
+  return found.kind == HostPathKind::kMissing && !found.lacks_disk &&
+         found.volatile_kind <= HostPathKind::kDirectory;
+}
+
+}  // namespace
+
 SourceCheck::SourceCheck(const state::Draft& draft, const state::Liveness& liveness,
                          const Candidates& candidates, const Task& task)
     : draft_(draft), liveness_(liveness), candidates_(candidates), task_(task) {
@@ -70,7 +80,7 @@ std::string SourceCheck::obstacle_to_create(const BindSource& source,
     if (found == nullptr && holders.empty()) {
       obstacle =
           "may be on " + hostname + ", which does not answer; bring that node back or remove it";
-    } else if (found != nullptr && (found->kind != HostPathKind::kMissing || found->lacks_disk)) {
+    } else if (found != nullptr && !is_vacant(*found)) {
       holders.insert(one.node->id);
       const Request request = request_for(draft_, task_);
       obstacle =
@@ -115,8 +125,7 @@ std::vector<std::string> SourceCheck::created_on(NodeId node) const {
   std::vector<std::string> paths;
   for (const BindSource& source : creatable_) {
     const HostPath* const found = find_path(liveness_.paths_of(node), source.path);
-    if (found != nullptr && found->kind == HostPathKind::kMissing && !found->lacks_disk)
-      paths.push_back(source.path);
+    if (found != nullptr && is_vacant(*found)) paths.push_back(source.path);
   }
   return paths;
 }

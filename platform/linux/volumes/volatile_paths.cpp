@@ -126,6 +126,8 @@ void track_volatile_paths(const std::string& record, HostPaths& paths) {
             S_ISDIR(known->mode) ? HostPathKind::kDirectory : HostPathKind::kOther;
     } else if (const auto now = examine_volatile(mounts, found.path)) {
       (is_known ? *known : after.paths.emplace_back()) = *now;
+      // This holds sockets and PID files, for which no task should wait when its board is lost.
+      if (now->root == "/run") found.kind = HostPathKind::kOther;
     } else if (is_known) {
       after.paths.erase(known);
     }

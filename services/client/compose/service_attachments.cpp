@@ -211,12 +211,10 @@ Status ServiceBuilder::read_volume(const Value& value, const char* flag) {
 // An empty directory in the place of a file, or of a part of the system, would only hide the fault.
 Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
   constexpr std::string_view kSystem =
-      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /run /sbin/* /sys /sys/* "
-      "/usr/bin* /usr/lib* /var/lib/docker/volumes* /var/run* "
-      "/run/*.pid /run/*socket /run/avahi-daemon* /run/containerd* /run/cups* /run/dbus* "
-      "/run/docker* "
-      "/run/edgeswarm* /run/*lock /run/log /run/log/* /run/media /run/media/* /run/mount* "
-      "/run/netns* "
+      "/bin/* /boot /boot/* /dev /dev/* /etc /lib/* /proc /proc/* /sbin/* /sys /sys/* /usr/bin* "
+      "/usr/lib* /var/lib/docker/volumes* /run /run/*.lock /run/*.pid /run/*socket "
+      "/run/avahi-daemon* /run/containerd* /run/cups* /run/dbus* /run/docker* /run/edgeswarm* "
+      "/run/lock /run/log /run/log/* /run/media /run/media/* /run/mount* /run/netns* "
       "/run/NetworkManager* /run/pcscd* /run/pulse* /run/secrets* /run/systemd* /run/udev* "
       "/run/user* /run/utmp";
   constexpr std::string_view kFiles =
@@ -224,8 +222,9 @@ Status ServiceBuilder::allow_creation(const Value& volume, const Json& mount) {
       "*/Caddyfile *.cfg *.conf *.crt *.db *.env *.ini *.json *.key *.log *.pem *.php *.py "
       "*.sock *.sql *.sqlite *.toml *.txt *.xml *.yaml *.yml";
   const std::string path = normalized_path(text_at(mount, "/Source"));
+  const std::string resolved = (path + "/").starts_with("/var/run/") ? path.substr(4) : path;
   if (path.empty() || path.find(',') != path.npos ||
-      (os::matches_any(kSystem, path) && !path.starts_with("/dev/shm/")) ||
+      (os::matches_any(kSystem, resolved) && !path.starts_with("/dev/shm/")) ||
       (os::matches_any("/etc/* *.sh", path) && flag_at(mount, "/ReadOnly")) ||
       os::matches_any(kFiles, path) || os::matches_any(kFiles, text_at(mount, "/Target")))
     return {};

@@ -47,11 +47,13 @@ def test_reboot_of_a_stopped_stack(lab):
     lab.write("disk/data/marker", "")
     board.machine.run("sh", "-ec", "cd /run; install -d -o 1000 -m 750 frames; touch file; mkfifo pipe; "
                       f"for name in disk bare; do mkdir $name; mount -n --bind {lab.directory}/disk $name; done")
-    binds = {"app": ["/run/frames:/a", "/run/read:/b:ro", f"{lab.temporary}/a/b:/c"], **{name[:4]: [f"/run/{name}:/a"] for name in LOST}}
+    binds = {"app": ["/run/frames:/a", "/var/run/read:/b:ro", f"{lab.temporary}/a/b:/c"], **{name[:4]: [f"/run/{name}:/a"] for name in LOST}}
     common = {"image": "busybox", "command": "sleep 1d", "init": True, "restart": "no"}
     services = {name: {**common, "volumes": volumes} for name, volumes in binds.items()}
     services["app"]["tmpfs"] = "/owned:uid=1000"
     manager.es("stack", "deploy", "-c", lab.write("c.yaml", json.dumps({"services": services})), "site")
+    ties = str(manager.get("/edgeswarm/v1/overview?tasks=1")["Volumes"])
+    assert "/run/disk/data" in ties and "/run/frames" not in ties
     manager.es("stack", "stop", "site")
     reboot(board)
     manager.es("stack", "start", "--detach", "site")
