@@ -133,6 +133,14 @@ bool changes_nothing(const Releases& earlier, const StackRelease& release) {
       release.plans, [](const ServicePlan& plan) { return plan.change == ServiceChange::kNone; });
 }
 
+bool only_starts_ended(const StackRelease& release) {
+  const auto count = [&](ServiceChange change) {
+    return std::ranges::count(release.plans, change, &ServicePlan::change);
+  };
+  const auto ended = count(ServiceChange::kEnded);
+  return ended > 0 && ended + count(ServiceChange::kNone) == std::ssize(release.plans);
+}
+
 // A stopped stack starts with its new versions, each in its turn.
 void begin_release(Draft& draft, StackRelease release, WallTime wall) {
   end_trial(draft, release.stack, wall);
@@ -149,10 +157,15 @@ void begin_release(Draft& draft, StackRelease release, WallTime wall) {
     draft.put(std::move(last));
   }
   if (earlier.size() >= kMaxReleasesPerStack) {
-    const auto oldest = std::ranges::find_if(earlier, [&](const Ref<StackRelease>& one) {
+    const auto may_go = [&](const Ref<StackRelease>& one) {
       return one != last_good_release(earlier) && (one != previous_good_release(earlier) ||
                                                    !has_same_versions(release, *earlier.back()));
+    };
+    // Nightly deploys of the same files must not push the older versions out.
+    auto oldest = std::ranges::find_if(earlier, [&](const Ref<StackRelease>& one) {
+      return may_go(one) && only_starts_ended(*one) && has_same_versions(release, *one);
     });
+    if (oldest == earlier.end()) oldest = std::ranges::find_if(earlier, may_go);
     draft.remove<StackRelease>((*oldest)->id);
     mark_superseded_images(draft, (*oldest)->loaded_images);
   }
