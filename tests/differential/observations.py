@@ -59,12 +59,16 @@ def seen_by_program(side, name, container, services, targets):
     answer = side.ask(container, f"look {targets}")
     yield "process", "same" if answer.pop("start") in side.starts else "new"
     owner = network_owner(name, services)
+    static_address = f"{STATIC_PREFIX}{SERVICES.index(owner)}"
     addresses = answer.pop("addresses").split()
+    if "fixed" in services[owner].get("networks", ()):
+        yield "interface address", "static address" if static_address in addresses else "own address"
+        addresses.append(static_address)
     for aspect, value in answer.items():
         if aspect.startswith("reach ") and value:
             value, peer = value.split()
             # With a name, it is open which of several networks carries the connection.
-            is_static = aspect.startswith("reach static") and peer == f"{STATIC_PREFIX}{SERVICES.index(owner)}"
+            is_static = aspect.startswith("reach static") and peer == static_address
             kind = "static address" if is_static else "own address" if peer in addresses else "other"
             yield aspect.replace("reach", "peer").replace(f":{owner}", ":itself"), kind
         yield aspect, value
