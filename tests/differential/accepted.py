@@ -90,7 +90,7 @@ ROWS = (
         "The boards translate the address, so that it can move while a lost board still runs the old task."),
     Row(r"process after edit keys: new \| same",
         "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing.",
-        "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose"}),
+        "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose", "pull_policy"}),
     Row(r"process after .*: new \| same|image after .*: version N \| version N",
         "`pull_policy: always` updates only its own service. Compose also updates the others that name the same image.",
         "A deploy [changes what was asked](releases.md#what-changes), and the others may have data. `--pull` updates all.",
@@ -125,8 +125,9 @@ ROWS = (
 
 
 def ends_of(difference):
-    """The keys of the client and of the server of a connection."""
-    return difference.keys, difference.services[difference.aspect.partition(":")[2]]
+    """The keys of the client and of the server of a connection. A guest connects as the owner of its network."""
+    owner = difference.keys.get("network_mode", "").partition("service:")[2]
+    return difference.services[owner or difference.service], difference.services[difference.aspect.partition(":")[2]]
 
 
 def is_bridged(keys):
