@@ -130,12 +130,64 @@ bool may_move_group(const state::Draft& draft, const Task& task, const Candidate
   });
 }
 
+// Returns "HOSTNAME, which …".
+std::string why_not_on(const state::Draft& draft, const Task& task, const Candidate& home) {
+  const Request request = request_for(draft, task);
+  return home.node->description.hostname + ", which " +
+         why_ineligible(first_failure(request, home).value_or(Filter::kVolumes), request, home);
+}
+
+// Returns no node if the service has no data.
+NodeId node_with_data_of(const state::Draft& draft, const Service& service) {
+  for (const BindSource& one : data_of(*service.spec.task)) {
+    for (const Ref<VolumeCopy>& copy : draft.copies_named(one.path)) {
+      if (copy->state == CopyState::kBound && copy->has_claim({service.spec.name, 1}))
+        return copy->node_id;
+    }
+  }
+  const Ref<Task> last = task_with_kept_volumes(draft, service.id);
+  return last ? last->node_id : NodeId();
+}
+
+// A release starts an owner before it makes an existing service its guest. Elsewhere than on the node
+// with that service's data, the owner could bind a volume, and the two would never meet.
+std::string keep_with_future_guests(const state::Draft& draft, const Task& owner,
+                                    const Candidates& candidates, std::vector<size_t>& passing) {
+  for (const Ref<StackRelease>& release : draft.all<StackRelease>()) {
+    if (release->phase != ReleasePhase::kUpdating) continue;
+    for (const ServiceSpec& next : release->services) {
+      if (!is_guest(*next.task) || network_owner_of(*next.task) != owner.service_name) continue;
+      const Ref<Service> guest = draft.service_by_name(next.name);
+      if (!guest || network_owner_of(*guest->spec.task) == owner.service_name) continue;
+      const auto index = candidates.index_of(node_with_data_of(draft, *guest));
+      if (!index) continue;
+      std::erase_if(passing, [&](size_t i) { return i != *index; });
+      if (!passing.empty()) continue;
+      return "it must share a node with " + next.name + " on " +
+             why_not_on(draft, owner, candidates.all()[*index]);
+    }
+  }
+  return {};
+}
+
 }  // namespace
+
+Ref<Task> task_with_kept_volumes(const state::Draft& draft, ServiceId service) {
+  Ref<Task> last;
+  for (const Ref<Task>& one : draft.tasks_of_service(service)) {
+    if (!one->status.container.has_kept_volumes) continue;
+    if (!last || creation_index(*one) > creation_index(*last)) last = one;
+  }
+  return last;
+}
 
 std::string keep_with_group(const state::Draft& draft, const Task& task,
                             const Candidates& candidates, std::vector<size_t>& passing) {
   const Ref<Service> service = draft.service(task.service_id);
-  if (!service || candidates.all().size() < 2 || !may_be_grouped(draft, *service)) return {};
+  if (!service || candidates.all().size() < 2) return {};
+  if (std::string why = keep_with_future_guests(draft, task, candidates, passing); !why.empty())
+    return why;
+  if (!may_be_grouped(draft, *service)) return {};
   std::vector<BindSource> data = ties_of(draft, task);
   const std::vector<Ref<Service>> group =
       data.empty() ? std::vector<Ref<Service>>() : others_in_group(draft, service->id, data);
@@ -177,10 +229,7 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
       (state::has_affinity(draft, task) ? "it must share a node with " : "it shares data with ") +
       joined_with(names, ", ");
   if (homes.empty()) return shared + ", and no node can run them all: " + misfit;
-  const Candidate& home = candidates.all()[*homes.begin()];
-  const Request request = request_for(draft, task);
-  return shared + " on " + home.node->description.hostname + ", which " +
-         why_ineligible(first_failure(request, home).value_or(Filter::kVolumes), request, home);
+  return shared + " on " + why_not_on(draft, task, candidates.all()[*homes.begin()]);
 }
 
 bool shares_data(const TaskSpec& first, const TaskSpec& second) {

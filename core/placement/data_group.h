@@ -19,6 +19,9 @@ std::string keep_with_group(const state::Draft& draft, const Task& task,
 // Returns true if one of the two may write to a volume or a host path that the other mounts.
 bool shares_data(const TaskSpec& first, const TaskSpec& second);
 
+// Returns the newest task of the service that has left anonymous volumes on its node; null if none has.
+state::Ref<Task> task_with_kept_volumes(const state::Draft& draft, ServiceId service);
+
 // Returns the bind sources of the task and of its group.
 std::vector<BindSource> sources_of_group(const state::Draft& draft, const Task& task);
 

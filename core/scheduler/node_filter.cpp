@@ -64,7 +64,10 @@ void NodeFilter::stay_with_kept_volumes(const Request& request, FilterResult& fo
 
 // Narrows the choice for a task that no volume or path ties yet.
 void NodeFilter::follow_data(const Request& request, FilterResult& found) const {
-  if (state::affinity_node(draft_, request.task).empty()) stay_with_kept_volumes(request, found);
+  // Services that share a network follow their newest task, so this one can stay with its data.
+  if (state::shares_network(draft_, request.task) ||
+      state::affinity_node(draft_, request.task).empty())
+    stay_with_kept_volumes(request, found);
   if (found.passing.empty()) return;
   found.pending_reason.text =
       placement::keep_with_group(draft_, request.task, candidates_, found.passing);

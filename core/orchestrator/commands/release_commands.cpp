@@ -77,6 +77,39 @@ Status check_affinity(const Draft& scratch, const StackRelease& release) {
   return {};
 }
 
+// Anonymous volumes cannot move, so a service that joins a group on another node would start empty.
+Status check_kept_volumes(const Draft& draft, const Draft& scratch, const ServiceSpec& spec,
+                          std::vector<std::string>& warnings) {
+  const Ref<Service> old = draft.service_by_name(spec.name);
+  if (!old || state::affinity_keys(draft, old->spec) == state::affinity_keys(scratch, spec))
+    return {};
+  const Ref<Task> own = placement::task_with_kept_volumes(draft, old->id);
+  if (!own) return {};
+  const std::string subject = "service " + spec.name + " has anonymous volumes on " +
+                              state::hostname_of(draft, own->node_id) + ", but must share a node ";
+  if (!state::shares_network(scratch, spec)) {
+    if (const NodeId home = state::affinity_node(scratch, spec);
+        !home.empty() && home != own->node_id)
+      warnings.push_back(subject + "with others on " + state::hostname_of(draft, home) +
+                         ", where it starts with empty ones");
+    return {};
+  }
+  for (const Ref<VolumeCopy>& copy : state::affinity_copies(scratch, spec)) {
+    if (copy->node_id == own->node_id) continue;
+    return precondition(subject + "with " + copy->title() + " on " +
+                        state::hostname_of(draft, *copy) +
+                        "; move that with `edgeswarm volume move`");
+  }
+  for (const Ref<Service>& member : state::affinity_group(scratch, spec)) {
+    const Ref<Task> other = placement::task_with_kept_volumes(draft, member->id);
+    if (!other || other->node_id == own->node_id) continue;
+    return precondition(subject + "with " + member->spec.name + ", which has some on " +
+                        state::hostname_of(draft, other->node_id) +
+                        "; remove the one that may start empty with `edgeswarm service rm`");
+  }
+  return {};
+}
+
 // A release from elsewhere would start the services on other files than those with their data.
 Status check_same_place(const Draft& draft, const StackRelease& release) {
   for (const Ref<Service>& service : services_of(draft, release.stack)) {
@@ -230,6 +263,8 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     ES_CHECK(check_no_second_writer(draft, context, release));
     ES_CHECK(try_services(scratch, context, command, release, result.warnings));
     ES_CHECK(check_affinity(scratch, release));
+    for (const ServiceSpec& spec : release.services)
+      ES_CHECK(check_kept_volumes(draft, scratch, spec, result.warnings));
     if (changes_nothing(earlier, release)) {
       if (!origin.bundle) result.id = earlier.back()->origin.request_id;
       continue;
