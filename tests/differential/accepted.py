@@ -3,6 +3,7 @@
 Run this file to rewrite docs/differences-from-compose.md.
 """
 import collections
+import dataclasses
 import itertools
 import pathlib
 import re
@@ -70,9 +71,10 @@ ROWS = (
     Row(r"peer (service|container|alias|link):itself: own address \| other(, own address)?",
         "A program that connects to the name of its own service does not see its own address as the peer.",
         "The name is a virtual address, and the reply must pass the board to be translated back."),
-    Row(r"owner's network: lost \| shared|running after (crash|finish|stop container): 1 \| 0",
+    Row(r"owner's network: lost \| shared|running after (crash|finish|stop container): 1 \| 0|running after (reboot|power cut): 0 \| 1",
         "With `network_mode: service:NAME`, a service stops and starts [with that one](guide/networks.md#put-a-service-behind-a-vpn).",
-        "Compose leaves it running without a network.", lambda one: str(one.keys.get("network_mode")).startswith("service:")),
+        "Compose leaves it running without a network, or stopped after a boot.",
+        lambda one: str(one.keys.get("network_mode")).startswith("service:")),
     Row(r"shared network: .*",
         "`network_mode` cannot name a container of another stack, a service with several replicas, or one that names a third.",
         "The cluster must know the one task whose board and network are shared."),
@@ -82,9 +84,17 @@ ROWS = (
     Row(r"peer static:SERVICE: static address \| own address",
         "With several replicas or `order: start-first`, a service does not send from its `ipv4_address`. The deploy warns of it.",
         "A peer that connects back to the sender could reach another task.", lambda one: "start-first" in str(one.keys)),
-    Row(r"peer board: gateway \| first address",
+    Row(r"peer static:SERVICE: own address \| other",
         "A board that connects to an `ipv4_address` appears with the first address of the subnet, even if `gateway` names another.",
-        "The networks are routed, and no board has the address of their gateway."),
+        "The networks are routed, and no board has the address of their gateway.",
+        lambda one: ends_of(one)[0].get("network_mode") == "host"),
+    Row(r"port udp with an own route: .*",
+        "A task that adds its own route to the clients of a published UDP port must give it the `src` of its default route.",
+        "Published ports lead to a second address of the task, from which the replies must come."),
+    Row(r"running after (reboot|power cut|crash|finish|stop and start): [12] \| 0",
+        "A program that starts again waits up to two minutes for a service of its `depends_on`. Docker starts it at once.",
+        "After a power cut, the board with the database may be the last to boot.",
+        lambda one: any(has_ended(dataclasses.replace(one, service=name)) for name in one.keys.get("depends_on", ()))),
     Row(r"interface address: static address \| own address",
         "A task sends from its `ipv4_address` and is reached there, but its interface has another address, so it cannot bind that one.",
         "The boards translate the address, so that it can move while a lost board still runs the old task."),

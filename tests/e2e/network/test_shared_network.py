@@ -36,7 +36,8 @@ def manager(lab):
 
 
 def deploy(manager, **guest):
-    services = {"vpn": {"hostname": "tunnel", "ports": ["8000:80"], "cap_add": ["NET_ADMIN"], "sysctls": {"net.ipv4.tcp_keepalive_time": 77}},
+    services = {"vpn": {"hostname": "tunnel", "ports": ["8000:80"], "cap_add": ["NET_ADMIN"],
+                        "sysctls": {"net.ipv4.tcp_keepalive_time": 77}},
                 "app": {"network_mode": "service:vpn", "restart": "no", "command": "httpd -f -h /etc",
                         "healthcheck": {"test": "wget -qO- 127.0.0.1/hostname", "interval": "1s"},
                         "deploy": {"placement": {"constraints": ["node.hostname==w1"]}}, **guest},

@@ -47,7 +47,8 @@ def test_reboot_of_a_stopped_stack(lab):
     lab.write("disk/data/marker", "")
     board.machine.run("sh", "-ec", "cd /run; install -d -o 1000 -m 750 frames; touch file; mkfifo pipe; "
                       f"for name in disk bare; do mkdir $name; mount -n --bind {lab.directory}/disk $name; done")
-    binds = {"app": ["/run/frames:/a", "/var/run/read:/b:ro", f"{lab.temporary}/a/b:/c"], **{name[:4]: [f"/run/{name}:/a"] for name in LOST}}
+    binds = {"app": ["/run/frames:/a", "/var/run/read:/b:ro", f"{lab.temporary}/a/b:/c"],
+             **{name[:4]: [f"/run/{name}:/a"] for name in LOST}}
     common = {"image": "busybox", "command": "sleep 1d", "init": True, "restart": "no"}
     services = {name: {**common, "volumes": volumes} for name, volumes in binds.items()}
     services["app"]["tmpfs"] = "/owned:uid=1000"
