@@ -101,10 +101,10 @@ ROWS = (
     Row(r"process after edit keys: new \| same",
         "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose", "pull_policy"}),
-    Row(r"process after .*: new \| same|image after .*: version N \| version N",
-        "`pull_policy: always` updates only its own service. Compose also updates the others that name the same image.",
+    Row(r"process after .*: (new \| same|same \| new)|(image|content /mnt/(schema|seeded)) after .*: version N \| version N",
+        "`pull_policy: always` updates only its own service and its steps. Compose also updates the others that name the same image.",
         "A deploy [changes what was asked](releases.md#what-changes), and the others may have data. `--pull` updates all.",
-        lambda one: one.keys.get("pull_policy") != "always" and has_pulled_for_another(one)),
+        lambda one: was_left_behind(one) and has_pulled_for_another(one)),
     Row(r"process after edit files: same \| new",
         "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
         "The files [travel with the stack](differences-from-swarm.md#relative-bind-mounts), so an edit can be rolled back.",
@@ -179,12 +179,19 @@ def is_scaled_to_zero(difference):
     return any(step["event"] == "stop container" and step["service"] == difference.service for step in since_deploy)
 
 
+def was_left_behind(difference):
+    """Whether the service lacks `pull_policy: always`, or has just got it and so catches up."""
+    if difference.ours == "new":
+        return "pull_policy" in edited_keys(difference)
+    return difference.keys.get("pull_policy") != "always"
+
+
 def has_pulled_for_another(difference):
     """Whether a service with `pull_policy: always` has taken a moved tag: for a process in this step, for an image since the last pull."""
     is_moved = is_pulled = False
     for step in difference.day:
         is_moved |= step["event"] == "move tag"
-        is_pulled &= difference.aspect == "image"
+        is_pulled &= difference.ours != "same"
         if step["event"] == "pull":
             is_moved = is_pulled = False
         elif is_moved and is_deploy(step) and any(keys.get("pull_policy") == "always" for keys in step["document"]["services"].values()):

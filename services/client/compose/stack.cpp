@@ -154,6 +154,21 @@ void add_volumes(const Project& project, const std::vector<StackObject>& service
   }
 }
 
+// A new program must not start after the migration of the old one.
+void pull_steps_with_their_services(const Project& project, std::vector<StackObject>& services) {
+  const Value& defined = project.document["services"];
+  for (const Value& service : defined.children) {
+    if (service["pull_policy"].text != "always") continue;
+    for (const Value& dependency : service["depends_on"].children) {
+      if (dependency["condition"].text != "service_completed_successfully") continue;
+      const Value* const step = defined.find(dependency.key);
+      if (step == nullptr || (*step)["image"].text != service["image"].text) continue;
+      std::ranges::find(services, project.name + "_" + step->key, &StackObject::name)
+          ->spec[schema::kPullsAlwaysMember] = true;
+    }
+  }
+}
+
 }  // namespace
 
 Result<std::vector<StackObject>> plan_stack(Project& project) {
@@ -173,6 +188,7 @@ Result<std::vector<StackObject>> plan_stack(Project& project) {
     ES_TRY(Json spec, ServiceBuilder(project, service).build());
     services.push_back({"service", name, service.diagnostic(""), std::move(spec)});
   }
+  pull_steps_with_their_services(project, services);
   ES_CHECK(apply_start_order(services));
   ES_CHECK(apply_compose_defaults(project, services));
   std::vector<StackObject> objects;

@@ -61,6 +61,14 @@ def test_moved_tag_arrives_only_when_asked_for(lab):
     deploy(lab, "i", services, "--pull")
     assert versions() == ("19", "19")
 
+    services["migrate"] = {"image": image, "command": "sh -c 'echo migrated to $$VERSION'"}
+    services["tool"] |= {"pull_policy": "always", "depends_on": {"migrate": {"condition": "service_completed_successfully"}}}
+    deploy(lab, "i", services)
+    publish(20)
+    deploy(lab, "i", services)
+    assert versions() == ("19", "20")
+    assert "migrated to 20" in lab["m1"].es("service", "logs", "i_migrate")
+
 
 @pytest.mark.parametrize("keys, rules", [
     ({"update_config": {"order": "start-first"}, "rollback_config": {"order": "stop-first"}}, "Compose"),
