@@ -75,6 +75,12 @@ ROWS = (
         "With `network_mode: service:NAME`, a service stops and starts [with that one](guide/networks.md#put-a-service-behind-a-vpn).",
         "Compose leaves it running without a network, or stopped after a boot.",
         lambda one: str(one.keys.get("network_mode")).startswith("service:")),
+    Row(r"process after edit files: same \| new",
+        "A service in the network of another also restarts when you edit a file of that one.", "It follows each new task of its owner.",
+        lambda one: one.keys.get("network_mode") == "service:app" and has_project_files(one.services["app"])),
+    Row(r"process after edit keys: same \| new",
+        "An edit of an alias in `links` restarts its target.", "It becomes an alias of the target.",
+        lambda one: one.service == "app" and ("link-app" in str(one.day[-2])) != ("link-app" in str(one.day[-1]))),
     Row(r"shared network: .*",
         "`network_mode` cannot name a container of another stack, a service with several replicas, or one that names a third.",
         "The cluster must know the one task whose board and network are shared."),
@@ -99,7 +105,8 @@ ROWS = (
         "A task sends from its `ipv4_address` and is reached there, but its interface has another address, so it cannot bind that one.",
         "The boards translate the address, so that it can move while a lost board still runs the old task."),
     Row(r"process after edit keys: new \| same",
-        "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing.",
+        "An edit that does not concern the container, as of `ports`, `expose` or the order of `volumes`, restarts nothing. "
+        "`always` and `unless-stopped` mean the same.",
         "The edit takes effect without an interruption.", lambda one: edited_keys(one) <= {"ports", "expose", "pull_policy"}),
     Row(r"process after .*: (new \| same|same \| new)|(image|content /mnt/(schema|seeded)) after .*: version N \| version N",
         "`pull_policy: always` updates only its own service and its steps. Compose also updates the others that name the same image.",
@@ -108,7 +115,7 @@ ROWS = (
     Row(r"process after edit files: same \| new",
         "A deploy restarts a service whose relative bind mount, config or secret you have edited. Compose shows the edit at once.",
         "The files [travel with the stack](differences-from-swarm.md#relative-bind-mounts), so an edit can be rolled back.",
-        lambda one: re.search(r"/mnt/relative(?!-absent)|'configs'|'secrets'", str(one.keys))),
+        lambda one: has_project_files(one.keys)),
     Row(r"owner /mnt/relative(-absent|-file)?: 0:0 \| .*|(writable|data) /mnt/relative(-absent)?( after .*)?: - \| (yes|marks)",
         "A writable relative bind mount belongs to the `user` of its first container, which can therefore write to it.",
         "The owners on your computer mean nothing on a board.", lambda one: "'user'" in str(one.day)),
@@ -140,6 +147,10 @@ def ends_of(difference):
     return difference.services[owner or difference.service], difference.services[difference.aspect.partition(":")[2]]
 
 
+def has_project_files(keys):
+    return re.search(r"/mnt/relative(?!-absent)|'configs'|'secrets'", str(keys))
+
+
 def is_bridged(keys):
     return keys.get("network_mode") == "bridge"
 
@@ -156,7 +167,8 @@ def uses_the_host(step):
 
 def edited_keys(difference):
     old, new = difference.day[-2]["document"]["services"][difference.service], difference.keys
-    old, new = ({**keys, "volumes": sorted(keys.get("volumes", ()))} for keys in (old, new))
+    old, new = ({**keys, "volumes": sorted(keys.get("volumes", ())), "restart": keys.get("restart", "").replace("unless-stopped", "always")}
+                for keys in (old, new))
     return {key for key in old.keys() | new.keys() if old.get(key) != new.get(key)}
 
 
