@@ -182,8 +182,8 @@ def edited_keys(difference):
 def has_ended(difference):
     """Whether the step before found the service ended, by an event of its own with no deploy since."""
     for step in reversed(difference.day[:-1]):
-        if step.get("service") == difference.service:
-            return step["event"] != "crash" or difference.keys.get("restart") == "no"
+        if step.get("service") == difference.service and (step["event"] != "crash" or difference.keys.get("restart") == "no"):
+            return True
         if "service" not in step and step["event"] not in ("reboot", "power cut"):
             break
     return False
