@@ -23,7 +23,7 @@ def definitions_of(source, **environment):
 
 
 def version_of(source):
-    return definitions_of(source)["kVersion"]
+    return definitions_of(source)["kMarkedVersion"]
 
 
 def write_sources(directory, version):
@@ -78,7 +78,7 @@ def test_an_archive_knows_its_version_and_commit(repository, tag):
 
 def test_copied_sources_ignore_the_repository_around_them(repository):
     write_sources(repository / "copied", "1.2.3")
-    assert definitions_of(repository / "copied") == {"kVersion": "1.2.3", "kReleaseUrl": "", "kGitCommit": "", "kMarkedTime": ""}
+    assert definitions_of(repository / "copied") == {"kMarkedVersion": "1.2.3", "kReleaseUrl": "", "kGitCommit": "", "kMarkedTime": ""}
 
 
 def test_the_environment_names_the_place_of_releases(repository):

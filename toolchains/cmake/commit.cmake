@@ -41,7 +41,8 @@ file(CONFIGURE OUTPUT ${OUT} @ONLY CONTENT [[
 
 namespace es::version {
 
-const char* const kVersion = "@version@";
+constexpr char kMarkedVersion[] = ES_VERSION_MARK "@version@";
+const char* const kVersion = kMarkedVersion + sizeof ES_VERSION_MARK - 1;
 const char* const kReleaseUrl = "@release_url@";
 const char* const kGitCommit = "@commit@";
 constexpr char kMarkedTime[] = ES_COMMIT_TIME_MARK "@time@";

@@ -130,6 +130,7 @@ Result<Content> pack_program(const std::string& path) {
   Content content = in_memory(PartKind::kProgram, file_name(path), std::move(program));
   content.part.platforms = {*platform};
   content.part.commit_time = *commit_time;
+  content.part.version = upgrade::version_of_program(content.bytes);
   return content;
 }
 

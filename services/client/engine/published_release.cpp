@@ -4,7 +4,6 @@
 
 #include <csignal>
 #include <cstdlib>
-#include <tuple>
 
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
@@ -18,15 +17,6 @@ namespace es::client {
 
 bool has_release_url() {
   return *version::kReleaseUrl != '\0' || std::getenv("EDGESWARM_RELEASE_URL") != nullptr;
-}
-
-bool is_older_version(std::string_view one, std::string_view other) {
-  const auto rank = [](std::string_view text) {
-    std::vector<int> numbers;
-    for (const auto part : split_nonempty(text, '.')) numbers.push_back(leading_number<int>(part));
-    return std::tuple(numbers, text.find('~') == text.npos, text);
-  };
-  return rank(one) < rank(other);
 }
 
 PublishedRelease::~PublishedRelease() {

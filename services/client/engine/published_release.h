@@ -8,8 +8,6 @@ namespace es::client {
 
 // False for a build that is not part of a release, unless $EDGESWARM_RELEASE_URL is set.
 bool has_release_url();
-// Compares two versions of edgeswarm in the order of dpkg.
-bool is_older_version(std::string_view one, std::string_view other);
 
 class PublishedRelease {
  public:

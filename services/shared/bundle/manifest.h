@@ -36,7 +36,7 @@ struct Part {
   WallTime commit_time;             // of a program; 0: unknown
   // Not empty if the part is a delta archive: the diff IDs of the layers that a node must have.
   std::vector<std::string> base_layers = {};
-  std::string version = {};  // of a system
+  std::string version = {};  // of a program or a system
   uint32_t card_layout = 0;  // the least one that a system needs
 
   static constexpr auto kFields = field_list(

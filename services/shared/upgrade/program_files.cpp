@@ -230,9 +230,11 @@ Result<bool> ProgramFiles::stage_previous(const std::string& bundle, const std::
 Result<bool> ProgramFiles::stage_shipped(const std::string& shipped, const std::string& bundle,
                                          const std::string& installed, uint64_t order,
                                          const os::Cancellation& cancellation) {
-  const auto installed_at = commit_time_of(os::read_file(installed, kMaxProgramBytes).value_or(""));
   const std::string program = os::read_file(shipped, kMaxProgramBytes).value_or("");
-  if (commit_time_of(program) <= installed_at) return false;
+  const std::weak_ordering age =
+      compare_builds(version_of_program(program), commit_time_of(program),
+                     os::read_file(installed, kMaxProgramBytes).value_or(""));
+  if (!std::is_gt(age)) return false;
   ES_TRY(ProgramChange change, begin_change(installed, order));
   change.bundle = bundle;
   change.program = layers::digest_of(program);

@@ -4,6 +4,7 @@
 
 #include "core/base/amount.h"
 #include "core/base/text.h"
+#include "core/base/version_order.h"
 #include "core/model/feature_level.h"
 #include "platform/linux/layers/layer_store.h"
 #include "platform/linux/os/file.h"
@@ -40,6 +41,23 @@ std::optional<WallTime> commit_time_of(std::string_view program) {
                      json::parse_rfc3339(rest.substr(0, rest.find('\0'))).value_or({}));
   }
   return found;
+}
+
+std::string version_of_program(std::string_view program) {
+  constexpr std::string_view kMarker = ES_VERSION_MARK;
+  for (size_t at = program.find(kMarker); at != program.npos; at = program.find(kMarker, at + 1)) {
+    const std::string_view text = cut_at(program.substr(at + kMarker.size()), '\0').first;
+    if (is_version(text)) return std::string(text);
+  }
+  return {};
+}
+
+std::weak_ordering compare_builds(std::string_view version, std::optional<WallTime> commit_time,
+                                  std::string_view program) {
+  const std::string other = version_of_program(program);
+  const std::weak_ordering order = compare_versions(version, other);
+  if (!version.empty() && !other.empty() && std::is_neq(order)) return order;
+  return commit_time.value_or(WallTime()).ns <=> commit_time_of(program).value_or(WallTime()).ns;
 }
 
 std::optional<uint32_t> feature_level_of_program(std::string_view program) {
@@ -84,8 +102,9 @@ Status check_is_upgrade(const bundle::Manifest& manifest) {
 
 ProgramAge compare_programs(const Programs& programs, const std::string& installed) {
   std::string bytes = os::read_file(installed, kMaxProgramBytes).value_or("");
-  if (programs.edgeswarm->commit_time < commit_time_of(bytes)) return ProgramAge::kOlder;
-  if (layers::digest_of(bytes) != programs.edgeswarm->digest) return ProgramAge::kNewer;
+  const bundle::Part& part = *programs.edgeswarm;
+  if (std::is_lt(compare_builds(part.version, part.commit_time, bytes))) return ProgramAge::kOlder;
+  if (layers::digest_of(bytes) != part.digest) return ProgramAge::kNewer;
   if (programs.crun == nullptr) return ProgramAge::kSame;
   bytes = os::read_file(runtime::crun_path_for(installed), kMaxProgramBytes).value_or("");
   return layers::digest_of(bytes) == programs.crun->digest ? ProgramAge::kSame : ProgramAge::kNewer;

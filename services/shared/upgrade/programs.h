@@ -1,6 +1,7 @@
 #pragma once
 // Chooses the programs of a bundle for a node, and compares them with those that it has.
 
+#include <compare>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,14 @@ constexpr size_t kMaxProgramBytes = 256 << 20;
 // Returns the time of the commit that an edgeswarm executable was built from; nothing for any other
 // bytes.
 std::optional<WallTime> commit_time_of(std::string_view program);
+
+// Returns the version of an edgeswarm executable; empty if it does not state one.
+std::string version_of_program(std::string_view program);
+
+// Compares a build with the executable `program`. A repair of an old release may be committed after
+// a new release, so the times decide only if the versions are equal, or if one is unknown.
+std::weak_ordering compare_builds(std::string_view version, std::optional<WallTime> commit_time,
+                                  std::string_view program);
 
 // Returns the feature level of an edgeswarm executable; nothing if it does not state one.
 std::optional<uint32_t> feature_level_of_program(std::string_view program);

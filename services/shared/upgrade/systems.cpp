@@ -4,6 +4,7 @@
 
 #include "core/base/ascii.h"
 #include "core/base/text.h"
+#include "core/base/version_order.h"
 #include "services/shared/upgrade/programs.h"
 
 namespace es::upgrade {
@@ -18,6 +19,15 @@ bool is_system_version(std::string_view text) {
   };
   return !text.empty() && text.size() <= kMaxSystemVersionBytes &&
          std::ranges::all_of(text, is_allowed);
+}
+
+// The version of a system ends with a checksum of its content, which says nothing about its age.
+std::string_view without_checksum(std::string_view version) {
+  constexpr size_t kChecksumDigits = 8;
+  const size_t hyphen = version.find_last_not_of("0123456789abcdef");
+  const bool has_checksum = hyphen != version.npos && version[hyphen] == '-' &&
+                            version.size() == hyphen + 1 + kChecksumDigits;
+  return has_checksum ? version.substr(0, hyphen) : version;
 }
 
 }  // namespace
@@ -64,7 +74,7 @@ const char* why_system_is_skipped(const SystemDescription& running) {
 
 SystemAge compare_systems(const bundle::Part& system, const SystemDescription& running) {
   if (system.version == running.version) return SystemAge::kSame;
-  return leading_number<uint64_t>(system.version) < leading_number<uint64_t>(running.version)
+  return is_older_version(without_checksum(system.version), without_checksum(running.version))
              ? SystemAge::kOlder
              : SystemAge::kNewer;
 }

@@ -33,7 +33,7 @@ Result<const bundle::Part*> system_for(const bundle::Manifest& manifest, const P
 const char* why_system_is_skipped(const SystemDescription& running);
 
 enum class SystemAge { kOlder, kSame, kNewer };
-// A version begins with its date. Another build of the same day is newer.
+// A version is DATE-KERNEL-CHECKSUM. Another build with the same date and kernel is newer.
 SystemAge compare_systems(const bundle::Part& system, const SystemDescription& running);
 
 }  // namespace es::upgrade

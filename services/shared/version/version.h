@@ -13,8 +13,9 @@ extern const char* const kReleaseUrl;  // where releases are published; empty in
 extern const char* const kGitCommit;   // "7924c3c", or "7924c3c-dirty" with uncommitted changes
 extern const char* const kCommitTime;  // RFC 3339
 
-// In the program's file, this text precedes the time. So `edgeswarm bundle create` can read it in
-// the program for another processor.
+// In the program's file, these texts precede the version and the time. So `edgeswarm bundle create`
+// can read them in the program for another processor.
+#define ES_VERSION_MARK "edgeswarm program version: "
 #define ES_COMMIT_TIME_MARK "edgeswarm commit time: "
 
 }  // namespace es::version

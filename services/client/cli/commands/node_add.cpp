@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "core/base/version_order.h"
 #include "core/model/manager_policy.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "core/base/text.h"
+#include "core/base/version_order.h"
 #include "services/client/bundles/cluster_upgrade.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"

@@ -4,6 +4,7 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
+#include "core/base/version_order.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/process.h"
