@@ -319,7 +319,8 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
         "this node is fetching a bundle already; see `journalctl -u edgeswarm-update`");
 
   int exit_code = kExitSuccess;
-  for (const auto& [name, text] : options.settings.bundle_urls) {
+  for (const auto& [name, urls] : options.settings.bundle_urls) {
+    const std::string& text = urls.front();
     ES_TRY(registry::Url url, registry::Url::parse(text));
     ChannelCache cache = ChannelCache::load(directory + "/" + name, text);
     const Status checked =

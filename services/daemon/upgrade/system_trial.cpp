@@ -47,15 +47,18 @@ std::vector<std::string> answering_channels(const config::Settings& settings,
   registry::Settings web = settings.registries;
   web.timeout = seconds(20);
   registry::WebClient client(web, cancellation);
-  std::vector<std::string> names;
-  for (const auto& [name, text] : settings.bundle_urls) {
+  const auto answers = [&client](const std::string& text) {
     const auto url = registry::Url::parse(text);
-    if (!url.ok()) continue;
+    if (!url.ok()) return false;
     const auto response =
         client.send({*url,
                      {"Range: bytes=0-0"},
                      url->user_info.empty() ? "" : "Basic " + base64(url->user_info)});
-    if (response.ok() && (*response)->status() < 500) names.push_back(name);
+    return response.ok() && (*response)->status() < 500;
+  };
+  std::vector<std::string> names;
+  for (const auto& [name, urls] : settings.bundle_urls) {
+    if (std::ranges::any_of(urls, answers)) names.push_back(name);
   }
   return names;
 }

@@ -85,9 +85,9 @@ Status add_bundle_url(const std::string& text, Settings& to) {
   const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
   if (name.empty() || !std::ranges::all_of(name, is_allowed) || !registry::Url::parse(url).ok())
     return invalid("must be an http or https URL, or the name of its bundles, '=' and the URL");
-  if (!to.bundle_urls.emplace(name, url).second)
-    return invalid("another line has a URL for bundles of this name");
-  return {};
+  std::vector<std::string>& urls = to.bundle_urls[name];
+  return add_if_valid(urls.size() < 2, "two other lines have a URL for bundles of this name", url,
+                      urls);
 }
 
 // The name becomes a part of a path, and of a line for the firmware. The card knows which exist.
@@ -159,6 +159,7 @@ constexpr std::array kFileKeys{
                                   to.bundle_keys);
             }},
     Setting{"bundle-url", add_bundle_url},
+    Setting{"bundle-usb", set_parsed<&Settings::allows_usb_bundles, parse_yes_or_no>},
     Setting{"bundle-window", set_parsed<&Settings::bundle_window, UpdateWindow::parse>},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {

@@ -97,8 +97,9 @@ struct Settings {
   std::string advertise_address;
 
   std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
-  // The channels, by the name of their bundles. A URL may be secret.
-  std::map<std::string, std::string> bundle_urls;
+  // One or two URLs for each channel, by the name of its bundles. A URL may be secret.
+  std::map<std::string, std::vector<std::string>> bundle_urls;
+  bool allows_usb_bundles = false;
   std::optional<UpdateWindow> bundle_window;  // empty: at any hour
   BoardSettings board;
 };

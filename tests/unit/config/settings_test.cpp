@@ -68,8 +68,9 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
            {"bundle-url = ftp://me:hush@host/a",
             "line 1: bundle-url: must be an http or https URL, or the name of its bundles, '=' "
             "and the URL"},
-           {"bundle-url = https://host/a?token=hush\nbundle-url = default=https://host/b",
-            "line 2: bundle-url: another line has a URL for bundles of this name"},
+           {"bundle-url = https://host/a?token=hush\nbundle-url = default=https://host/b\n"
+            "bundle-url = https://host/c",
+            "line 3: bundle-url: two other lines have a URL for bundles of this name"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},

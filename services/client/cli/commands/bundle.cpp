@@ -273,7 +273,7 @@ Result<int> bundle_apply(Call& call) {
   install.endpoint = call.endpoint;
   if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);
   auto& urls = options.settings.bundle_urls;
-  if (!sources.empty()) urls = {{name.empty() ? "default" : name, source}};
+  if (!sources.empty()) urls = {{name.empty() ? "default" : name, std::vector{source}}};
   std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });
   if (!urls.empty()) return channel::apply_channels(call.console, options);
   if (options.is_scheduled) return kExitSuccess;
