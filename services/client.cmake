@@ -19,7 +19,7 @@ client_library(core core base/* text_template/* model/* wire/* state/* identity/
   identity/node_validation)
 client_library(platform platform/linux
   board/health_conditions transport/native_address loop/jobs loop/loop loop/mailbox loop/readable loop/timer
-  crypto/aead crypto/ca crypto/calendar crypto/certificate
+  crypto/aead crypto/ca crypto/calendar crypto/certificate crypto/hpke
   crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
@@ -28,7 +28,7 @@ client_library(platform platform/linux
   os/atomic_file os/blocking_socket os/cancellation os/directory os/disk_space os/file os/open_inside os/wall_clock os/write_pacer)
 client_library(shared services/shared
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
-  bundle/bundle_file bundle/manifest upgrade/programs upgrade/systems upgrade/transfer)
+  bundle/bundle_file bundle/manifest bundle/sealing upgrade/programs upgrade/systems upgrade/transfer)
 client_library(cli services/client console/* engine/* spec/* progress/* compose/* stack/* backup/* bundles/* doctor/report doctor/site
   dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|network_adoption|installer|directory_source|scheduled_run|site_apply")
 

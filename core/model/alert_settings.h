@@ -17,13 +17,14 @@ constexpr Duration kDefaultAlertDelay = minutes(2);  // above the reboot of a bo
 struct AlertReceiver {
   uint64_t id = 0;  // from 1; never used again
   std::string name;
-  std::string site;  // the name by which messages call the cluster
+  std::string site;  // SiteIdentity::name, or a manager's host name while there is none
   // The API never returns these three, and no log has them.
   std::string url;
   std::vector<std::string> headers = {};  // "Name: value"
   std::string body_template = {};         // empty: the default body
   Duration delay = kDefaultAlertDelay;    // a problem counts when it has lasted this long
   Duration heartbeat_interval = {};       // if it is set, the URL gets heartbeats instead of alerts
+  std::string series = {};  // of the bundle that has brought it; empty: it was added by hand
 
   bool is_heartbeat() const { return heartbeat_interval != Duration{}; }
 
@@ -32,7 +33,8 @@ struct AlertReceiver {
       field(3, "Site", &AlertReceiver::site), field(4, "URL", &AlertReceiver::url),
       field(5, "Headers", &AlertReceiver::headers),
       field(6, "Template", &AlertReceiver::body_template), field(7, "Delay", &AlertReceiver::delay),
-      field(8, "HeartbeatInterval", &AlertReceiver::heartbeat_interval));
+      field(8, "HeartbeatInterval", &AlertReceiver::heartbeat_interval),
+      field(9, "Series", &AlertReceiver::series));
   bool operator==(const AlertReceiver&) const = default;
 };
 

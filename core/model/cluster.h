@@ -19,6 +19,7 @@
 #include "core/model/network.h"
 #include "core/model/platform.h"
 #include "core/model/reboot.h"
+#include "core/model/site.h"
 #include "core/model/upgrade.h"
 
 namespace es {
@@ -147,6 +148,7 @@ struct Cluster {
   AlertSettings alerts = {};
   std::optional<BackupSchedule> backup = {};
   std::vector<FormerImage> former_images = {};  // at most kMaxFormerImages; the newest last
+  SiteIdentity site = {};
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -171,7 +173,8 @@ struct Cluster {
       field(31, "Reboot", &Cluster::reboot), field(40, "RestoredAt", &Cluster::restored_at),
       field(41, "IsRestoring", &Cluster::is_restoring),
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
-      field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images));
+      field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images),
+      field(54, "Site", &Cluster::site));
   bool operator==(const Cluster&) const = default;
 };
 

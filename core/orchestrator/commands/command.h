@@ -302,11 +302,29 @@ struct UpdateAlerts {
   std::optional<AlertReceiver> added = {};
   std::string removed = {};              // the name of a receiver
   std::optional<Duration> silence = {};  // from now; 0 ends it
+  // Unless it is empty, `of_series` replaces the receivers that this series of bundles has brought.
+  std::string series = {};
+  std::vector<AlertReceiver> of_series = {};
+  std::string site = {};  // names a site that has no name; kConflict if it has another
 
-  static constexpr auto kFields = field_list(field(1, "Added", &UpdateAlerts::added),
-                                             field(2, "Removed", &UpdateAlerts::removed),
-                                             field(3, "Silence", &UpdateAlerts::silence));
+  static constexpr auto kFields = field_list(
+      field(1, "Added", &UpdateAlerts::added), field(2, "Removed", &UpdateAlerts::removed),
+      field(3, "Silence", &UpdateAlerts::silence), field(4, "Series", &UpdateAlerts::series),
+      field(5, "OfSeries", &UpdateAlerts::of_series), field(6, "Site", &UpdateAlerts::site));
   bool operator==(const UpdateAlerts&) const = default;
+};
+
+// Changes the cluster's SiteIdentity. An empty member changes nothing.
+struct UpdateSite {
+  std::string name = {};
+  std::optional<SiteKey> fresh_key = {};  // becomes the current key
+  std::string used_key =
+      {};  // A bundle for this public key was opened, so earlier keys are erased.
+
+  static constexpr auto kFields =
+      field_list(field(1, "Name", &UpdateSite::name), field(2, "FreshKey", &UpdateSite::fresh_key),
+                 field(3, "UsedKey", &UpdateSite::used_key));
+  bool operator==(const UpdateSite&) const = default;
 };
 
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
@@ -316,14 +334,14 @@ using LaterCommands =
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, CreateSample>;
+                 RunOneOff, RebootNodes, UpdateSite, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes>;
+                 RunOneOff, RebootNodes, UpdateSite>;
 #endif
 
 using Command =

@@ -19,6 +19,7 @@
 #include "core/orchestrator/commands/release_commands.h"
 #include "core/orchestrator/commands/restore.h"
 #include "core/orchestrator/commands/service_commands.h"
+#include "core/orchestrator/commands/site_commands.h"
 #include "core/orchestrator/commands/size.h"
 #include "core/orchestrator/commands/validate.h"
 #include "core/orchestrator/commands/volume_abandon.h"
@@ -370,7 +371,7 @@ Result<CommandResult> execute(const Command& command, state::Draft& draft,
   };
   return dispatch(create_single_service, update_service, remove_service, submit_release,
                   roll_back_stack, stop_stack, run_one_off, move_volume, promote_volume,
-                  update_volume, restore_volume, update_alerts, rebalance_service);
+                  update_volume, restore_volume, update_alerts, update_site, rebalance_service);
 }
 
 }  // namespace es::orchestrator

@@ -20,11 +20,11 @@ namespace es::bundle {
 constexpr size_t kMaxHeaderBytes = 256 << 10;
 constexpr size_t kMaxParts = 256;
 
-enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem };
+enum class PartKind : uint8_t { kImages, kStack, kProgram, kCrun, kSystem, kAlerts };
 constexpr auto enum_names(PartKind) {
-  return std::array{EnumName{PartKind::kImages, "images"}, EnumName{PartKind::kStack, "stack"},
+  return std::array{EnumName{PartKind::kImages, "images"},   EnumName{PartKind::kStack, "stack"},
                     EnumName{PartKind::kProgram, "program"}, EnumName{PartKind::kCrun, "crun"},
-                    EnumName{PartKind::kSystem, "system"}};
+                    EnumName{PartKind::kSystem, "system"},   EnumName{PartKind::kAlerts, "alerts"}};
 }
 
 struct Part {
@@ -54,6 +54,9 @@ struct Manifest {
   uint64_t sequence = 0;
   std::vector<Part> parts;  // in the order of the file
   std::string base = {};    // of a delta bundle, for messages: "NAME (sequence N)"
+  std::string site = {};    // the only one that takes the bundle; empty: any
+  // The digest of the public key to which the stacks and alerts are sealed; empty: they are not.
+  std::string site_key = {};
 
   bool is_delta() const;
   bool has(PartKind kind) const;
@@ -62,7 +65,8 @@ struct Manifest {
 
   static constexpr auto kFields =
       field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base));
+                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
+                 field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key));
 };
 
 struct Header {

@@ -13,6 +13,7 @@
 #include "core/model/floating_address.h"
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
+#include "core/model/site.h"
 #include "services/shared/config/settings.h"
 #include "services/shared/config/site_secret.h"
 
@@ -120,6 +121,13 @@ constexpr std::array kFileKeys{
               ES_CHECK(SiteSecret::parse(text));
               to.site.secret = text;
               return {};
+            }},
+    Setting{"site-name",
+            [](const std::string& text, Settings& to) {
+              return set_if_valid(
+                  check_site_name(text).ok(),
+                  "must have 1 to 64 letters, digits and . _ -, and begin with a letter or a digit",
+                  text, to.site_name);
             }},
     Setting{"site-boards", set_site_boards},
     Setting{"site-managers",

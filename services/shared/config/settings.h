@@ -94,6 +94,7 @@ struct Settings {
   std::string join_token;
   bool is_first_board = false;
   SiteSettings site;
+  std::string site_name;  // names a new cluster, and counts wherever no cluster gives a name
   std::string advertise_address;
 
   std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
