@@ -15,6 +15,7 @@
 #include "core/model/backup_schedule.h"
 #include "core/model/feature_level.h"
 #include "core/model/ipv4.h"
+#include "core/model/key_list.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
 #include "core/model/platform.h"
@@ -142,7 +143,8 @@ struct Cluster {
   WallTime restored_at;
   // Identifies the backup of the last restore, so that it is not continued with another one.
   std::string restored_from = {};
-  bool is_restoring = false;  // until the volumes are in place, no task is created or scheduled
+  bool is_restoring = false;    // until the volumes are in place, no task is created or scheduled
+  SignedKeyList key_list = {};  // the newest that a manager has verified
   Upgrade upgrade = {};
   RollingReboot reboot = {};
   AlertSettings alerts = {};
@@ -174,7 +176,7 @@ struct Cluster {
       field(41, "IsRestoring", &Cluster::is_restoring),
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
       field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images),
-      field(54, "Site", &Cluster::site));
+      field(54, "Site", &Cluster::site), field(57, "KeyList", &Cluster::key_list));
   bool operator==(const Cluster&) const = default;
 };
 

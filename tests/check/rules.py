@@ -42,7 +42,7 @@ SHARED = {
     "schema": {"json"},
     "status": {"json", "http", "schema"},
     "bundle": {"json"},
-    "upgrade": {"json", "images", "version", "bundle"},
+    "upgrade": {"json", "images", "version", "bundle", "config"},
 }
 DAEMON = {
     "shim": set(), "log_format": set(), "distribution": set(), "cdi": set(),

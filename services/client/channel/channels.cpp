@@ -19,6 +19,7 @@
 #include "services/client/console/exit_code.h"
 #include "services/client/progress/upgrade_progress.h"
 #include "services/shared/json/write.h"
+#include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/series.h"
 
@@ -68,6 +69,7 @@ class ChannelCheck {
   const ThisNode& node_;
   const std::string name_;
   ChannelCache& cache_;
+  const bundle::Trust trust_ = upgrade::read_trust(options_.settings, node_.data_dir);
   RemoteBundle remote_;
   SeriesLabels labels_;
 };
@@ -89,7 +91,7 @@ ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
       node_(node),
       name_(std::move(name)),
       cache_(cache),
-      remote_(std::move(url), options.settings.registries, options.settings.bundle_keys, cache,
+      remote_(std::move(url), options.settings.registries, trust_, cache,
               node.data_dir + "/bundles/" + name_ + ".download"),
       labels_(engine, name_) {}
 

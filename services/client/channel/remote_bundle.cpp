@@ -90,10 +90,9 @@ std::string parent_directory(const std::string& path) { return path.substr(0, pa
 }  // namespace
 
 RemoteBundle::RemoteBundle(registry::Url url, const registry::Settings& settings,
-                           const std::vector<std::string>& keys, ChannelCache& cache,
-                           std::string path)
+                           const bundle::Trust& trust, ChannelCache& cache, std::string path)
     : url_(std::move(url)),
-      keys_(keys),
+      trust_(trust),
       cache_(cache),
       path_(std::move(path)),
       client_(settings, never_) {}
@@ -135,7 +134,7 @@ Status RemoteBundle::check() {
 }
 
 Result<Header> RemoteBundle::header() const {
-  auto parsed = bundle::parse_header(cache_.header, &keys_);
+  auto parsed = bundle::parse_header(cache_.header, &trust_);
   if (!parsed.ok()) return prefixed(title() + " ", parsed.error());
   if (cache_.size_bytes != 0 && cache_.size_bytes < size_of_bundle(*parsed))
     return corrupt(title() + " is incomplete; upload it again");
@@ -216,7 +215,7 @@ Status RemoteBundle::complete() {
 Result<BundleFile> RemoteBundle::download() {
   for (bool is_resumed = stored_bytes() > 0;; is_resumed = false) {
     ES_CHECK(complete());
-    auto file = BundleFile::open(path_, &keys_);
+    auto file = BundleFile::open(path_, &trust_);
     const Status verified = file.ok() ? file->verify() : file.error();
     if (verified.ok()) return file;
     discard();

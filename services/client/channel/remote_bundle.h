@@ -36,9 +36,9 @@ struct ChannelCache {
 
 class RemoteBundle {
  public:
-  // `settings`, `keys` and `cache` must outlive this object. `path`: where a download is kept.
-  RemoteBundle(registry::Url url, const registry::Settings& settings,
-               const std::vector<std::string>& keys, ChannelCache& cache, std::string path);
+  // `settings`, `trust` and `cache` must outlive this object. `path`: where a download is kept.
+  RemoteBundle(registry::Url url, const registry::Settings& settings, const bundle::Trust& trust,
+               ChannelCache& cache, std::string path);
 
   // "the file at https://HOST". The rest of the URL may be secret.
   std::string title() const { return "the file at " + url_.origin(); }
@@ -67,7 +67,7 @@ class RemoteBundle {
   Status complete();
 
   const registry::Url url_;
-  const std::vector<std::string>& keys_;
+  const bundle::Trust& trust_;
   ChannelCache& cache_;
   const std::string path_;
   const os::Cancellation never_;

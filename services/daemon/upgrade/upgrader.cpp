@@ -12,6 +12,7 @@
 #include "services/daemon/upgrade/system_trial.h"
 #include "services/shared/config/config_file.h"
 #include "services/shared/config/settings.h"
+#include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/program_files.h"
 #include "services/shared/upgrade/series.h"
 #include "services/shared/upgrade/system_slots.h"
@@ -41,12 +42,12 @@ struct ReceivedUpgrade {
 Error about_bundle(const Error& error) { return prefixed("the bundle ", error); }
 
 // Reads the file again, so that a key is added or withdrawn without a restart.
-std::vector<std::string> trusted_bundle_keys(const config::Settings& settings) {
+bundle::Trust current_trust(const config::Settings& settings) {
   config::Settings current;
   const std::string path =
       settings.config_file.empty() ? config::kDefaultConfigFile : settings.config_file;
   if (!config::apply_config_file(path, current).ok()) return {};
-  return current.bundle_keys;
+  return upgrade::read_trust(current, settings.data_dir);
 }
 
 // The parts of a bundle that are newer than what the node runs; null: there is none.
@@ -76,7 +77,7 @@ struct UpgradeReceiver {
   upgrade::ProgramFiles files{settings.data_dir};
   const std::optional<upgrade::BootCard> card = upgrade::BootCard::find();
   const std::string installed = os::program_path();
-  const std::vector<std::string> keys = trusted_bundle_keys(settings);
+  const bundle::Trust trust = current_trust(settings);
 };
 
 Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest) const {
@@ -114,7 +115,7 @@ Status UpgradeReceiver::set_stored_bundle(const bundle::Header* header) {
 }
 
 Status UpgradeReceiver::store(const bundle::Header& header, const std::string& text) {
-  const auto stored = bundle::BundleFile::open(files.bundle_path(), &keys);
+  const auto stored = bundle::BundleFile::open(files.bundle_path(), &trust);
   if (!stored.ok() || stored->header().digest != header.digest || !stored->verify().ok()) {
     ES_CHECK(files.make_directory());
     ES_CHECK(transfer.receive_parts(header, text, files.bundle_path()));
@@ -141,7 +142,7 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
                                                      installed, order.id, cancellation));
     return is_staged ? Staged::kProgram : Staged::kNothing;
   }
-  ES_TRY(const auto file, bundle::BundleFile::open(files.bundle_path(), &keys));
+  ES_TRY(const auto file, bundle::BundleFile::open(files.bundle_path(), &trust));
   if (parts.programs.edgeswarm == nullptr) {
     const auto index = static_cast<size_t>(parts.system - header.manifest.parts.data());
     ES_CHECK(upgrade::SystemSlots(settings.data_dir, *card)
@@ -156,7 +157,7 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
 
 Result<Staged> UpgradeReceiver::receive_bundle() {
   ES_TRY(const std::string text, transfer.receive_header());
-  const auto trusted = bundle::parse_header(text, &keys);
+  const auto trusted = bundle::parse_header(text, &trust);
   // A board that joins later with a recent program needs no key to say that it has nothing to do.
   const auto header = trusted.ok() || order.id == 0 ? trusted : bundle::parse_header(text);
   if (!header.ok()) return about_bundle(header.error());

@@ -8,11 +8,10 @@
 
 namespace es::bundle {
 
-Result<BundleFile> BundleFile::open(const std::string& path,
-                                    const std::vector<std::string>* trusted) {
+Result<BundleFile> BundleFile::open(const std::string& path, const Trust* trust) {
   ES_TRY(const os::FileHandle file, os::open_file(path, O_RDONLY));
   ES_TRY(const std::string start, os::read_rest(file.get(), path, kMaxHeaderBytes));
-  auto header = parse_header(start, trusted);
+  auto header = parse_header(start, trust);
   if (!header.ok()) return prefixed(path + " ", header.error());
   const off_t size = lseek(file.get(), 0, SEEK_END);
   if (size < 0) return invalid(path + " must be a regular file");

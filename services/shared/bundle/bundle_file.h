@@ -13,10 +13,9 @@ namespace es::bundle {
 
 class BundleFile {
  public:
-  // Verifies the header and the size of the file. `trusted`: see parse_header(). Errors: those of
+  // Verifies the header and the size of the file. `trust`: see parse_header(). Errors: those of
   // parse_header(); kNotFound, kIo.
-  static Result<BundleFile> open(const std::string& path,
-                                 const std::vector<std::string>* trusted = nullptr);
+  static Result<BundleFile> open(const std::string& path, const Trust* trust = nullptr);
 
   const std::string& path() const { return path_; }
   const Header& header() const { return header_; }

@@ -13,10 +13,18 @@ namespace es::bundle {
 namespace {
 
 constexpr std::string_view kMagic = "edgeswarm bundle ";
-constexpr std::string_view kFirstLine = "edgeswarm bundle 1\n";
-// Versions that do not know delta bundles refuse this line.
-constexpr std::string_view kFirstLineOfDelta = "edgeswarm bundle 2\n";
+constexpr std::string_view kBundleFormat = "1";
+// Versions that do not know delta bundles refuse this number.
+constexpr std::string_view kDeltaBundleFormat = "2";
 constexpr size_t kMaxBundleNameBytes = 63;  // as for the name of a service
+
+Result<KeyList> accepted_key_list(std::string_view text, const std::string& signer,
+                                  const Trust* trust) {
+  if (trust != nullptr) return trust->check(signer, text);
+  if (text.empty()) return KeyList();
+  ES_TRY(const KeyList list, parse_key_list(text, ""));
+  return Trust{{}, list.root_key}.check(signer, text);
+}
 
 }  // namespace
 
@@ -36,31 +44,36 @@ Status check_bundle_name(std::string_view name) {
 std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }
 
 std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key) {
-  const std::string signed_lines =
-      std::string(manifest.is_delta() ? kFirstLineOfDelta : kFirstLine) +
-      json::print(json::write(manifest)) + "\n";
+  std::string first_line(kMagic);
+  first_line += manifest.is_delta() ? kDeltaBundleFormat : kBundleFormat;
+  if (manifest.key_list.version != 0) first_line += " " + manifest.key_list.text;
+  const std::string signed_lines = first_line + "\n" + json::print(json::write(manifest)) + "\n";
   return signed_lines + base64(key.public_key()) + " " + base64(key.sign(signed_lines)) + "\n";
 }
 
-Result<Header> parse_header(std::string_view start, const std::vector<std::string>* trusted) {
+std::string_view key_list_text(std::string_view start) {
+  if (!start.starts_with(kMagic)) return {};
+  return cut_at(cut_at(start.substr(kMagic.size()), '\n').first, ' ').second;
+}
+
+Result<Header> parse_header(std::string_view start, const Trust* trust) {
   if (!start.starts_with(kMagic))
     return invalid("is not a bundle; `edgeswarm bundle create` makes one");
-  if (!start.starts_with(kFirstLine) && !start.starts_with(kFirstLineOfDelta))
+  const auto [first_line, later_lines] = cut_at(start, '\n');
+  const std::string_view format = cut_at(first_line.substr(kMagic.size()), ' ').first;
+  if (format != kBundleFormat && format != kDeltaBundleFormat)
     return unsupported("has a newer format; update edgeswarm first");
-  const auto [text, rest] = cut_at(start.substr(kFirstLine.size()), '\n');
-  const std::string_view signed_lines = start.substr(0, kFirstLine.size() + text.size() + 1);
+  const auto [text, rest] = cut_at(later_lines, '\n');
+  const std::string_view signed_lines = start.substr(0, start.size() - rest.size());
   const std::string_view last_line = cut_at(rest, '\n').first;
   const std::string key = from_base64(cut_at(last_line, ' ').first).value_or("");
   const std::string signature = from_base64(cut_at(last_line, ' ').second).value_or("");
-  // Does not print the line to add: it must come from the owner of the key, not from this file.
-  if (trusted != nullptr && !key.empty() &&
-      std::ranges::count(*trusted, layers::digest_of(key)) == 0)
-    return Error{Errc::kUnauthorized,
-                 "is signed with a key that this board does not trust; run `edgeswarm node "
-                 "add` for the board, or add the line of `edgeswarm bundle key` to edgeswarm.conf"};
-  if (key.empty() || !rest.starts_with(base64(key) + " " + base64(signature) + "\n") ||
+  const Error damaged = corrupt("is damaged or was changed: its signature does not match");
+  if (key.empty()) return damaged;
+  ES_TRY(KeyList key_list, accepted_key_list(key_list_text(start), layers::digest_of(key), trust));
+  if (!rest.starts_with(base64(key) + " " + base64(signature) + "\n") ||
       !crypto::verify_signature(key, signed_lines, signature))
-    return corrupt("is damaged or was changed: its signature does not match");
+    return damaged;
   Header header{{},
                 layers::digest_of(signed_lines),
                 layers::digest_of(key),
@@ -71,6 +84,7 @@ Result<Header> parse_header(std::string_view start, const std::vector<std::strin
   if (read.ok() && header.manifest.parts.size() > kMaxParts)
     read = invalid("it has too many parts");
   if (!read.ok()) return invalid("has an invalid manifest: " + read.error().message);
+  header.manifest.key_list = std::move(key_list);
   return header;
 }
 

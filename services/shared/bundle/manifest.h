@@ -12,6 +12,7 @@
 #include "core/base/time.h"
 #include "core/model/platform.h"
 #include "platform/linux/crypto/private_key.h"
+#include "services/shared/bundle/key_list.h"
 
 namespace es::bundle {
 
@@ -57,6 +58,9 @@ struct Manifest {
   std::string site = {};    // the only one that takes the bundle; empty: any
   // The digest of the public key to which the stacks and alerts are sealed; empty: they are not.
   std::string site_key = {};
+  // The header has the list in its first line, so that a board checks it before it parses JSON.
+  // parse_header() leaves it out for a board without a root key.
+  KeyList key_list = {};
 
   bool is_delta() const;
   bool has(PartKind kind) const;
@@ -83,11 +87,14 @@ Status check_bundle_name(std::string_view name);
 std::string signer_of(const crypto::PrivateKey& key);
 std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key);
 
-// Parses and verifies the header. `start`: the first bytes of the file. `trusted`: the digests of
-// accepted keys; null accepts any key. Checks that the key is trusted before parsing it, and the
-// signature before parsing the manifest. Errors: kInvalid, kCorrupt, kUnauthorized, kUnsupported;
-// the caller puts the file name before the message.
-Result<Header> parse_header(std::string_view start,
-                            const std::vector<std::string>* trusted = nullptr);
+// Returns the unverified text of the key list in `start`, the first bytes of a bundle of any format;
+// empty if there is none.
+std::string_view key_list_text(std::string_view start);
+
+// Parses and verifies the header. `start`: the first bytes of the file. A null `trust` accepts any
+// key, and any root key. Checks that a key is trusted before parsing it, and the signature before
+// parsing the manifest. Errors: kInvalid, kCorrupt, kUnauthorized, kUnsupported; the caller puts the
+// file name before the message.
+Result<Header> parse_header(std::string_view start, const Trust* trust = nullptr);
 
 }  // namespace es::bundle

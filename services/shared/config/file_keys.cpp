@@ -160,6 +160,12 @@ constexpr std::array kFileKeys{
               return set_if_valid(!text.empty(), "must be an address or the name of an interface",
                                   text, to.advertise_address);
             }},
+    Setting{"root-key",
+            [](const std::string& text, Settings& to) {
+              return set_if_valid(is_digest(text),
+                                  "must be the digest that `edgeswarm bundle key` prints", text,
+                                  to.root_key);
+            }},
     Setting{"bundle-key",
             [](const std::string& text, Settings& to) {
               return add_if_valid(is_digest(text),

@@ -98,6 +98,7 @@ struct Settings {
   std::string advertise_address;
 
   std::vector<std::string> bundle_keys;  // digests of the trusted bundle signing keys
+  std::string root_key;  // the digest of the key that signs lists of such keys; may be empty
   // One or two URLs for each channel, by the name of its bundles. A URL may be secret.
   std::map<std::string, std::vector<std::string>> bundle_urls;
   bool allows_usb_bundles = false;

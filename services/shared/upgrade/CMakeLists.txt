@@ -1,1 +1,1 @@
-es_module(upgrade DEPS base model wire json images bundle linux version)
+es_module(upgrade DEPS base model wire json images bundle config linux version)

@@ -1,6 +1,7 @@
 #pragma once
 // Bundles with the same name form a series. A node, and the cluster, each record the last bundle of
-// every series, and refuse older ones.
+// every series, and refuse older ones. Bundles are ordered by the version of their key list, and
+// then by their sequence.
 
 #include <string>
 
@@ -8,7 +9,7 @@
 
 namespace es::upgrade {
 
-// Returns "SEQUENCE DIGEST".
+// Returns "SEQUENCE DIGEST", and the version of its key list as a third word, if it has one.
 std::string series_record(const bundle::Header& header);
 
 // Accepts the bundle of `last_record` itself, and any bundle if that is empty. The message begins

@@ -28,8 +28,8 @@ struct SmallBundle {
 
   Status accept(std::string_view bytes) const {
     replace(bytes);
-    const std::vector trusted{signer_of(key)};
-    ES_TRY(const BundleFile file, BundleFile::open(path, &trusted));
+    const Trust trust{{signer_of(key)}};
+    ES_TRY(const BundleFile file, BundleFile::open(path, &trust));
     return file.verify();
   }
 

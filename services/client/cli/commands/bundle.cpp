@@ -23,6 +23,7 @@
 #include "services/client/engine/signing_key.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/shared/config/config_file.h"
+#include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/programs.h"
 
 namespace es::client::cli {
@@ -124,7 +125,8 @@ Status read_apply_settings(const Console& console, const std::string& path,
 
 Result<int> apply_file(Call& call, const std::string& path, const std::string& name,
                        const channel::ChannelOptions& options) {
-  ES_TRY(const auto file, bundle::BundleFile::open(path, &options.settings.bundle_keys));
+  const bundle::Trust trust = upgrade::read_trust(options.settings, options.settings.data_dir);
+  ES_TRY(const auto file, bundle::BundleFile::open(path, &trust));
   const bundle::Manifest& manifest = file.header().manifest;
   if (!name.empty() && name != manifest.name) return bundles::other_series(path, manifest, name);
   EngineClient engine(call.endpoint);

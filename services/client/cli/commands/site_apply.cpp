@@ -28,6 +28,7 @@
 #include "services/shared/config/config_file.h"
 #include "services/shared/config/settings.h"
 #include "services/shared/json/write.h"
+#include "services/shared/upgrade/board_trust.h"
 
 namespace es::client::cli {
 namespace {
@@ -78,8 +79,9 @@ Status BundleFinder::prepare_mount_point(const std::string& path) {
 
 Result<bundle::BundleFile> BundleFinder::find() {
   const std::string& name = settings_.site.bundle;
+  const bundle::Trust trust = upgrade::read_trust(settings_, settings_.data_dir);
   const auto open_in = [&](const std::string& directory) {
-    return bundle::BundleFile::open(directory + "/" + name, &settings_.bundle_keys);
+    return bundle::BundleFile::open(directory + "/" + name, &trust);
   };
   auto found = open_in(real_directory_of(settings_.config_file));
   const std::string target = settings_.run_dir + "/usb-stick";
