@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "core/base/fields.h"
+#include "core/base/result.h"
 #include "core/base/time.h"
 
 namespace es {
 
 constexpr size_t kMaxAlertReceivers = 8;
+constexpr size_t kMaxAlertNameBytes = 64;
 constexpr Duration kDefaultAlertDelay = minutes(2);  // above the reboot of a board
 
 struct AlertReceiver {
@@ -37,6 +39,9 @@ struct AlertReceiver {
       field(9, "Series", &AlertReceiver::series));
   bool operator==(const AlertReceiver&) const = default;
 };
+
+// Checks the names, the sizes and the times. Errors: kInvalid.
+Status check_receiver_limits(const AlertReceiver& receiver);
 
 struct AlertSettings {
   std::vector<AlertReceiver> receivers;

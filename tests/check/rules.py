@@ -40,7 +40,7 @@ SHARED = {
     "registry": {"json", "http", "images"},
     "config": {"registry"},
     "schema": {"json"},
-    "status": {"json", "http", "schema"},
+    "status": {"json", "http", "registry", "schema"},
     "bundle": {"json"},
     "upgrade": {"json", "images", "version", "bundle", "config"},
 }

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "core/base/ascii.h"
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/wall_clock.h"
 #include "services/shared/registry/web_client.h"
+#include "services/shared/status/alert_receiver.h"
 
 namespace es::daemon {
 
@@ -25,14 +25,6 @@ std::vector<schema::HistoryEntry> entries_of(const std::vector<wire::ProblemReco
   for (const wire::ProblemRecord& record : records)
     entries.push_back(schema::history_entry(record));
   return entries;
-}
-
-Result<status::AlertPost> test_post(const AlertReceiver& receiver) {
-  const WallTime now = os::wall_now();
-  return status::alert_post(receiver,
-                            {{wire::RecordLevel::kEvent, "test", "cluster", "",
-                              "this is a test of alert " + receiver.name, "", now, now}},
-                            false);
 }
 
 // A redirect is not followed, because its target would get the headers. The body of a refusal is
@@ -79,22 +71,7 @@ std::vector<std::vector<wire::ProblemRecord>> shorter_forms(
   return forms;
 }
 
-bool is_header_line(std::string_view line) {
-  const auto [name, value] = cut_at(line, ':');
-  const auto is_of_name = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
-  return !name.empty() && std::ranges::all_of(name, is_of_name) && !trimmed(value).empty() &&
-         std::ranges::none_of(value, [](unsigned char c) { return c < ' '; });
-}
-
 }  // namespace
-
-Status check_alert_receiver(const AlertReceiver& receiver) {
-  ES_CHECK(registry::Url::parse(receiver.url));
-  if (!std::ranges::all_of(receiver.headers, is_header_line))
-    return invalid("a header must be one line of the form \"Name: value\"");
-  const auto post = test_post(receiver);
-  return post.ok() ? Status() : invalid("the template is wrong: " + post.error().message);
-}
 
 Instant AlertSender::send_due(const AlertSettings& settings, const std::string& versions) {
   const Instant now = node_.loop.now();
@@ -149,7 +126,7 @@ void AlertSender::send_alert(const AlertReceiver& receiver,
   Forms forms;
   for (const auto& some : told)
     forms.push_back(some.empty()
-                        ? test_post(receiver)
+                        ? status::test_post(receiver)
                         : status::alert_post(receiver, entries_of(some), has_error(receiver)));
   post(receiver, std::move(forms), [this, id = receiver.id, told](const Result<size_t>& sent) {
     Channel& channel = channels_[id];
@@ -167,7 +144,7 @@ void AlertSender::send_alert(const AlertReceiver& receiver,
 void AlertSender::test(const AlertReceiver& receiver, const std::string& versions,
                        Done<void> done) {
   post(receiver,
-       receiver.is_heartbeat() ? heartbeat(receiver, versions) : Forms{test_post(receiver)},
+       receiver.is_heartbeat() ? heartbeat(receiver, versions) : Forms{status::test_post(receiver)},
        [done = std::move(done), name = receiver.name](const auto& sent) {
          done(sent.ok() ? Status()
                         : unavailable("the receiver of alert " + name +

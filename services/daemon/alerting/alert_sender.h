@@ -10,9 +10,6 @@
 
 namespace es::daemon {
 
-// Checks the URL, the headers and the template. Errors: kInvalid, without any of them.
-Status check_alert_receiver(const AlertReceiver& receiver);
-
 class AlertSender {
  public:
   // Both outlive this object.

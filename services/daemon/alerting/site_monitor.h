@@ -9,6 +9,7 @@
 #include "services/daemon/alerting/receiver_lookup.h"
 #include "services/daemon/alerting/start_counter.h"
 #include "services/daemon/api/backends.h"
+#include "services/shared/status/alert_receiver.h"
 
 namespace es::daemon {
 
@@ -19,7 +20,7 @@ class SiteMonitor final : public api::MonitorBackend {
 
   const wire::ProblemHistory& problem_history() const override;
   Status check_receiver(const AlertReceiver& receiver) const override {
-    return check_alert_receiver(receiver);
+    return status::check_alert_receiver(receiver);
   }
   void test_receiver(const AlertReceiver& receiver, Done<void> done) override;
   void read_history(NodeId node, Done<wire::ReadingsHistory> done) override;

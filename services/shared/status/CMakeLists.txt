@@ -1,1 +1,1 @@
-es_module(status DEPS json http schema linux)
+es_module(status DEPS json http schema registry linux)

@@ -243,6 +243,12 @@ std::optional<int> Syntax::parse() {
   return std::nullopt;
 }
 
+Result<std::vector<std::string>> Syntax::parse_flags() {
+  ES_TRY(std::vector<std::string> rest, read_all());
+  ES_CHECK(run_handlers());
+  return rest;
+}
+
 int Syntax::usage_error(const std::string& message) const {
   const std::string name = "edgeswarm " + std::string(call_.command.name);
   call_.console.err(name + ": " + one_line(message) + "\n\nUsage:  " + name + " " +

@@ -51,6 +51,9 @@ class Syntax {
   // Returns nothing if the command can run, or its exit code after help or an error. Also selects
   // the endpoint, for which it may ask the boards of a context.
   std::optional<int> parse();
+  // Takes the place of parse() for words from a file: prints nothing, and returns the arguments.
+  // Errors: kInvalid.
+  Result<std::vector<std::string>> parse_flags();
 
   // Prints `message`, the usage line, and how to get help. Returns kExitUsage.
   int usage_error(const std::string& message) const;

@@ -1,3 +1,4 @@
+#include "services/client/cli/args/alert_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/for_each_name.h"
@@ -15,22 +16,8 @@ namespace {
 
 constexpr const char* kAlertsTarget = "/edgeswarm/v1/alerts";
 
-// As with curl, "@FILE" stands for the file's text, which keeps a secret out of the process list.
-Result<std::string> value_or_file(const std::string& text) {
-  if (!text.starts_with('@')) return text;
-  ES_TRY(const std::string content, read_input(text.substr(1), 16 << 10));
-  return std::string(trimmed(content));
-}
-
 Result<std::vector<schema::AlertOverview>> fetch_alerts(EngineClient& engine) {
   return read_as<std::vector<schema::AlertOverview>>(engine.get(kAlertsTarget));
-}
-
-Result<uint32_t> parse_seconds(const std::string& text) {
-  ES_TRY(const Duration duration, parse_duration(text));
-  const auto count = static_cast<uint32_t>(duration.ms() / 1'000);
-  if (seconds(count) != duration) return invalid("must be whole seconds, such as 90s or 5m");
-  return count;
 }
 
 }  // namespace
@@ -40,28 +27,15 @@ Result<int> alert_add(Call& call) {
   Syntax syntax(call, {"alert add team --site farm --url https://chat.example.com/hooks/a",
                        "alert add phone --url @url.txt --template '{{.Text}}'",
                        "alert add alive --heartbeat 5m --url https://example.com/ping/a"});
-  syntax.text(request.url, "url", "URL|@FILE", "Where to post; it is kept secret");
+  declare_alert(syntax, request);
   syntax.text(request.site, "site", "NAME",
-              "What messages call this cluster (default: as in the other alerts, or the name of "
-              "this manager)");
-  syntax.value("after", "DURATION", "Post a problem when it has lasted this long (default: 2m)",
-               parse_into(request.delay_s, parse_seconds));
-  syntax.value("heartbeat", "INTERVAL",
-               "Call the URL at this interval instead, as Healthchecks and Uptime Kuma expect",
-               parse_into(request.heartbeat_interval_s, parse_seconds));
-  syntax.texts(request.headers, "header", "LINE|@FILE", "Send a header: \"Name: value\"");
-  syntax.text(request.body_template, "template", "TEXT|@FILE",
-              "A Go template for the body (default: JSON for Slack and Mattermost)");
+              "Give the site this name, if it has none (default: messages name this manager)");
   auto& names = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (request.url.empty()) return syntax.usage_error("--url is missing");
 
   request.name = names[0];
-  ES_TRY(request.url, value_or_file(request.url));
-  ES_TRY(request.body_template, value_or_file(request.body_template));
-  for (std::string& header : request.headers) {
-    ES_TRY(header, value_or_file(header));
-  }
+  ES_CHECK(read_alert_values(request));
   ES_CHECK(EngineClient(call.endpoint).post(kAlertsTarget, json::write(request)));
   call.console.out(request.name + "\n");
   call.console.err("Try it with `edgeswarm alert test " + request.name + "`.\n");

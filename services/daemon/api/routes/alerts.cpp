@@ -4,7 +4,9 @@
 #include "core/base/text.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/daemon/api/routes/routes.h"
+#include "services/shared/bundle/manifest.h"
 #include "services/shared/json/write.h"
+#include "services/shared/status/alert_receiver.h"
 
 namespace es::daemon::api {
 
@@ -24,23 +26,32 @@ std::string origin_of_url(std::string_view url) {
 
 void list_alerts(const CallPtr& call) { call->reply(json::write(alert_overviews(*call))); }
 
+// The leader puts the name of the site in, if there is one.
+Result<AlertReceiver> checked_receiver(const Call& call, const schema::AlertRequest& request) {
+  const std::vector<AlertReceiver> others = alert_settings(call).receivers;
+  const std::string site = others.empty() ? call.host.description().hostname : others.back().site;
+  ES_TRY(AlertReceiver receiver, status::receiver_of(request, site));
+  ES_CHECK(call.monitor.check_receiver(receiver));
+  return receiver;
+}
+
 void add_alert(const CallPtr& call) {
-  ES_REPLY_TRY(auto request, call, call->body_as<schema::AlertRequest>());
-  if (request.heartbeat_interval_s == 0U)
-    return call->fail(invalid("the interval of a heartbeat must be from 5s to 24h"));
-  const std::vector<AlertReceiver> others = alert_settings(*call).receivers;
-  if (request.site.empty())
-    request.site = others.empty() ? call->host.description().hostname : others.back().site;
-  const AlertReceiver receiver{0,
-                               request.name,
-                               request.site,
-                               request.url,
-                               request.headers,
-                               request.body_template,
-                               request.delay_s ? seconds(*request.delay_s) : kDefaultAlertDelay,
-                               seconds(request.heartbeat_interval_s.value_or(0))};
-  ES_REPLY_CHECK(call, call->monitor.check_receiver(receiver));
-  submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver});
+  ES_REPLY_TRY(const auto request, call, call->body_as<schema::AlertRequest>());
+  ES_REPLY_TRY(const AlertReceiver receiver, call, checked_receiver(*call, request));
+  submit_for_status(call, orchestrator::UpdateAlerts{.added = receiver, .site = request.site});
+}
+
+// The body is a list of AlertRequest. It replaces the alerts that bundles of this name have brought.
+void set_alerts_of_series(const CallPtr& call) {
+  ES_REPLY_TRY(const auto requests, call, call->body_as<std::vector<schema::AlertRequest>>());
+  orchestrator::UpdateAlerts command{.series = call->argument(0)};
+  ES_REPLY_CHECK(call, bundle::check_bundle_name(command.series));
+  if (requests.size() > kMaxAlertReceivers)
+    return call->fail(over_limit("the bundle has more alerts than a cluster can have"));
+  for (const schema::AlertRequest& request : requests) {
+    ES_REPLY_TRY(command.of_series.emplace_back(), call, checked_receiver(*call, request));
+  }
+  submit_for_warnings(call, std::move(command));
 }
 
 void remove_alert(const CallPtr& call) {
@@ -90,6 +101,7 @@ constexpr std::array kAlertRoutes{
     Route{"GET", "/edgeswarm/v1/alerts", Access::kLinearizable, list_alerts},
     Route{"POST", "/edgeswarm/v1/alerts", Access::kManager, add_alert},
     Route{"POST", "/edgeswarm/v1/alerts/silence", Access::kManager, silence_alerts},
+    Route{"POST", "/edgeswarm/v1/bundles/{name}/alerts", Access::kManager, set_alerts_of_series},
     Route{"DELETE", "/edgeswarm/v1/alerts/{name}", Access::kManager, remove_alert},
     Route{"POST", "/edgeswarm/v1/alerts/{name}/test", Access::kManager, test_alert},
     Route{"GET", "/edgeswarm/v1/history", Access::kManager, show_history},
