@@ -226,6 +226,8 @@ constexpr std::array kCommands{
     Command{"context rm", "context remove", "NAME [NAME...]", "Remove contexts", context_rm, false},
     Command{"site create", "", "[OPTIONS] SITE BOARD[=CIDR]...",
             "Prepare cards that form a cluster and run a stack", site_create, false},
+    Command{"site key", "", "[OPTIONS]", "Print the site's name and public key, or change them",
+            site_key},
     Command{"site apply", "", "[OPTIONS]", "Apply the bundle of a new site (run by systemd)",
             site_apply, false},
     Command{"provision", "", "[OPTIONS]", "Set up host name, network and SSH keys at boot",

@@ -1,1 +1,1 @@
-es_module(api DEPS alerting json schema http log_format agent identity membership orchestrator scheduler ports images status bundle)
+es_module(api DEPS alerting json schema http log_format agent identity membership orchestrator scheduler ports images status bundle config)

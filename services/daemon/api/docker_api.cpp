@@ -99,7 +99,8 @@ DockerApi::DockerApi(const Backends& backends, Extension* extension, Logger log)
                           registry_routes(),        loaded_image_routes(), edgeswarm_routes(),
                           task_stream_routes(),     backup_routes(),       overview_routes(),
                           upgrade_routes(),         reboot_routes(),       stack_routes(),
-                          backup_schedule_routes(), alert_routes(),        unsupported_routes()}) {
+                          backup_schedule_routes(), alert_routes(),        site_routes(),
+                          unsupported_routes()}) {
     routes_.insert(routes_.end(), part.begin(), part.end());
   }
 }

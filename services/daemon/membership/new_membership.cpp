@@ -67,6 +67,7 @@ Status set_secrets_and_site(const config::Settings& settings, Cluster& cluster) 
                                               : config::SiteSecret::parse(site.secret));
   cluster.join_secrets = {secret.worker_secret, secret.manager_secret};
   cluster.root_ca = {secret.ca_certificate, secret.ca_key};
+  cluster.site = {settings.site_name, {secret.site_key}};
   if (site.secret.empty()) return {};
   Labels& labels = cluster.spec.labels;
   if (site.manager_count > 1) labels.emplace(kManagersLabel, std::to_string(site.manager_count));

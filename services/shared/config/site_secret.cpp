@@ -3,6 +3,7 @@
 #include "core/base/base64.h"
 #include "core/base/text.h"
 #include "platform/linux/crypto/ca.h"
+#include "platform/linux/crypto/hpke.h"
 #include "platform/linux/crypto/random.h"
 
 namespace es::config {
@@ -13,19 +14,26 @@ constexpr const char* kSiteSecretVersion = "ESWSITE-1";
 
 }  // namespace
 
+SiteKey generate_site_key() {
+  const std::string key = crypto::hpke::generate_private_key();
+  return {crypto::hpke::public_key_of(key).value(), key};
+}
+
 SiteSecret SiteSecret::generate(WallTime now) {
   const crypto::Ca ca = crypto::Ca::create(now);
   return {ca.certificate().der(), std::string(ca.key().to_pem().view()),
           crypto::random_bytes(identity::kSecretBytes),
-          crypto::random_bytes(identity::kSecretBytes)};
+          crypto::random_bytes(identity::kSecretBytes), generate_site_key()};
 }
 
 Result<SiteSecret> SiteSecret::parse(std::string_view text) {
   const Error damaged = invalid("is damaged; copy the file from `edgeswarm site create` again");
   const std::vector<std::string_view> words = split_nonempty(text, '.');
-  if (words.size() != 5 || words[0] != kSiteSecretVersion) return damaged;
+  if (words.size() != 6 || words[0] != kSiteSecretVersion) return damaged;
   const auto bytes = [&words](size_t i) { return from_base64(words[i]).value_or(""); };
-  SiteSecret secret{bytes(1), bytes(2), bytes(3), bytes(4)};
+  const auto public_key = crypto::hpke::public_key_of(bytes(5));
+  if (!public_key.ok()) return damaged;
+  SiteSecret secret{bytes(1), bytes(2), bytes(3), bytes(4), {*public_key, bytes(5)}};
   const auto certificate = crypto::Certificate::parse_der(secret.ca_certificate);
   const auto key = crypto::PrivateKey::parse(secret.ca_key);
   if (!certificate.ok() || !key.ok() || !crypto::belongs_to(*certificate, *key) ||
@@ -37,7 +45,7 @@ Result<SiteSecret> SiteSecret::parse(std::string_view text) {
 
 std::string SiteSecret::to_string() const {
   return joined_with({kSiteSecretVersion, base64(ca_certificate), base64(ca_key),
-                      base64(worker_secret), base64(manager_secret)},
+                      base64(worker_secret), base64(manager_secret), base64(site_key.private_key)},
                      ".");
 }
 

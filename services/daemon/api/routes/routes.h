@@ -26,6 +26,7 @@ std::span<const Route> edgeswarm_routes();
 std::span<const Route> task_stream_routes();
 std::span<const Route> backup_routes();
 std::span<const Route> alert_routes();
+std::span<const Route> site_routes();
 std::span<const Route> backup_schedule_routes();
 std::span<const Route> overview_routes();
 std::span<const Route> upgrade_routes();
