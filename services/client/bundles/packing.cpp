@@ -65,6 +65,15 @@ Result<Content> pack_bind_source(const compose::StackObject& source) {
   return pack_archive(source.name, std::move(file));
 }
 
+Labels logins_to_seal(const Console& console, const std::string& stack,
+                      const std::vector<compose::StackObject>& objects) {
+  Labels logins = logins_for(console, objects);
+  std::erase_if(logins, [](const auto& one) { return one.second.empty(); });
+  if (logins.empty())
+    console.err("WARNING: no image of stack " + stack + " has a login; see `edgeswarm login`\n");
+  return logins;
+}
+
 // Returns true if an archive has the image. Errors: see check_images_of_stacks().
 Result<bool> has_image(const std::vector<Content>& contents, const std::string& image) {
   const images::RemoteName wanted = images::RemoteName::parse(image).value_or({});
@@ -174,16 +183,20 @@ static Status pack_stack(const Console& console, const std::string& name,
   for (const std::string& note : project.notes) console.err(one_line(note) + "\n");
   Json list = Json::array();
   for (const compose::StackObject& one : objects) {
-    if (one.kind == "secret" && !one.spec.is_null())
+    if (one.kind == "secret" && !one.spec.is_null() && !options.is_sealed)
       return invalid(one.location +
-                     "a bundle is not encrypted, so it cannot contain secrets; "
-                     "mark this one as external, and create it with `edgeswarm secret create`");
+                     "a bundle cannot contain secrets unless it is sealed; add --site SITE.pub, or "
+                     "mark this one as external");
     if (one.kind == kBindKind && one.spec.contains("Error"))
       return invalid(one.location + text_at(one.spec, "/Error"));
     if (one.kind == kBindKind && one.spec.contains("Image")) {
       Result<Content> image = pack_bind_source(one);
       if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
       contents.push_back(std::move(*image));
+      if (options.is_sealed)
+        console.err(one_line("WARNING: " + one.location + one.name +
+                             " is so large that it travels as an image, which is not sealed") +
+                    "\n");
     }
     Json& packed = list.emplace_back();
     packed["Kind"] = one.kind;
@@ -193,6 +206,7 @@ static Status pack_stack(const Console& console, const std::string& name,
   const ReleaseOrigin origin = origin_of(project.directory);
   list[0]["User"] = origin.user;
   list[0]["Commit"] = origin.commit;
+  if (options.with_registry_auth) list[0]["Logins"] = logins_to_seal(console, name, objects);
   ES_TRY(auto built, save_images(console, project, objects, {options.builds, false},
                                  options.platforms.empty() ? std::vector<std::string>{"linux/arm64"}
                                                            : options.platforms));
@@ -213,6 +227,8 @@ Result<std::vector<Content>> pack_stacks(const Console& console, const StackOpti
                                          const std::string& key_file) {
   if (!options.platforms.empty() && !options.builds)
     return invalid("--platform applies only to --build");
+  if (options.with_registry_auth && (options.files.empty() || !options.is_sealed))
+    return invalid("--with-registry-auth needs a sealed stack; use --stack and --site SITE.pub");
   if (options.files.empty() && (options.builds || !options.env_files.empty()))
     return invalid("--build and --env-file need a stack; use --stack NAME=FILE");
   std::vector<Content> contents;

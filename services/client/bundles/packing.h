@@ -42,6 +42,8 @@ struct StackOptions {
   std::vector<std::string> platforms;  // for which `builds` builds; empty: linux/arm64
   bool builds = false;
   bool replaces_files = false;
+  bool is_sealed = false;  // The caller will seal the stacks, so they may have secrets and logins.
+  bool with_registry_auth = false;
 };
 
 // Packs the stacks. Resolves variables and reads configs now, so that a board needs no other file.

@@ -12,9 +12,11 @@
 #include "platform/linux/layers/byte_source.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/local_program.h"
+#include "services/client/engine/registry_auth.h"
 #include "services/client/progress/interrupt_scope.h"
 #include "services/client/stack/bind_sources.h"
 #include "services/client/stack/relative_binds.h"
+#include "services/shared/images/reference.h"
 #include "services/shared/json/write.h"
 
 namespace es::client {
@@ -65,6 +67,19 @@ Result<std::vector<StackObject>> plan_with_warnings(const Console& console,
   }
   for (const std::string& warning : project.warnings) console.err(one_line(warning) + "\n");
   return objects;
+}
+
+Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
+  Labels logins;
+  Labels by_registry;  // a credential helper may ask the user at each call
+  for (const StackObject& one : objects) {
+    const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
+    if (image.empty()) continue;
+    const std::string registry = images::RemoteName::parse(image).value_or({}).registry;
+    if (!by_registry.contains(registry)) by_registry[registry] = registry_auth_for(console, image);
+    logins[std::string(cut_at(image, '@').first)] = by_registry[registry];
+  }
+  return logins;
 }
 
 ReleaseOrigin origin_of(const std::string& directory) {

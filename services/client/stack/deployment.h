@@ -14,6 +14,9 @@ Result<std::vector<compose::StackObject>> plan_with_warnings(const Console& cons
                                                              compose::Project& project,
                                                              const BindOptions& options = {});
 
+// Returns this user's logins for the images of `objects`, as in ReleaseRequest::logins.
+Labels logins_for(const Console& console, const std::vector<compose::StackObject>& objects);
+
 // Returns a new request ID, the user of this process, and the git commit of `directory`, if that is
 // not empty and has one.
 ReleaseOrigin origin_of(const std::string& directory);

@@ -50,7 +50,24 @@ Status complete_and_check(schema::AlertRequest& request) {
   return status::check_alert_receiver(receiver);
 }
 
+// Checks each alert as a manager would.
+Result<std::vector<schema::AlertRequest>> read_alerts_file(const std::string& path) {
+  ES_TRY(const std::string text, os::read_file(path, kMaxAlertsFileBytes));
+  ES_TRY(auto alerts, parse_alert_lines(text));
+  for (schema::AlertRequest& one : alerts) {
+    if (const Status valid = complete_and_check(one); !valid.ok())
+      return prefixed("alert " + one.name + ": ", valid.error());
+  }
+  return alerts;
+}
+
 }  // namespace
+
+void declare_alerts_file(Syntax& syntax, std::optional<std::vector<schema::AlertRequest>>& alerts) {
+  syntax.value("alerts", "FILE",
+               "Add the site's alerts, sealed; each line has the arguments of `alert add`",
+               parse_into(alerts, read_alerts_file));
+}
 
 void declare_alert(Syntax& syntax, schema::AlertRequest& request) {
   syntax.text(request.url, "url", "URL|@FILE", "Where to post; it is kept secret");
@@ -87,17 +104,6 @@ Result<std::vector<schema::AlertRequest>> parse_alert_lines(std::string_view tex
       return over_limit(place + "a site can have at most " + std::to_string(kMaxAlertReceivers) +
                         " alerts");
     alerts.push_back(*alert);
-  }
-  return alerts;
-}
-
-Result<std::vector<schema::AlertRequest>> read_alerts_file(const std::string& path) {
-  ES_TRY(const std::string text, os::read_file(path, kMaxAlertsFileBytes));
-  auto alerts = parse_alert_lines(text);
-  if (!alerts.ok()) return prefixed(path + ": ", alerts.error());
-  for (schema::AlertRequest& one : *alerts) {
-    if (const Status valid = complete_and_check(one); !valid.ok())
-      return prefixed(path + ": alert " + one.name + ": ", valid.error());
   }
   return alerts;
 }

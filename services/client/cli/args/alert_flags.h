@@ -9,14 +9,14 @@ namespace es::client::cli {
 // `request` must outlive Syntax::parse().
 void declare_alert(Syntax& syntax, schema::AlertRequest& request);
 
+// Declares --alerts FILE. `alerts` has no value without that flag.
+void declare_alerts_file(Syntax& syntax, std::optional<std::vector<schema::AlertRequest>>& alerts);
+
 // Replaces each value "@FILE" with the text of that file. Errors: kNotFound, kIo.
 Status read_alert_values(schema::AlertRequest& request);
 
 // Parses lines with the arguments of `alert add`, in the quoting of a shell. Skips empty lines, and
 // those that begin with '#'. Errors: kInvalid, with "line N: " first; kLimit.
 Result<std::vector<schema::AlertRequest>> parse_alert_lines(std::string_view text);
-
-// Reads such a file, and checks each alert as a manager would. Errors: those above.
-Result<std::vector<schema::AlertRequest>> read_alerts_file(const std::string& path);
 
 }  // namespace es::client::cli

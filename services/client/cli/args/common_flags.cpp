@@ -64,6 +64,8 @@ void declare_stacks(Syntax& syntax, bundles::StackOptions& to) {
                });
   syntax.texts(to.env_files, "env-file", "FILE",
                "Read the variables of the compose files from this file (default .env)");
+  syntax.flag(to.with_registry_auth, "with-registry-auth",
+              "Add your logins for the registries of the stacks, sealed to the site's key");
   syntax.flag(to.builds, "build",
               "Have this machine's Docker or Podman build the images of the stacks");
   syntax.texts(to.platforms, "platform", "OS/ARCH",

@@ -71,19 +71,6 @@ struct ProjectOptions {
   }
 };
 
-Labels logins_for(const Console& console, const std::vector<StackObject>& objects) {
-  Labels logins;
-  Labels by_registry;  // a credential helper may ask the user at each call
-  for (const StackObject& one : objects) {
-    const std::string image = text_at(one.spec, "/TaskTemplate/ContainerSpec/Image");
-    if (image.empty()) continue;
-    const std::string registry = images::RemoteName::parse(image).value_or({}).registry;
-    if (!by_registry.contains(registry)) by_registry[registry] = registry_auth_for(console, image);
-    logins[std::string(cut_at(image, '@').first)] = by_registry[registry];
-  }
-  return logins;
-}
-
 void print_decisions(const Console& console, const compose::Project& project, bool is_dry_run) {
   for (const compose::Value& service : project.document["services"].children) {
     if (is_dry_run)

@@ -49,7 +49,7 @@ Status check_shared_settings(const SitePlan& plan) {
   const config::SiteSettings& site = shared.site;
   if (!shared.hostname.empty() || !shared.board.address.empty() || !shared.join_token.empty() ||
       shared.is_first_board || !site.boards.empty() || site.manager_count != 1 ||
-      !site.floating_address.empty() || !site.bundle.empty())
+      !site.floating_address.empty() || !site.bundle.empty() || !shared.site_name.empty())
     return invalid(
         "the settings are for all cards; remove hostname, address, join-token, first-board, and "
         "each site- key except site-wait");
@@ -92,10 +92,10 @@ Result<std::vector<std::string>> card_settings(const SitePlan& plan,
   ES_CHECK(check_shared_settings(plan));
   std::vector<std::string> texts;
   for (const PlannedBoard& board : plan.boards) {
-    std::string text = plan.shared_settings + "\n# From `edgeswarm site create`.\n" +
-                       setting_line("hostname", board.name) +
-                       setting_line("address", board.address) +
-                       setting_line("bundle-key", plan.bundle_key);
+    std::string text =
+        plan.shared_settings + "\n# From `edgeswarm site create`.\n" +
+        setting_line("site-name", plan.site_name) + setting_line("hostname", board.name) +
+        setting_line("address", board.address) + setting_line("bundle-key", plan.bundle_key);
     for (const std::string& key : plan.ssh_keys) text += setting_line("ssh-key", key);
     const NodeRole role =
         texts.size() < plan.manager_count ? NodeRole::kManager : NodeRole::kWorker;

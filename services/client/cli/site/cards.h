@@ -26,6 +26,7 @@ struct SitePlan {
   std::vector<std::string> ssh_keys;
   std::string bundle_key;   // its digest
   std::string bundle_file;  // the name of the file; empty: the site has no bundle
+  std::string site_name = {};
 };
 
 // Returns the text for each of plan.boards, which must not be empty. Errors: kInvalid if the boards
