@@ -34,4 +34,12 @@ Status OwnSite::check(const bundle::Manifest& manifest, const std::string& subje
   return invalid(start + ", but this is " + name + "; use the file that was made for " + name);
 }
 
+void adopt_site_name(const std::string& endpoint, const std::string& configured_name) {
+  if (configured_name.empty()) return;
+  EngineClient engine(endpoint);
+  const auto site = read_as<schema::SiteDocument>(engine.get(kSiteTarget));
+  if (site.ok() && site->name.empty())
+    (void)engine.post(kSiteTarget + query({{"name", configured_name}}));
+}
+
 }  // namespace es::client::bundles

@@ -25,4 +25,8 @@ struct OwnSite {
   Status check(const bundle::Manifest& manifest, const std::string& subject) const;
 };
 
+// Gives a cluster without a name that of the board's settings, so that all managers, `upgrade` and
+// alerts use it. A failure is ignored, because OwnSite falls back on the setting.
+void adopt_site_name(const std::string& endpoint, const std::string& configured_name);
+
 }  // namespace es::client::bundles

@@ -44,6 +44,8 @@ Status address_to_site(const Recipient& site, const crypto::PrivateKey& key, Man
   if (!site.public_key.empty()) manifest.site_key = layers::digest_of(site.public_key);
   for (Content& content : contents) {
     Part& part = content.part;
+    if (part.kind == PartKind::kAlerts && site.public_key.empty())
+      return invalid("a bundle cannot contain alerts unless it is sealed; add --site SITE.pub");
     if (!is_sealed(manifest, part)) continue;
     content.bytes.append(kSealedBlockBytes - content.bytes.size() % kSealedBlockBytes, ' ');
     const std::string info = seal_info(manifest, signer_of(key), part);

@@ -17,7 +17,7 @@ Result<Recipient> read_recipient(const std::string& text);
 Content pack_alerts(const std::vector<schema::AlertRequest>& alerts);
 
 // Names `site` in the manifest, and seals the parts if its key is known. Pre: the name and the
-// sequence are final, and `key` will sign. Errors: kLimit.
+// sequence are final, and `key` will sign. Errors: kInvalid for alerts without a key; kLimit.
 Status address_to_site(const Recipient& site, const crypto::PrivateKey& key, Manifest& manifest,
                        std::vector<Content>& contents);
 

@@ -7,8 +7,11 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/client/bundles/delta.h"
 #include "services/client/bundles/installer.h"
+#include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
+#include "services/client/bundles/sealed_parts.h"
 #include "services/client/channel/channels.h"
+#include "services/client/cli/args/alert_flags.h"
 #include "services/client/cli/args/cluster_settings.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/settings_flags.h"
@@ -70,6 +73,30 @@ Status add_systems(const std::vector<std::string>& paths, std::vector<bundles::C
   return {};
 }
 
+// What a bundle has because it is for one site.
+struct SiteFlags {
+  bundle::Recipient recipient;
+  std::optional<std::vector<schema::AlertRequest>> alerts;
+
+  void declare(Syntax& syntax, bundles::StackOptions& stacks) {
+    syntax.value("site", "SITE.pub|NAME",
+                 "Only this site takes the bundle; with its key, stacks and secrets are sealed",
+                 [this, &stacks](const std::string& text) -> Status {
+                   ES_TRY(recipient, bundles::read_recipient(text));
+                   stacks.is_sealed = !recipient.public_key.empty();
+                   return {};
+                 });
+    declare_alerts_file(syntax, alerts);
+  }
+};
+
+std::string site_line(const bundle::Manifest& manifest, size_t column) {
+  if (manifest.site.empty()) return {};
+  return pretty_line(0, "Site", one_line(manifest.site), column) +
+         pretty_line(0, "Sealed", manifest.site_key.empty() ? "no" : one_line(manifest.site_key),
+                     column);
+}
+
 std::string bundle_text(const bundle::Header& header, size_t columns) {
   Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
   for (const bundle::Part& part : header.manifest.parts) {
@@ -87,7 +114,7 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
          (header.manifest.is_delta()
               ? pretty_line(0, "Base", one_line(header.manifest.base), kColumn)
               : "") +
-         pretty_line(0, "Digest", header.digest, kColumn) +
+         site_line(header.manifest, kColumn) + pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
 }
 
@@ -180,6 +207,8 @@ Result<int> bundle_create(Call& call) {
   syntax.texts(systems, "system", "FILE",
                "Add a system for the card image; repeat for each architecture");
   declare_stacks(syntax, stacks);
+  SiteFlags site;
+  site.declare(syntax, stacks);
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
@@ -197,7 +226,8 @@ Result<int> bundle_create(Call& call) {
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty() && !os::exists(key_file = default_key_file()))
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
-  if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty())
+  if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty() &&
+      !site.alerts)
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
   if (!base_file.empty() && archives.empty() && stacks.files.empty())
@@ -216,6 +246,8 @@ Result<int> bundle_create(Call& call) {
     ES_CHECK(bundles::make_deltas(base, contents));
     manifest.base = base.header().manifest.title();
   }
+  if (site.alerts) contents.push_back(bundles::pack_alerts(*site.alerts));
+  ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
   ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));
   ES_TRY(const auto written, bundle::BundleFile::open(paths[0]));
   call.console.out(written.header().digest + "\n");
@@ -273,6 +305,7 @@ Result<int> bundle_apply(Call& call) {
   install.data_directory = options.settings.data_dir;
   call.endpoint = configured_endpoint(call.endpoint, options.settings);
   install.endpoint = call.endpoint;
+  bundles::adopt_site_name(call.endpoint, options.settings.site_name);
   if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);
   auto& urls = options.settings.bundle_urls;
   if (!sources.empty()) urls = {{name.empty() ? "default" : name, std::vector{source}}};

@@ -13,6 +13,8 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/bundles/packing.h"
+#include "services/client/bundles/sealed_parts.h"
+#include "services/client/cli/args/alert_flags.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -41,6 +43,8 @@ struct SiteRequest {
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
   bundles::StackOptions stacks;
+  std::optional<std::vector<schema::AlertRequest>> alerts;
+  bundle::Manifest manifest;  // of the first bundle
   site::SitePlan plan;
 };
 
@@ -57,6 +61,7 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
                  return {};
                });
   declare_stacks(syntax, to.stacks);
+  declare_alerts_file(syntax, to.alerts);
   syntax.texts(to.archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.text(to.settings_file, "settings", "FILE",
@@ -129,11 +134,12 @@ Result<std::vector<bundles::Content>> pack_site(const Console& console,
     warn_of_other_processors(console, content);
   }
   ES_CHECK(bundles::check_images_of_stacks(console, contents));
+  if (request.alerts) contents.push_back(bundles::pack_alerts(*request.alerts));
   return contents;
 }
 
 // Returns what the user must do with the files.
-Result<std::string> write_site_files(const Console& console, const SiteRequest& request,
+Result<std::string> write_site_files(const SiteRequest& request,
                                      const std::vector<std::string>& settings,
                                      const std::vector<bundles::Content>& contents,
                                      const crypto::PrivateKey& key) {
@@ -155,8 +161,7 @@ Result<std::string> write_site_files(const Console& console, const SiteRequest& 
   const bool fits = size_bytes <= kMaxCardBundleBytes;
   const std::string path =
       request.directory + "/" + (fits ? plan.boards[0].name + "/" : "") + plan.bundle_file;
-  const auto sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
-  ES_CHECK(bundles::write_bundle(path, {config::kSiteSeries, sequence, {}}, contents, key));
+  ES_CHECK(bundles::write_bundle(path, request.manifest, contents, key));
   if (fits) return text;
   return text + "\nThe bundle has " + human_size(size_bytes) +
          ", and does not fit on a card. Copy it to the top of\na USB stick, and plug that into " +
@@ -206,18 +211,25 @@ Status create_site(const Console& console, SiteRequest& request) {
   const config::SiteSecret secret = config::SiteSecret::generate(console.now());
   if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
   ES_TRY(const auto settings, site::card_settings(plan, secret));
-  ES_TRY(const auto contents, pack_site(console, request));
+  ES_TRY(auto contents, pack_site(console, request));
+  const bundle::Recipient recipient{request.name, secret.site_key.public_key};
+  request.manifest.name = config::kSiteSeries;
+  request.manifest.sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
+  ES_CHECK(bundles::address_to_site(recipient, key, request.manifest, contents));
 
   ES_CHECK(os::make_directories(own_directory, 0700));
   if (!os::exists(request.key_file)) ES_CHECK(write_signing_key(request.key_file, key));
   if (mkdir(request.directory.c_str(), 0700) != 0)
     return os::os_error("cannot create " + request.directory);
-  ES_TRY(const std::string advice, write_site_files(console, request, settings, contents, key));
+  ES_TRY(const std::string advice, write_site_files(request, settings, contents, key));
+  const std::string public_file = own_directory + "/" + request.name + ".pub";
+  ES_CHECK(os::write_file_atomically(public_file, recipient.to_string() + "\n", 0644));
   ES_CHECK(add_site_context(request, secret));
   console.out(advice + "\nSwitch the boards on in any order. The current context is now " +
               request.name + ".\nWhen the site runs, delete " + one_line(request.directory) +
               ": it has the key of the CA.\nKeep " + one_line(request.key_file) +
-              ", which signs the site's updates.\n");
+              ", which signs the site's updates.\nMake them with `bundle create --site " +
+              one_line(public_file) + "`.\n");
   return {};
 }
 
@@ -235,6 +247,8 @@ Result<int> site_create(Call& call) {
   if (const Status valid = check_context_name(request.name); !valid.ok())
     return syntax.usage_error("\"" + request.name + "\": " + valid.error().message);
   site::SitePlan& plan = request.plan;
+  plan.site_name = request.name;
+  request.stacks.is_sealed = true;
   for (size_t i = 1; i < words.size(); ++i) {
     const auto board = site::PlannedBoard::parse(words[i]);
     if (!board.ok()) return syntax.usage_error("\"" + words[i] + "\": " + board.error().message);
@@ -242,6 +256,8 @@ Result<int> site_create(Call& call) {
   }
   if (request.stacks.files.empty() && !request.archives.empty())
     return syntax.usage_error("--images needs a stack; use --stack NAME=FILE");
+  if (request.stacks.files.empty() && request.alerts)
+    return syntax.usage_error("--alerts needs a stack; use --stack NAME=FILE");
   if (plan.manager_count == 0) plan.manager_count = plan.boards.size() < 3 ? 1 : 3;
   ES_CHECK(create_site(call.console, request));
   return kExitSuccess;

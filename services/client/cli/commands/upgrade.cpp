@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "core/base/version_order.h"
 #include "services/client/bundles/cluster_upgrade.h"
+#include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -123,6 +124,7 @@ Result<int> upgrade_cluster(Call& call) {
            paths.empty() ? bundle_release(call.console, release, to, key_file, before) : paths[0]);
     if (paths.empty() && path.empty()) return kExitSuccess;
     ES_TRY(const auto file, bundle::BundleFile::open(path));
+    ES_CHECK(bundles::OwnSite::read(engine, "").check(file.header().manifest, path));
     ES_TRY(reboots, bundles::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_TRY(id, bundles::start_upgrade(engine, file));
