@@ -19,8 +19,8 @@ class Host {
   virtual void log(LogRecord record) = 0;
   // Something changed in this manager's tables.
   virtual void changed(const state::Event& change) = 0;
-  // The node statuses on this manager, or the leader, may have changed; or this node is no longer a
-  // manager.
+  // The node statuses on this manager, the leader, or its key list may have changed; or this node
+  // is no longer a manager.
   virtual void node_statuses_changed() {}
   // A message that the core does not process, from a peer that may send it.
   virtual void received_out_of_band(NodeId from, Envelope envelope) = 0;

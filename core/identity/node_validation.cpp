@@ -125,6 +125,9 @@ Status check_description(const NodeDescription& description) {
       !is_line(upgrade.apply_error) || !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
     return invalid("the node reports an invalid upgrade");
   if (!is_line(description.boot.error)) return invalid("the node reports an invalid reboot");
+  const std::string& key_list = description.key_list.newer.text;
+  if (key_list.size() > kMaxKeyListBytes || has_control(key_list))
+    return invalid("the node reports an invalid key list");
   const BoardDescription& board = description.board;
   for (const auto* text : {&board.model, &board.serial, &board.core, &board.card.kind,
                            &board.card.name, &board.card.made}) {

@@ -14,6 +14,7 @@ namespace es {
 // Must fit a list with bundle::kMaxListedKeys keys.
 constexpr size_t kMaxKeyListBytes = 5 << 10;
 
+// The document of GET and POST /key-list.
 struct SignedKeyList {
   uint64_t version = 0;   // 0: there is no list
   std::string text = {};  // one line without its line feed (docs/formats/bundle.md)
@@ -21,6 +22,16 @@ struct SignedKeyList {
   static constexpr auto kFields = field_list(field(1, "Version", &SignedKeyList::version),
                                              field(2, "Text", &SignedKeyList::text));
   bool operator==(const SignedKeyList&) const = default;
+};
+
+// How the list of a node differs from that of its cluster. Usually, it does not.
+struct KeyListReport {
+  SignedKeyList newer = {};  // its own, if that is newer: the cluster may be from an old backup
+  bool is_behind = false;    // it could not verify or store the cluster's
+
+  static constexpr auto kFields = field_list(field(1, "Newer", &KeyListReport::newer),
+                                             field(2, "Behind", &KeyListReport::is_behind));
+  bool operator==(const KeyListReport&) const = default;
 };
 
 }  // namespace es

@@ -13,6 +13,7 @@
 #include "core/model/board.h"
 #include "core/model/data_path.h"
 #include "core/model/feature_level.h"
+#include "core/model/key_list.h"
 #include "core/model/meta.h"
 #include "core/model/network.h"
 #include "core/model/node_device.h"
@@ -90,6 +91,7 @@ struct NodeDescription {
   WallTime commit_time = {};  // of the program; it tells builds of one version apart
   SystemDescription system = {};
   BootReport boot = {};
+  KeyListReport key_list = {};
   // The host name of its board, while another node has that name; `hostname` then has a suffix.
   // Otherwise empty. Only the leader sets it (core/orchestrator/node_names.h).
   std::string wanted_name = {};
@@ -121,7 +123,8 @@ struct NodeDescription {
       field(21, "CommitTime", &NodeDescription::commit_time),
       field(22, "System", &NodeDescription::system), field(23, "Boot", &NodeDescription::boot),
       field(24, "WantedName", &NodeDescription::wanted_name),
-      field(25, "LacksPolicyRouting", &NodeDescription::lacks_policy_routing));
+      field(25, "LacksPolicyRouting", &NodeDescription::lacks_policy_routing),
+      field(28, "KeyList", &NodeDescription::key_list));
   bool operator==(const NodeDescription&) const = default;
 };
 

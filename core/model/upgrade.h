@@ -77,13 +77,14 @@ struct Upgrade {
   // The roll-out before this one, until a node has completed this one.
   std::optional<EarlierUpgrade> earlier = {};
   uint32_t retry_count = 0;  // how often the leader has begun this roll-out again
+  bool is_revoked = false;   // a newer key list has come, so no further node gets the bundle
 
   static constexpr auto kFields = field_list(
       field(1, "Order", &Upgrade::order), field(2, "Name", &Upgrade::name),
       field(3, "FeatureLevel", &Upgrade::feature_level), field(4, "State", &Upgrade::state),
       field(5, "Node", &Upgrade::node), field(6, "Source", &Upgrade::source),
       field(7, "Error", &Upgrade::error), field(8, "Earlier", &Upgrade::earlier),
-      field(9, "Retries", &Upgrade::retry_count));
+      field(9, "Retries", &Upgrade::retry_count), field(12, "Revoked", &Upgrade::is_revoked));
   bool operator==(const Upgrade&) const = default;
 };
 

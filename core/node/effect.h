@@ -159,7 +159,7 @@ struct Effects {
   std::vector<Effect> list;
   // Changes of this manager's tables, for watchers
   std::vector<state::Event> changes;
-  // The node statuses changed, or the leader, or this node is no longer a manager
+  // The node statuses changed, or the leader, or its key list, or this node is no longer a manager
   bool node_statuses_changed = false;
   Instant wake_at = kNever;  // call step(Tick) then, if no event comes earlier
 

@@ -91,6 +91,8 @@ class LocalNode {
   const std::optional<std::string>& fence_reason() const { return membership_.fence_reason(); }
   uint64_t incarnation() const { return membership_.incarnation(); }
   bool has_session() const { return !fence_reason() && session_.is_open(); }
+  // The cluster's list, as a leader has last sent it. Empty before the first session.
+  const std::optional<SignedKeyList>& key_list() const { return session_.key_list(); }
   bool leads() const { return manager_.leader() != nullptr; }
   // Number of sessions that have more assignments than fit into their window; 0 if this node does
   // not lead.

@@ -150,6 +150,7 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   if (upgrade.state != UpgradeState::kRunning) upgrade.node = {};
   upgrade.order.id = context.prng.next() | 1;
   upgrade.retry_count = 0;
+  upgrade.is_revoked = false;
   upgrade.state = UpgradeState::kRunning;
   upgrade.source = {};
   upgrade.error.clear();
@@ -160,6 +161,7 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
 void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeId leader) {
   const auto before = draft.cluster();
   if (before->upgrade.order.id == 0 || before->upgrade.state == UpgradeState::kFailed) return;
+  if (before->upgrade.is_revoked) return;
   Upgrade upgrade = advanced(before->upgrade, draft, liveness, leader);
   if (upgrade == before->upgrade) return;
   Cluster cluster = *before;
@@ -180,6 +182,7 @@ bool holds_feature_level(const state::Draft& draft, uint32_t level) {
 
 std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft) {
   const auto cluster = draft.cluster();
+  if (cluster->upgrade.is_revoked) return std::nullopt;
   const auto node = draft.node(cluster->upgrade.node);
   if (cluster->upgrade.state != UpgradeState::kFailed || !node ||
       !node->description.upgrade.is_retryable ||

@@ -96,6 +96,7 @@ struct SessionInfo {
   std::vector<NodeId> absent_nodes = {};
   std::string floating_address = {};  // the cluster's label
   uint32_t feature_level = 0;         // the cluster's
+  SignedKeyList key_list = {};        // the cluster's
   uint32_t hash = 0;                  // of all this, except the time floor
 
   static constexpr auto kFields = field_list(
@@ -108,8 +109,8 @@ struct SessionInfo {
       field(23, "TrustMark", &SessionInfo::trust_bundle_hash),
       field(24, "AbsentNodes", &SessionInfo::absent_nodes),
       field(25, "FloatingAddr", &SessionInfo::floating_address),
-      field(26, "FeatureLevel", &SessionInfo::feature_level),
-      field(27, "Hash", &SessionInfo::hash));
+      field(26, "FeatureLevel", &SessionInfo::feature_level), field(27, "Hash", &SessionInfo::hash),
+      field(28, "KeyList", &SessionInfo::key_list));
 };
 
 // A volume that the node must rename to `new_name` as soon as no container uses it.

@@ -260,6 +260,7 @@ wire::SessionInfo SessionServer::session_info(NodeId node, uint64_t session) con
   info.gossip_keys = cluster->gossip_keys;
   info.time_floor = cluster->time_floor;
   info.feature_level = cluster->feature_level;
+  info.key_list = cluster->key_list;
   info.removed_nodes = cluster->removed_nodes;
   info.absent_nodes = liveness_.absent_nodes();
   info.floating_address = floating_address_in(cluster->spec.labels);

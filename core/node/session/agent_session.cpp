@@ -11,7 +11,9 @@ AgentSession::InfoResult AgentSession::receive(Step& step, NodeId from,
   if (info.role > NodeRole::kManager || is_for_clone) return InfoResult::kIgnored;
   const bool is_new = info.session != link_.session();
   if (!(is_new ? open(step, from, info) : link_.follows(from))) return InfoResult::kIgnored;
-  if (node_statuses_ != info.node_statuses) step.out.node_statuses_changed = true;
+  if (node_statuses_ != info.node_statuses || key_list_ != info.key_list)
+    step.out.node_statuses_changed = true;
+  key_list_ = info.key_list;
   node_statuses_ = info.node_statuses;
   info_hash_ = info.hash;
   return is_new ? InfoResult::kOpened : InfoResult::kUpdated;

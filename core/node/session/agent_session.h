@@ -32,6 +32,7 @@ class AgentSession {
   bool is_open() const { return link_.session() != 0; }
   // From the leader of the last session. Only managers get them.
   const std::vector<wire::NodeStatus>& node_statuses() const { return node_statuses_; }
+  const std::optional<SignedKeyList>& key_list() const { return key_list_; }
 
   // Messages from a node that is not the leader of the session are ignored.
   InfoResult receive(Step& step, NodeId from, const wire::SessionInfo& info);
@@ -76,6 +77,7 @@ class AgentSession {
   agent::Agent& agent_;
   LeaderLink link_;
   std::vector<wire::NodeStatus> node_statuses_;
+  std::optional<SignedKeyList> key_list_;
   uint32_t info_hash_ = 0;    // of the last SessionInfo
   bool ack_pending_ = false;  // assignments arrived that are not acknowledged yet
   uint64_t acknowledged_assignments_ = 0;

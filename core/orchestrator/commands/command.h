@@ -327,6 +327,14 @@ struct UpdateSite {
   bool operator==(const UpdateSite&) const = default;
 };
 
+// Makes a list that a manager has verified that of the cluster, unless it is not newer.
+struct AdoptKeyList {
+  SignedKeyList list;
+
+  static constexpr auto kFields = field_list(field(1, "List", &AdoptKeyList::list));
+  bool operator==(const AdoptKeyList&) const = default;
+};
+
 // Commands of later feature levels. The order is that of the wire format, so new ones go last.
 #ifdef ES_SAMPLE_OBJECTS
 using LaterCommands =
@@ -334,14 +342,14 @@ using LaterCommands =
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, UpdateSite, CreateSample>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, UpdateSite>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite>;
 #endif
 
 using Command =

@@ -27,6 +27,7 @@
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/one_off.h"
 #include "core/orchestrator/reboot.h"
+#include "core/orchestrator/revocation.h"
 #include "core/orchestrator/scheduled_job.h"
 #include "core/orchestrator/upgrade.h"
 #include "core/state/bounds.h"
@@ -101,6 +102,11 @@ Status reserve_for_spec(const CommandContext& context, const Spec& before, const
 Outcome run(const RunJob& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(start_run_now(draft, command.id, context.wall));
   return CommandResult{command.id.to_string(), {}};
+}
+
+Outcome run(const AdoptKeyList& command, Draft& draft, const CommandContext&) {
+  ES_CHECK(adopt_key_list(command.list, draft));
+  return CommandResult{std::to_string(draft.cluster()->key_list.version), {}};
 }
 
 Outcome run(const RebootNodes& command, Draft& draft, const CommandContext& context) {

@@ -13,8 +13,8 @@
 
 namespace es::daemon::api {
 
-// The state of a node as this manager sees it, or the leader, may have changed; or this node is no
-// longer a manager.
+// The state of a node as this manager sees it, the leader, or its key list may have changed; or this
+// node is no longer a manager.
 struct NodeStatusChanged {};
 
 // The names are those of Docker's container events.

@@ -1,0 +1,14 @@
+#pragma once
+// What a newer key list does to a cluster (docs/decisions/0096-the-root-key.md). Any bundle with an
+// older list may be a thief's, so nothing that it has begun or set may keep a newer one away.
+
+#include "core/model/key_list.h"
+#include "core/state/draft.h"
+
+namespace es::orchestrator {
+
+// Changes nothing unless `list` is newer than the cluster's. Pre: a manager has verified it. Errors:
+// kInvalid, kNotFound.
+Status adopt_key_list(const SignedKeyList& list, state::Draft& draft);
+
+}  // namespace es::orchestrator
