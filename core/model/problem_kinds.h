@@ -35,6 +35,7 @@ inline constexpr Kind kKinds[] = {
     {"bundle-failed", kTables, "the bundle of a channel has failed"},
     {"bundle-refused", kTables, "the bundle of a channel is not accepted"},
     {"bundle-unreachable", kTables, "a channel has not answered for hours"},
+    {"key-list-missing", kTables, "a board has not taken the newest list of signing keys"},
     {"site-pending", kTables, "the first board of a new site has not completed it yet"},
     {"alert-failed", kNode, "the last request to the receiver of an alert has failed"},
     {"no-cluster", kNode, "the node that you asked is in no cluster"},

@@ -154,6 +154,9 @@ class HostBackend {
   // Restarts the daemon soon, with the program that `bundle apply` has staged. Errors: kPrecondition
   // if there is none; kIo.
   virtual Status begin_trial() = 0;
+  // Stores the untrusted key list `text`, if it is valid on this board and newer, and ignores it
+  // otherwise. A manager calls `done` when the cluster has its list. Errors: kIo, kUnavailable.
+  virtual void offer_key_list(std::string text, Done<void> done) = 0;
 };
 
 // The tasks of this node, on workers and managers.

@@ -46,6 +46,9 @@ class LocalHost final : public api::HostBackend {
   NodeDescription description() const override { return node_.host.description(); }
   void add_metrics(api::MetricList& all) const override;
   Status begin_trial() override { return node_.upgrader.begin_trial(); }
+  void offer_key_list(std::string text, Done<void> done) override {
+    node_.upgrader.key_list().offer(std::move(text), std::move(done));
+  }
 
  private:
   const Resources& node_;

@@ -10,7 +10,6 @@
 #include "platform/linux/os/socket_pair.h"
 #include "services/daemon/upgrade/successor.h"
 #include "services/daemon/upgrade/system_trial.h"
-#include "services/shared/config/config_file.h"
 #include "services/shared/config/settings.h"
 #include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/program_files.h"
@@ -41,15 +40,6 @@ struct ReceivedUpgrade {
 
 Error about_bundle(const Error& error) { return prefixed("the bundle ", error); }
 
-// Reads the file again, so that a key is added or withdrawn without a restart.
-bundle::Trust current_trust(const config::Settings& settings) {
-  config::Settings current;
-  const std::string path =
-      settings.config_file.empty() ? config::kDefaultConfigFile : settings.config_file;
-  if (!config::apply_config_file(path, current).ok()) return {};
-  return upgrade::read_trust(current, settings.data_dir);
-}
-
 // The parts of a bundle that are newer than what the node runs; null: there is none.
 struct NewerParts {
   upgrade::Programs programs;
@@ -77,7 +67,7 @@ struct UpgradeReceiver {
   upgrade::ProgramFiles files{settings.data_dir};
   const std::optional<upgrade::BootCard> card = upgrade::BootCard::find();
   const std::string installed = os::program_path();
-  const bundle::Trust trust = current_trust(settings);
+  const bundle::Trust trust = upgrade::read_trust(reread_settings(settings), settings.data_dir);
 };
 
 Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest) const {

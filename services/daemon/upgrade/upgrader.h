@@ -8,6 +8,7 @@
 
 #include "services/daemon/host/host_monitor.h"
 #include "services/daemon/member/current_member.h"
+#include "services/daemon/upgrade/key_list_sync.h"
 
 namespace es::daemon {
 
@@ -37,6 +38,7 @@ class Upgrader {
   Result<os::FileHandle> accept(const UpgradeOrder& order);
   // See api::HostBackend::begin_trial().
   Status begin_trial();
+  KeyListSync& key_list() { return key_list_; }
 
  private:
   bool is_busy() const;
@@ -46,6 +48,7 @@ class Upgrader {
   void request_trial();
 
   const Ports ports_;
+  KeyListSync key_list_{ports_.loop, ports_.post, ports_.settings, ports_.member, ports_.log};
   bool needs_leader_ = false;  // of the trial that is announced
   loop::Timer announcement_timer_{ports_.loop, [this] { request_trial(); }};
   std::unique_ptr<SystemTrial> system_;  // null unless the board runs the card image

@@ -106,6 +106,7 @@ struct NodeOverview {
   bool has_overlay_networks = true;  // the kernel can connect tasks across nodes
   bool is_rebooting = false;         // it has a new system on trial
   bool is_shut_down = false;         // it has announced a shutdown, and has not returned
+  bool lacks_key_list = false;       // it could not take the cluster's list of signing keys
   std::string system_error;          // why its last system from `bundle apply` has failed
   std::string address;
   Labels labels;
@@ -143,6 +144,7 @@ struct NodeOverview {
       field(24, "Rebooting", &NodeOverview::is_rebooting),
       field(25, "SystemError", &NodeOverview::system_error),
       field(26, "ShutDown", &NodeOverview::is_shut_down),
+      field(29, "LacksKeyList", &NodeOverview::lacks_key_list),
       field(35, "WantedName", &NodeOverview::wanted_name));
 };
 

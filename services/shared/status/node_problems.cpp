@@ -218,6 +218,10 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
   if (!node.system_error.empty())
     found.error("system-failed", "its last `bundle apply` has failed: " + node.system_error,
                 "on {}: sudo edgeswarm bundle apply --local FILE, with this or a corrected bundle");
+  if (node.lacks_key_list)
+    found.warn("key-list-missing",
+               "it cannot verify or store the newest key list, so it may accept a revoked key",
+               "on {}: give edgeswarm.conf the root-key line of the other boards");
   if (!node.refused_ports.empty())
     found.error("port-in-use",
                 "another program uses " + joined_with(node.refused_ports, ", ") +

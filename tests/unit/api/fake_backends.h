@@ -56,6 +56,7 @@ struct FakeHost final : HostBackend {
   NodeDescription description() const override { return described; }
   void add_metrics(MetricList&) const override {}
   Status begin_trial() override { return {}; }
+  void offer_key_list(std::string, Done<void> done) override { done(Status()); }
 };
 
 struct FakeTasks final : TaskBackend {

@@ -63,6 +63,7 @@ schema::NodeOverview node_overview(NodeId id, const NodeDescription& description
   out.version = description.engine_version;
   if (description.system.card_layout != 0) out.system = description.system.version;
   out.is_rebooting = description.upgrade.is_rebooting;
+  out.lacks_key_list = description.key_list.is_behind;
   out.system_error = description.upgrade.apply_error;
   out.board = description.board;
   out.refused_ports = description.refused_ports;

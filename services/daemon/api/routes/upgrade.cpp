@@ -94,7 +94,20 @@ void begin_trial(const CallPtr& call) {
   begun.ok() ? call->reply_empty(202) : call->fail(begun.error());
 }
 
+void show_key_list(const CallPtr& call) {
+  call->reply(json::write(call->cluster.tables()->cluster()->key_list));
+}
+
+void offer_key_list(const CallPtr& call) {
+  ES_REPLY_TRY(auto list, call, call->body_as<SignedKeyList>());
+  call->host.offer_key_list(std::move(list.text), [call](const Status& offered) {
+    offered.ok() ? call->reply_empty() : call->fail(offered.error());
+  });
+}
+
 constexpr std::array kUpgradeRoutes{
+    Route{"GET", "/edgeswarm/v1/key-list", Access::kLinearizable, show_key_list},
+    Route{"POST", "/edgeswarm/v1/key-list", Access::kAnyNode, offer_key_list},
     Route{"GET", "/edgeswarm/v1/upgrade", Access::kLinearizable, show_upgrade},
     Route{"POST", "/edgeswarm/v1/upgrade", Access::kManager, start_upgrade},
     Route{"POST", "/edgeswarm/v1/upgrade/bundle", Access::kManager, upload_bundle},
