@@ -11,7 +11,7 @@
 
 namespace es {
 
-// Must fit a list with bundle::kMaxListedKeys keys.
+// This must fit the first line of a bundle whose list has bundle::kMaxListedKeys keys.
 constexpr size_t kMaxKeyListBytes = 5 << 10;
 
 // The document of GET and POST /key-list.

@@ -114,6 +114,8 @@ constexpr std::array kCommands{
             "Remove stacks, except their volumes", stack_rm},
     Command{"bundle key", "", "[FILE]", "Create a key for signing bundles, or show its digest",
             bundle_key, false},
+    Command{"bundle key-list", "", "[OPTIONS] FILE",
+            "Sign the list of the keys that may sign bundles", bundle_key_list, false},
     Command{"bundle create", "", "[OPTIONS] FILE",
             "Create a signed bundle of images, stacks and edgeswarm", bundle_create, false},
     Command{"bundle inspect", "", "[OPTIONS] FILE", "Verify a bundle, and list its parts",

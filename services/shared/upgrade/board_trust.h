@@ -15,8 +15,8 @@ namespace es::upgrade {
 bundle::Trust read_trust(const config::Settings& settings, const std::string& data_dir);
 
 // Stores the untrusted list `text` if the board's root key has signed it, and it is newer than the
-// board's. Returns false for any other text. Errors: kIo.
-Result<bool> store_key_list(const config::Settings& settings, const std::string& data_dir,
-                            std::string_view text);
+// board's. Ignores any other text. Errors: kIo.
+Status store_key_list(const config::Settings& settings, const std::string& data_dir,
+                      std::string_view text);
 
 }  // namespace es::upgrade

@@ -121,6 +121,7 @@ Result<int> site_create(Call& call);
 Result<int> site_apply(Call& call);
 
 Result<int> bundle_key(Call& call);
+Result<int> bundle_key_list(Call& call);
 Result<int> bundle_create(Call& call);
 Result<int> bundle_inspect(Call& call);
 Result<int> bundle_apply(Call& call);

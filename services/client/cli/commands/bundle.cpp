@@ -7,6 +7,8 @@
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/client/bundles/delta.h"
 #include "services/client/bundles/installer.h"
+#include "services/client/bundles/key_files.h"
+#include "services/client/bundles/key_list_update.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
@@ -97,6 +99,14 @@ std::string site_line(const bundle::Manifest& manifest, size_t column) {
                      column);
 }
 
+std::string key_list_lines(const bundle::KeyList& list, size_t column) {
+  if (list.version == 0) return {};
+  std::string text = "\nKey list " + std::to_string(list.version) + "\n" +
+                     pretty_line(0, "Root", list.root_key, column);
+  for (const std::string& key : list.keys) text += pretty_line(0, "Trusts", key, column);
+  return text;
+}
+
 std::string bundle_text(const bundle::Header& header, size_t columns) {
   Table table{{{"PART"}, {"NAME", 10}, {"SIZE"}, {"PLATFORMS", 20}}, {}, {}};
   for (const bundle::Part& part : header.manifest.parts) {
@@ -115,7 +125,8 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
               ? pretty_line(0, "Base", one_line(header.manifest.base), kColumn)
               : "") +
          site_line(header.manifest, kColumn) + pretty_line(0, "Digest", header.digest, kColumn) +
-         pretty_line(0, "Key", header.signer, kColumn) + "\n" + table.render(columns);
+         pretty_line(0, "Key", header.signer, kColumn) +
+         key_list_lines(header.manifest.key_list, kColumn) + "\n" + table.render(columns);
 }
 
 bool is_url(const std::string& source) { return source.find("://") != source.npos; }
@@ -152,11 +163,10 @@ Status read_apply_settings(const Console& console, const std::string& path,
 
 Result<int> apply_file(Call& call, const std::string& path, const std::string& name,
                        const channel::ChannelOptions& options) {
-  const bundle::Trust trust = upgrade::read_trust(options.settings, options.settings.data_dir);
-  ES_TRY(const auto file, bundle::BundleFile::open(path, &trust));
+  EngineClient engine(call.endpoint);
+  ES_TRY(const auto file, bundles::open_trusted(engine, options.settings, path));
   const bundle::Manifest& manifest = file.header().manifest;
   if (!name.empty() && name != manifest.name) return bundles::other_series(path, manifest, name);
-  EngineClient engine(call.endpoint);
   const bool may_roll_out = !options.install.is_local && upgrade::check_is_upgrade(manifest).ok();
   const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
   if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
@@ -180,7 +190,12 @@ Result<int> bundle_key(Call& call) {
   if (!os::exists(paths[0]) &&
       std::ranges::count(split_nonempty("ls list show inspect create add rm", ' '), paths[0]) > 0)
     return syntax.usage_error("it has no subcommands; for a file, write ./" + paths[0]);
+  const bool is_new = !os::exists(paths[0]);
   ES_TRY(const std::string line, bundles::key_setting(call.console, paths[0]));
+  if (is_new) {
+    ES_TRY(const crypto::PrivateKey key, read_signing_key(paths[0]));
+    ES_CHECK(bundles::write_public_key(paths[0] + ".pub", key));
+  }
   // The file to which this is appended may lack its last line feed.
   call.console.out((call.console.is_terminal ? "" : "\n") + line + "\n");
   return kExitSuccess;
@@ -189,7 +204,7 @@ Result<int> bundle_key(Call& call) {
 Result<int> bundle_create(Call& call) {
   bundle::Manifest manifest{
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
-  std::string key_file;
+  std::string key_file, key_list_file;
   std::string base_file;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
@@ -198,6 +213,7 @@ Result<int> bundle_create(Call& call) {
                        "bundle create -p build/aarch64/edgeswarm b.bundle"});
   syntax.text(key_file, "k,key", "FILE",
               "Sign with this key (default ~/.config/edgeswarm/bundle.key)");
+  syntax.text(key_list_file, "key-list", "FILE", "Add this list of keys, from `bundle key-list`");
   syntax.texts(archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
   syntax.texts(programs, "p,program", "FILE",
@@ -234,6 +250,7 @@ Result<int> bundle_create(Call& call) {
     return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
+  ES_TRY(manifest.key_list, bundles::read_key_list_for(key_list_file, key));
   ES_TRY(auto contents, bundles::pack_stacks(call.console, stacks, key_file));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
@@ -265,10 +282,15 @@ Result<int> bundle_inspect(Call& call) {
   ES_CHECK(file.verify());
   call.console.out(bundle_text(
       file.header(), call.console.is_terminal ? static_cast<size_t>(call.console.columns) : 0));
-  if (const auto settings = settings_in(call.console, config);
-      !config.empty() && settings.ok() &&
-      std::ranges::count(settings->bundle_keys, file.header().signer) == 0)
-    call.console.err("WARNING: " + one_line(config) + " does not trust this key\n");
+  const auto settings = settings_in(call.console, config);
+  if (config.empty() || !settings.ok()) return kExitSuccess;
+  const bundle::Trust trust = upgrade::read_trust(*settings, settings->data_dir);
+  const auto accepted = trust.check(file.header().signer, file.header().manifest.key_list.text);
+  if (!accepted.ok())
+    call.console.err("WARNING: " +
+                     one_line(trust.root_key.empty() ? config + " does not trust this key"
+                                                     : paths[0] + " " + accepted.error().message) +
+                     "\n");
   return kExitSuccess;
 }
 

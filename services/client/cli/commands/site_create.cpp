@@ -12,6 +12,7 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/client/bundles/key_files.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/cli/args/alert_flags.h"
@@ -39,6 +40,8 @@ struct SiteRequest {
   std::string name;
   std::string directory;
   std::string key_file;
+  std::string root_key_file;
+  std::string key_list_file;
   std::string settings_file;
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
@@ -71,6 +74,10 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
   syntax.text(to.key_file, "k,key", "FILE",
               "Key that signs the site's bundles; made if it is missing "
               "(default ~/.config/edgeswarm/SITE.key)");
+  syntax.text(to.root_key_file, "root-key", "FILE",
+              "Public part of the offline key that can revoke signing keys");
+  syntax.text(to.key_list_file, "key-list", "FILE",
+              "Add this list of keys, from `bundle key-list`, to the first bundle");
   syntax.text(to.directory, "o,output", "DIR",
               "New directory for the files (default ~/.config/edgeswarm/SITE-cards)");
 }
@@ -92,6 +99,22 @@ Status read_ssh_keys(SiteRequest& request) {
       return invalid(path + " must have one public key, as ~/.ssh/id_ed25519.pub has");
     request.plan.ssh_keys.push_back(key);
   }
+  return {};
+}
+
+Status read_root_key(SiteRequest& request, const crypto::PrivateKey& signing_key) {
+  std::string& root_key = request.plan.root_key;
+  if (!request.root_key_file.empty()) {
+    ES_TRY(root_key, bundles::read_public_key(request.root_key_file));
+  }
+  if (root_key == bundle::signer_of(signing_key))
+    return invalid("the root key must stay offline, so it cannot sign bundles; use another --key");
+  if (request.key_list_file.empty()) return {};
+  ES_TRY(request.manifest.key_list, bundles::read_key_list_for(request.key_list_file, signing_key));
+  if (request.manifest.key_list.root_key != root_key)
+    return invalid("--root-key must name the key that has signed " + request.key_list_file);
+  if (request.stacks.files.empty())
+    return invalid("without --stack, the cards have no bundle; give --key-list to `bundle create`");
   return {};
 }
 
@@ -208,6 +231,7 @@ Status create_site(const Console& console, SiteRequest& request) {
                                            ? read_signing_key(request.key_file)
                                            : crypto::PrivateKey::generate());
   plan.bundle_key = bundle::signer_of(key);
+  ES_CHECK(read_root_key(request, key));
   const config::SiteSecret secret = config::SiteSecret::generate(console.now());
   if (!request.stacks.files.empty()) plan.bundle_file = request.name + ".bundle";
   ES_TRY(const auto settings, site::card_settings(plan, secret));

@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "core/base/version_order.h"
 #include "services/client/bundles/cluster_upgrade.h"
+#include "services/client/bundles/key_list_update.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/cli/args/syntax.h"
@@ -49,8 +50,9 @@ Status check_one_version(EngineClient& engine) {
 }
 
 // Returns the path of a signed bundle with the release `wanted`, or "" if no node needs the latest.
-Result<std::string> bundle_release(const Console& console, PublishedRelease& release,
-                                   const std::string& wanted, const std::string& key_file,
+Result<std::string> bundle_release(const Console& console, EngineClient& engine,
+                                   PublishedRelease& release, const std::string& wanted,
+                                   const std::string& key_file,
                                    const schema::UpgradeOverview& cluster) {
   ES_TRY(const std::string version, release.open(wanted));
   bool is_needed = !wanted.empty() || cluster.state != UpgradeState::kCompleted;
@@ -66,6 +68,10 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
   if (!is_needed) return std::string();
   const auto key = read_signing_key(key_file);
   if (!key.ok()) return invalid(key.error().message + "; use --key, or `node add` for each board");
+  bundle::Manifest manifest{"edgeswarm-release", 0, {}};
+  ES_TRY(manifest.key_list, bundles::fetch_key_list(engine));
+  if (manifest.key_list.version != 0 && !manifest.key_list.has(bundle::signer_of(*key)))
+    return invalid(key_file + " is not on the cluster's key list; choose another with --key");
   std::vector<bundles::Content> parts;
   // Any board that joins later finds its program. Systems are too large for that.
   for (const char* architecture : {"amd64", "arm64", "armhf"}) {
@@ -85,9 +91,9 @@ Result<std::string> bundle_release(const Console& console, PublishedRelease& rel
   const std::string path = release.directory() + "/edgeswarm-" + version + ".bundle";
   // A repeated command must make the same bundle, or a rollback would skip the nodes of the first run.
   // A system for another processor makes a later one.
-  const auto sequence =
+  manifest.sequence =
       static_cast<uint64_t>(parts.front().part.commit_time.ns / seconds(1).ns) + parts.size();
-  ES_CHECK(bundles::write_bundle(path, {"edgeswarm-release", sequence, {}}, parts, *key));
+  ES_CHECK(bundles::write_bundle(path, std::move(manifest), parts, *key));
   return path;
 }
 
@@ -121,9 +127,12 @@ Result<int> upgrade_cluster(Call& call) {
   } else {
     PublishedRelease release;
     ES_TRY(const std::string path,
-           paths.empty() ? bundle_release(call.console, release, to, key_file, before) : paths[0]);
+           paths.empty() ? bundle_release(call.console, engine, release, to, key_file, before)
+                         : paths[0]);
     if (paths.empty() && path.empty()) return kExitSuccess;
     ES_TRY(const auto file, bundle::BundleFile::open(path));
+    if (const bundle::KeyList& list = file.header().manifest.key_list; list.version != 0)
+      ES_CHECK(bundles::offer_key_list(engine, list.text));
     ES_CHECK(bundles::OwnSite::read(engine, "").check(file.header().manifest, path));
     ES_TRY(reboots, bundles::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));

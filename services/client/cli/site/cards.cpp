@@ -95,7 +95,8 @@ Result<std::vector<std::string>> card_settings(const SitePlan& plan,
     std::string text =
         plan.shared_settings + "\n# From `edgeswarm site create`.\n" +
         setting_line("site-name", plan.site_name) + setting_line("hostname", board.name) +
-        setting_line("address", board.address) + setting_line("bundle-key", plan.bundle_key);
+        setting_line("address", board.address) + setting_line("bundle-key", plan.bundle_key) +
+        setting_line("root-key", plan.root_key);
     for (const std::string& key : plan.ssh_keys) text += setting_line("ssh-key", key);
     const NodeRole role =
         texts.size() < plan.manager_count ? NodeRole::kManager : NodeRole::kWorker;

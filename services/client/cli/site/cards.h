@@ -27,6 +27,7 @@ struct SitePlan {
   std::string bundle_key;   // its digest
   std::string bundle_file;  // the name of the file; empty: the site has no bundle
   std::string site_name = {};
+  std::string root_key = {};  // its digest; may be empty
 };
 
 // Returns the text for each of plan.boards, which must not be empty. Errors: kInvalid if the boards
