@@ -121,8 +121,9 @@ Status check_description(const NodeDescription& description) {
   const auto is_line = [](const std::string& text) {
     return text.size() <= kMaxStatusBytes && !has_control(text);
   };
-  if (upgrade.state > UpgradeState::kFailed || !is_line(upgrade.error) ||
-      !is_line(upgrade.apply_error) || !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
+  if (upgrade.state > UpgradeState::kFailed || upgrade.fault > UpgradeFault::kNotTried ||
+      !is_line(upgrade.error) || !is_line(upgrade.apply_error) ||
+      !(upgrade.bundle.empty() || is_digest(upgrade.bundle)))
     return invalid("the node reports an invalid upgrade");
   if (!is_line(description.boot.error)) return invalid("the node reports an invalid reboot");
   const std::string& key_list = description.key_list.newer.text;

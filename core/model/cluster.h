@@ -13,6 +13,7 @@
 #include "core/base/time.h"
 #include "core/model/alert_settings.h"
 #include "core/model/backup_schedule.h"
+#include "core/model/channel.h"
 #include "core/model/feature_level.h"
 #include "core/model/ipv4.h"
 #include "core/model/key_list.h"
@@ -151,6 +152,7 @@ struct Cluster {
   std::optional<BackupSchedule> backup = {};
   std::vector<FormerImage> former_images = {};  // at most kMaxFormerImages; the newest last
   SiteIdentity site = {};
+  std::vector<Channel> channels = {};  // at most kMaxChannels
 
   // The trust bundle: the CA certificates that nodes must trust. The first CA signs.
   std::vector<std::string> ca_certificates() const {
@@ -176,7 +178,8 @@ struct Cluster {
       field(41, "IsRestoring", &Cluster::is_restoring),
       field(42, "RestoredFrom", &Cluster::restored_from), field(50, "Alerts", &Cluster::alerts),
       field(52, "Backup", &Cluster::backup), field(53, "FormerImages", &Cluster::former_images),
-      field(54, "Site", &Cluster::site), field(57, "KeyList", &Cluster::key_list));
+      field(54, "Site", &Cluster::site), field(57, "KeyList", &Cluster::key_list),
+      field(60, "Channels", &Cluster::channels));
   bool operator==(const Cluster&) const = default;
 };
 

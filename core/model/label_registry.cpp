@@ -96,7 +96,6 @@ constexpr KnownLabel kKnownLabels[] = {
     {kReservedAddressesLabel, LabelPlace::kNetwork, check_address_list},
 
     // Of the cluster
-    {kBundleLabelPrefix, LabelPlace::kCluster},
     {kRescheduleSettings[0].label, LabelPlace::kCluster, check_reschedule_label},
     {kRescheduleSettings[1].label, LabelPlace::kCluster, check_reschedule_label},
     {kRescheduleSettings[2].label, LabelPlace::kCluster, check_reschedule_label},

@@ -32,11 +32,6 @@ constexpr const char* kPauseArgument = "--pause";
 // The leader removes such a service if the manager of its client has not renewed it for this long.
 constexpr Duration kOneOffTtl = seconds(45);
 
-// The cluster's label for a series of bundles is this prefix and its name. The other labels of the
-// series continue with a dot; the one with this suffix says why its last bundle has failed.
-constexpr const char* kBundleLabelPrefix = "edgeswarm.bundle.";
-constexpr const char* kBundleFailureSuffix = "failure";
-
 // Returns the value of a label; empty if it is not set.
 inline std::string label_value(const Labels& labels, const char* key) {
   const auto found = labels.find(key);

@@ -150,16 +150,18 @@ struct ReleaseTrial {
 struct ReleaseBundle {
   std::string series;
   uint64_t sequence = 0;
+  uint64_t key_list = 0;  // as in BundleId
 
   static constexpr auto kFields = field_list(field(1, "Series", &ReleaseBundle::series),
-                                             field(2, "Sequence", &ReleaseBundle::sequence));
+                                             field(2, "Sequence", &ReleaseBundle::sequence),
+                                             field(10, "KeyList", &ReleaseBundle::key_list));
   bool operator==(const ReleaseBundle&) const = default;
 };
 
 // Who has asked for a release. The client chooses all members.
 struct ReleaseOrigin {
   // A repeated request with this ID has no effect. The releases of one request succeed or go back
-  // together. For a bundle, the ID is its sequence number, a space and its digest.
+  // together. For a bundle, the ID is its digest.
   std::string request_id;
   std::string user = {};
   std::string commit = {};                   // of the project's git repository

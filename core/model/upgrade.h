@@ -53,6 +53,18 @@ constexpr auto enum_names(UpgradeState) {
                     EnumName{kFailed, "failed"}};
 }
 
+// What the failure of a node says about the new program or system.
+enum class UpgradeFault : uint8_t {
+  kBroken = 0,       // It does not work on the node.
+  kInterrupted = 1,  // A power cut or a restart has ended its trial.
+  kNotTried = 2,     // The node lacks something else, such as a key or room on its disk.
+};
+constexpr auto enum_names(UpgradeFault) {
+  using enum UpgradeFault;
+  return std::array{EnumName{kBroken, "broken"}, EnumName{kInterrupted, "interrupted"},
+                    EnumName{kNotTried, "not tried"}};
+}
+
 // A roll-out that a rollback undoes.
 struct EarlierUpgrade {
   std::string bundle;
@@ -78,13 +90,16 @@ struct Upgrade {
   std::optional<EarlierUpgrade> earlier = {};
   uint32_t retry_count = 0;  // how often the leader has begun this roll-out again
   bool is_revoked = false;   // a newer key list has come, so no further node gets the bundle
+  // It has failed before any node had completed it, and its channel has a newer bundle.
+  bool is_superseded = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Order", &Upgrade::order), field(2, "Name", &Upgrade::name),
       field(3, "FeatureLevel", &Upgrade::feature_level), field(4, "State", &Upgrade::state),
       field(5, "Node", &Upgrade::node), field(6, "Source", &Upgrade::source),
       field(7, "Error", &Upgrade::error), field(8, "Earlier", &Upgrade::earlier),
-      field(9, "Retries", &Upgrade::retry_count), field(12, "Revoked", &Upgrade::is_revoked));
+      field(9, "Retries", &Upgrade::retry_count), field(10, "Superseded", &Upgrade::is_superseded),
+      field(12, "Revoked", &Upgrade::is_revoked));
   bool operator==(const Upgrade&) const = default;
 };
 
@@ -101,6 +116,7 @@ struct UpgradeReport {
   // That command ends before the reboot, and belongs to no roll-out that could report it.
   std::string apply_error = {};
   bool is_retryable = false;  // it has failed only because a channel did not answer
+  UpgradeFault fault = UpgradeFault::kBroken;  // if it has failed
 
   static constexpr auto kFields = field_list(
       field(1, "Order", &UpgradeReport::order), field(2, "State", &UpgradeReport::state),
@@ -108,7 +124,8 @@ struct UpgradeReport {
       field(5, "BundleHasSystem", &UpgradeReport::bundle_has_system),
       field(6, "Rebooting", &UpgradeReport::is_rebooting),
       field(7, "ApplyError", &UpgradeReport::apply_error),
-      field(8, "Retryable", &UpgradeReport::is_retryable));
+      field(8, "Retryable", &UpgradeReport::is_retryable),
+      field(9, "Fault", &UpgradeReport::fault));
   bool operator==(const UpgradeReport&) const = default;
 };
 

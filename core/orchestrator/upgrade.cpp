@@ -95,6 +95,23 @@ Status check_nodes_for_upgrade(const state::Draft& draft, const state::Liveness&
   return {};
 }
 
+// Returns the node whose report has stopped the roll-out; null if there is none.
+state::Ref<Node> failed_node(const state::Draft& draft) {
+  const Upgrade& upgrade = draft.cluster()->upgrade;
+  const state::Ref<Node> node = draft.node(upgrade.node);
+  if (upgrade.state != UpgradeState::kFailed || !node) return nullptr;
+  return node->description.upgrade.order == upgrade.order.id ? node : nullptr;
+}
+
+// The timer of a channel repeats a roll-out until it is complete, but not for a board that comes later.
+uint32_t retry_limit(const Cluster& cluster, const UpgradeReport& report) {
+  if (report.is_retryable) return kMaxUpgradeRetries;
+  const bool catches_up = std::ranges::any_of(cluster.channels, [&](const Channel& one) {
+    return one.upgrade.is_complete && one.upgrade.bundle == cluster.upgrade.order.bundle;
+  });
+  return catches_up && report.fault != UpgradeFault::kBroken ? kMaxTrialInterruptions - 1 : 0;
+}
+
 }  // namespace
 
 bool is_upgraded(const Node& node, const UpgradeOrder& order) {
@@ -151,6 +168,7 @@ Status start_upgrade(const StartUpgrade& command, state::Draft& draft,
   upgrade.order.id = context.prng.next() | 1;
   upgrade.retry_count = 0;
   upgrade.is_revoked = false;
+  upgrade.is_superseded = false;
   upgrade.state = UpgradeState::kRunning;
   upgrade.source = {};
   upgrade.error.clear();
@@ -180,16 +198,17 @@ bool holds_feature_level(const state::Draft& draft, uint32_t level) {
                              [&](const auto& one) { return one->feature_level < level; });
 }
 
+UpgradeFault upgrade_fault(const state::Draft& draft) {
+  const auto node = failed_node(draft);
+  return node ? node->description.upgrade.fault : UpgradeFault::kNotTried;
+}
+
 std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft) {
   const auto cluster = draft.cluster();
-  if (cluster->upgrade.is_revoked) return std::nullopt;
-  const auto node = draft.node(cluster->upgrade.node);
-  if (cluster->upgrade.state != UpgradeState::kFailed || !node ||
-      !node->description.upgrade.is_retryable ||
-      node->description.upgrade.order != cluster->upgrade.order.id ||
-      cluster->upgrade.retry_count >= kMaxUpgradeRetries)
-    return std::nullopt;
+  const auto node = failed_node(draft);
+  if (!node || cluster->upgrade.is_superseded || cluster->upgrade.is_revoked) return std::nullopt;
   const uint32_t count = cluster->upgrade.retry_count;
+  if (count >= retry_limit(*cluster, node->description.upgrade)) return std::nullopt;
   return count == 0 ? minutes(15) : hours(1 << (count - 1));
 }
 

@@ -4,7 +4,7 @@
 //
 // One node at a time: first the followers, then the leader, then the workers. A node that is down
 // is left out, and gets its turn when it returns. But one that goes down during its trial keeps the
-// turn, because the program may be the cause. The first failure stops the roll-out for good.
+// turn, because the program may be the cause. The first failure stops the roll-out.
 
 #include "core/orchestrator/commands/command.h"
 
@@ -29,11 +29,15 @@ void advance_upgrade(state::Draft& draft, const state::Liveness& liveness, NodeI
 // True if the cluster must stay below feature level `level`, so that the roll-out can be undone.
 bool holds_feature_level(const state::Draft& draft, uint32_t level);
 
+// Pre: the roll-out has failed.
+UpgradeFault upgrade_fault(const state::Draft& draft);
+
 // Each retry of a system writes a slot, and reboots a board twice.
 constexpr uint32_t kMaxUpgradeRetries = 5;
 
 // Returns when a roll-out that has failed only for want of a channel begins again: after 15 minutes,
-// and then after hours, because a site may be off each night. Nothing for any other roll-out.
+// and then after hours, because a site may be off each night. The same holds if a board that
+// catches up with a channel is interrupted. Nothing for any other roll-out.
 std::optional<Duration> upgrade_retry_backoff(const state::Draft& draft);
 void retry_upgrade(state::Draft& draft);
 

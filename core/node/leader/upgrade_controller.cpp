@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "core/orchestrator/channels.h"
 #include "core/orchestrator/upgrade.h"
 
 namespace es::node {
@@ -13,6 +14,7 @@ void UpgradeController::process(Instant now, state::Draft& draft, const state::L
   if (now >= retry_at_ && orchestrator::upgrade_retry_backoff(draft))
     orchestrator::retry_upgrade(draft);
   orchestrator::advance_upgrade(draft, liveness, leader);
+  orchestrator::settle_channels(draft);
   const std::optional<Duration> backoff = orchestrator::upgrade_retry_backoff(draft);
   retry_at_ = backoff ? earlier(retry_at_, now + *backoff) : kNever;
   const auto after = draft.cluster();
@@ -21,6 +23,8 @@ void UpgradeController::process(Instant now, state::Draft& draft, const state::L
     const Upgrade& upgrade = after->upgrade;
     if (!written.ok())
       is_dirty_ = true;
+    else if (upgrade == before->upgrade)
+      return;
     else if (retry_at_ != kNever)
       step.log("leader").warn("the upgrade will begin again",
                               {{"delay", retry_at_ - step.now}, {"reason", upgrade.error}});

@@ -8,6 +8,7 @@
 #include "core/model/removed_nodes.h"
 #include "core/node/manager/replica.h"
 #include "core/node/membership/local_membership.h"
+#include "core/orchestrator/channels.h"
 #include "core/orchestrator/node_names.h"
 #include "core/orchestrator/survivors.h"
 #include "core/wire/codec.h"
@@ -31,6 +32,7 @@ state::Ref<es::Node> replace_managers(state::Draft& draft, es::Node self, WallTi
   cluster.next_raft_id += kSkippedRaftIds;
   self.manager = ManagerInfo{cluster.next_raft_id++};
   draft.put(std::move(cluster));
+  orchestrator::settle_channels(draft);
   for (const state::Ref<es::Node>& known : draft.nodes()) {
     es::Node node = *known;
     // A board that replaces another under its name also gets its place in constraints.

@@ -342,14 +342,14 @@ using LaterCommands =
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, CreateSample>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel, CreateSample>;
 #else
 using LaterCommands =
     state::Kinds<CreateNetwork, RemoveNetwork, CreateFile, LabelFile, RemoveFile, AbandonVolume,
                  RebalanceService, RenameFile, RunJob, MoveVolume, PromoteVolume, UpdateVolume,
                  RestoreVolume, FinishRestore, StartUpgrade, SubmitRelease, UpdateAlerts,
                  SetBackupSchedule, RequestBackup, RecordBackup, RollBackStack, StopStack,
-                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite>;
+                 RunOneOff, RebootNodes, AdoptKeyList, UpdateSite, UpdateChannel>;
 #endif
 
 using Command =

@@ -11,6 +11,7 @@
 #include "core/model/limits.h"
 #include "core/model/manager_policy.h"
 #include "core/model/removed_nodes.h"
+#include "core/orchestrator/channels.h"
 #include "core/orchestrator/commands/alert_commands.h"
 #include "core/orchestrator/commands/command.h"
 #include "core/orchestrator/commands/file_rules.h"
@@ -112,6 +113,11 @@ Outcome run(const AdoptKeyList& command, Draft& draft, const CommandContext&) {
 Outcome run(const RebootNodes& command, Draft& draft, const CommandContext& context) {
   ES_CHECK(start_reboot(command, draft, context));
   return CommandResult{std::to_string(draft.cluster()->reboot.id), {}};
+}
+
+Outcome run(const UpdateChannel& command, Draft& draft, const CommandContext& context) {
+  ES_CHECK(update_channel(command, draft, context));
+  return CommandResult();
 }
 
 Outcome run(const StartUpgrade& command, Draft& draft, const CommandContext& context) {

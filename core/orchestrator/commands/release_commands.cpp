@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/text.h"
+#include "core/orchestrator/channels.h"
 #include "core/orchestrator/commands/guest_rules.h"
 #include "core/orchestrator/commands/preconditions.h"
 #include "core/orchestrator/commands/size.h"
@@ -209,16 +210,6 @@ void begin_release(Draft& draft, StackRelease release, WallTime wall) {
   draft.put(std::move(release));
 }
 
-// The bundle counts as the last of its series from now on, so that nobody tries it again.
-void record_bundle(Draft& draft, const ReleaseOrigin& origin) {
-  Cluster cluster = *draft.cluster();
-  const std::string series = kBundleLabelPrefix + origin.bundle->series;
-  std::erase_if(cluster.spec.labels,
-                [&](const auto& label) { return label.first.starts_with(series + "."); });
-  cluster.spec.labels[series] = origin.request_id;
-  draft.put(std::move(cluster));
-}
-
 bool is_repeated(const Releases& earlier, const ReleaseOrigin& origin) {
   return !origin.bundle && std::ranges::any_of(earlier, [&](const Ref<StackRelease>& one) {
     return one->origin.request_id == origin.request_id;
@@ -257,6 +248,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
       return invalid("a release needs the name of its stack, a service and a request ID");
     if (!stacks.insert(requested.stack).second)
       return invalid("the request has stack " + requested.stack + " twice");
+    if (origin.bundle) ES_CHECK(check_bundle_release(draft, origin, requested.stack));
     ES_CHECK(check_same_place(draft, requested));
     ES_TRY(StackRelease release,
            plan_release(draft, earlier, requested, command.prunes, context.wall));
@@ -280,7 +272,7 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
     accepted[requested.stack] = std::move(release);
   }
   for (auto& [stack, release] : accepted) begin_release(draft, std::move(release), context.wall);
-  if (origin.bundle) record_bundle(draft, origin);
+  if (origin.bundle) accept_bundle(draft, origin, !accepted.empty());
   return result;
 }
 

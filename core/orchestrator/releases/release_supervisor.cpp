@@ -4,6 +4,7 @@
 
 #include "core/base/text.h"
 #include "core/base/utf8.h"
+#include "core/orchestrator/channels.h"
 #include "core/orchestrator/commands/file_rules.h"
 #include "core/orchestrator/image_inventory.h"
 #include "core/orchestrator/releases/history.h"
@@ -172,14 +173,7 @@ void finish_failure(Round& round, std::vector<StackRelease>& releases) {
     mark_superseded_images(round.draft, release.loaded_images);
     report += "; " + aftermath_of(round.draft, release);
   }
-  if (!origin.bundle) return;
-  report = "sequence " + std::to_string(origin.bundle->sequence) + " has failed: " + report;
-  Cluster cluster = *round.draft.cluster();
-  const std::string series = kBundleLabelPrefix + origin.bundle->series;
-  if (label_value(cluster.spec.labels, series.c_str()) != origin.request_id) return;
-  cluster.spec.labels[series + "." + kBundleFailureSuffix] =
-      shortened(report, 2 * kMaxReleaseCauseBytes);
-  round.draft.put(std::move(cluster));
+  if (origin.bundle) fail_bundle(round.draft, origin, report);
 }
 
 // Hands the services of the releases that have ended back to the updater.
@@ -334,6 +328,7 @@ bool ReleaseSupervisor::run(Round& round) {
     if (!is_under_way(releases.front().phase)) remove_unused_versions(round.draft);
   }
   for (auto& [id, releases] : requests_on_trial) watch_trial(round, releases);
+  settle_channels(round.draft);
   end_rollouts(round);
   std::erase_if(trials_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);

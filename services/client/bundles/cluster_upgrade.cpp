@@ -21,19 +21,6 @@ Error about_file(const es::bundle::BundleFile& file, const Error& error) {
   return prefixed(file.path() + " ", error);
 }
 
-Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
-  ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
-  const os::Cancellation never;
-  ES_CHECK(es::upgrade::Transfer(socket, never).send(file));
-  for (Polling poll(kBundleReportTimeout); poll.next();) {
-    ES_TRY(const auto state, fetch_upgrade(engine));
-    for (const schema::UpgradeNode& node : state.nodes) {
-      if (node.is_manager && node.bundle == file.header().digest) return {};
-    }
-  }
-  return {};  // the start of the upgrade then says what is missing
-}
-
 // Returns true if a node will reboot. One board with a later card must not keep the others back.
 Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
@@ -90,6 +77,19 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
   ES_CHECK(file.verify());
   if (!manifest.has(es::bundle::PartKind::kSystem)) return false;
   return check_systems_fit(console, engine, file, nodes);
+}
+
+Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file) {
+  ES_TRY(const os::FileHandle socket, upgrade(engine, std::string(kUpgradePath) + "/bundle", ""));
+  const os::Cancellation never;
+  ES_CHECK(es::upgrade::Transfer(socket, never).send(file));
+  for (Polling poll(kBundleReportTimeout); poll.next();) {
+    ES_TRY(const auto state, fetch_upgrade(engine));
+    for (const schema::UpgradeNode& node : state.nodes) {
+      if (node.is_manager && node.bundle == file.header().digest) return {};
+    }
+  }
+  return {};  // the start of the upgrade then says what is missing
 }
 
 Result<std::string> start_upgrade(EngineClient& engine, const es::bundle::BundleFile& file) {

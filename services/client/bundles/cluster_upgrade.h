@@ -18,6 +18,9 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
                                const std::vector<schema::UpgradeNode>& nodes);
 
+// Gives the manager the programs and systems. Errors: those of the file and of the daemon.
+Status upload_bundle(EngineClient& engine, const es::bundle::BundleFile& file);
+
 // Uploads the bundle, and returns the ID of the roll-out. Errors: those of the daemon.
 Result<std::string> start_upgrade(EngineClient& engine, const es::bundle::BundleFile& file);
 

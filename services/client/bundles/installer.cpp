@@ -1,6 +1,9 @@
 #include "services/client/bundles/installer.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <string>
 
@@ -8,8 +11,12 @@
 #include "core/base/text.h"
 #include "platform/linux/board/board.h"
 #include "platform/linux/os/file.h"
+#include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
+#include "services/client/bundles/channel_state.h"
+#include "services/client/bundles/channel_upgrade.h"
 #include "services/client/bundles/delta.h"
+#include "services/client/bundles/least_version.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/console/console.h"
 #include "services/client/console/document.h"
@@ -17,6 +24,7 @@
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/loaded_images.h"
 #include "services/client/progress/release_watch.h"
+#include "services/client/progress/upgrade_progress.h"
 #include "services/client/progress/wait.h"
 #include "services/client/stack/deployment.h"
 #include "services/shared/bundle/bundle_file.h"
@@ -33,6 +41,8 @@ namespace {
 
 // Replaces the daemon's executable so that an unattended board is always left with a working one.
 
+constexpr const char* kKeepsNewerProgram =
+    "Keeping edgeswarm, which is newer than the one in the bundle\n";
 // For the daemon to stop before a trial, and to answer after it.
 constexpr Duration kDaemonRestartTimeout = minutes(1);
 
@@ -62,17 +72,13 @@ std::string installed_program(bool is_system_daemon) {
   return os::program_path();
 }
 
-// Installs `programs` in place of the edgeswarm at the path `installed`, unless they are older or
-// the same. With a `daemon`, returns after their trial; if it is null, the trial is the daemon's
+// Installs `programs` in place of the edgeswarm at the path `installed`.
+// With a `daemon`, returns after their trial; if it is null, the trial is the daemon's
 // next start. Pre: the caller holds lock_installation(). Errors: kInvalid if the program does not
 // run, or fails its trial; kUnavailable, kCorrupt, kIo.
 Status update_program(const Console& console, EngineClient* daemon, const BundleFile& bundle,
                       const upgrade::Programs& programs, const std::string& installed,
                       const std::string& data_dir) {
-  const upgrade::ProgramAge age = upgrade::compare_programs(programs, installed);
-  if (age == upgrade::ProgramAge::kOlder)
-    console.out("Keeping edgeswarm, which is newer than the one in the bundle\n");
-  if (age != upgrade::ProgramAge::kNewer) return {};
   upgrade::ProgramFiles files(data_dir);
   ES_CHECK(files.stage(bundle, programs, installed, 0, os::Cancellation()));
   const std::string done = "Installed " + files.record().change->target;
@@ -140,6 +146,26 @@ Status update_system(const Console& console, EngineClient& daemon, const BundleF
   return {};
 }
 
+// Repeats this command with the daemon's program. With --again, that would begin the upgrade anew.
+Status continue_with_new_program(EngineClient& daemon) {
+  ES_TRY(const Json info, daemon.get("/info"));
+  ES_TRY(std::string line, os::read_small_file("/proc/self/cmdline", 64 << 10));
+  std::vector<char*> words;
+  for (size_t at = 0; at < line.size(); at += std::string_view(&line[at]).size() + 1) {
+    if (!std::string_view(&line[at]).starts_with("--again")) words.push_back(&line[at]);
+  }
+  words.push_back(nullptr);
+  std::fflush(nullptr);
+  execv(text_at(info, "/Program").c_str(), words.data());
+  return os::os_error("cannot run the new program");
+}
+
+Error has_failed_before() {
+  return precondition(
+      "this bundle has failed in this cluster; see `edgeswarm status`, or try it again with "
+      "--again");
+}
+
 class Installer {
  public:
   Installer(const Console& console, EngineClient& engine, const BundleFile& bundle,
@@ -148,16 +174,23 @@ class Installer {
         engine_(engine),
         bundle_(bundle),
         manifest_(bundle.header().manifest),
-        options_(options) {}
+        options_(options) {
+    if (options_.is_first) id_.sequence = kFirstBundleSequence;
+  }
 
   Status run();
 
  private:
   enum class Outcome { kNothingToDeploy, kDeployed, kNeedsManager };
 
-  std::string record() const { return upgrade::series_record(bundle_.header()); }
-  std::string label() const { return kBundleLabelPrefix + manifest_.name; }
-  Result<bool> needs_apply(const std::string& last_record, const char* owner) const;
+  Result<bool> is_new_for_node(const std::string& data_dir) const;
+  Result<bool> is_new_for_cluster() const;
+  Result<bool> start_roll_out(const Json& info);
+  Status await_roll_out();
+  Status update_own_program(const Result<Json>& info, const upgrade::Programs& programs,
+                            const std::string& data_dir);
+  Status apply_here(const Result<Json>& info, bool upgrades_here);
+  Result<std::vector<const Part*>> stacks_to_deploy() const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
   Result<std::string> read_part(const Part& part, size_t max_bytes) const;
   Status load_images(const Part& part);
@@ -170,13 +203,93 @@ class Installer {
   const BundleFile& bundle_;
   const Manifest& manifest_;
   const InstallOptions options_;
+  BundleId id_ = upgrade::bundle_id(bundle_.header());
   ImageDigests loaded_;
   const Platform platform_ = board::make_board()->host_info().platform;
 };
 
-Result<bool> Installer::needs_apply(const std::string& last_record, const char* owner) const {
-  ES_CHECK(upgrade::check_sequence(bundle_.header(), last_record, bundle_.path(), owner));
-  return last_record != record() || options_.reapply || options_.is_claimed;
+// The bundle of the cards leaves no record on the node, and heeds none.
+Result<bool> Installer::is_new_for_node(const std::string& data_dir) const {
+  if (options_.is_first) return true;
+  ES_TRY(const BundleId last, upgrade::read_series_record(data_dir, manifest_.name));
+  ES_CHECK(check_sequence(manifest_.name, id_, last, bundle_.path(), "this node"));
+  return last != id_ || options_.reapply || options_.is_claimed;
+}
+
+// The leader checks the sequence, too, but only after the images have taken their names.
+Result<bool> Installer::is_new_for_cluster() const {
+  ES_TRY(const Channel channel, fetch_channel(engine_, manifest_.name));
+  if (!id_.is_first() || channel.has_deployed)
+    ES_CHECK(check_sequence(manifest_.name, id_, channel.last, bundle_.path(), "the cluster"));
+  if (options_.reapply || channel.needs_manager_for(id_)) return true;
+  if (channel.outcome == BundleOutcome::kFailed) return has_failed_before();
+  if (channel.outcome == BundleOutcome::kReplaced)
+    return precondition("another command has replaced this bundle; to apply it, add --again");
+  return false;
+}
+
+// Returns true if the leader is rolling out the program or the system of this bundle.
+Result<bool> Installer::start_roll_out(const Json& info) {
+  ES_TRY(const bool is_new, is_new_for_cluster());
+  ES_TRY(const Channel channel, fetch_channel(engine_, manifest_.name));
+  if (channel.last == id_) {
+    if (channel.outcome == BundleOutcome::kUpgrading) return true;
+    if (channel.outcome == BundleOutcome::kUpgraded || !is_new) return false;
+  } else if (!id_.is_newer_than(channel.last)) {
+    return false;  // A later bundle has come before that of the cards.
+  }
+  const upgrade::Programs programs = upgrade::programs_for(manifest_, platform_).value_or({});
+  const upgrade::ProgramAge age =
+      programs.edgeswarm == nullptr
+          ? upgrade::ProgramAge::kSame
+          : upgrade::compare_programs(programs, text_at(info, "/Program"));
+  ES_TRY(const bool is_needed,
+         needs_upgrade(engine_, bundle_.header(), channel, age == upgrade::ProgramAge::kNewer));
+  if (!is_needed) {
+    if (age == upgrade::ProgramAge::kOlder && channel.last != id_) console_.out(kKeepsNewerProgram);
+    return false;
+  }
+  ES_CHECK(bundle_.verify());
+  ES_CHECK(start_channel_upgrade(engine_, bundle_, id_, options_.reapply));
+  console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
+  return true;
+}
+
+Status Installer::await_roll_out() {
+  if (manifest_.has(PartKind::kSystem) && !options_.is_first)
+    console_.out("If this board reboots, repeat this command for the rest of the bundle.\n");
+  ES_TRY(const auto state, fetch_upgrade(engine_));
+  ES_CHECK(follow_upgrade(console_, engine_, state.id));
+  return check_own_version(bundle_.header()).ok() ? Status() : continue_with_new_program(engine_);
+}
+
+Status Installer::update_own_program(const Result<Json>& info, const upgrade::Programs& programs,
+                                     const std::string& data_dir) {
+  if (programs.edgeswarm == nullptr) return {};
+  const std::string installed =
+      info.ok() ? text_at(*info, "/Program") : installed_program(options_.is_system_daemon);
+  const upgrade::ProgramAge age = upgrade::compare_programs(programs, installed);
+  if (age == upgrade::ProgramAge::kOlder) console_.out(kKeepsNewerProgram);
+  if (age != upgrade::ProgramAge::kNewer) return {};
+  ES_CHECK(update_program(console_, info.ok() ? &engine_ : nullptr, bundle_, programs, installed,
+                          data_dir));
+  return check_own_version(bundle_.header()).ok() ? Status() : continue_with_new_program(engine_);
+}
+
+// The bundle of the cards leaves each stack alone that the site has got in another way.
+Result<std::vector<const Part*>> Installer::stacks_to_deploy() const {
+  ES_TRY(const auto all, matching_parts(PartKind::kStack));
+  if (!options_.is_first) return all;
+  std::vector<const Part*> missing;
+  for (const Part* stack : all) {
+    ES_TRY(const Json releases,
+           engine_.get("/edgeswarm/v1/stacks/" + path_escape(stack->name) + "/releases"));
+    if (releases.empty())
+      missing.push_back(stack);
+    else
+      console_.out("Keeping stack " + one_line(stack->name) + ", which has a later release\n");
+  }
+  return missing;
 }
 
 // Returns the parts of this kind that can run on this node. The best platform match comes last, so
@@ -244,8 +357,8 @@ Result<schema::ReleaseRequest> Installer::read_stacks(
     for (compose::StackObject& one : request.stacks[part->name])
       one.location = one.kind + " " + one.name + ": ";
     if (!list.empty())
-      request.origin = {record(), text_at(list[0], "/User"), text_at(list[0], "/Commit"),
-                        ReleaseBundle{manifest_.name, manifest_.sequence}};
+      request.origin = {id_.digest, text_at(list[0], "/User"), text_at(list[0], "/Commit"),
+                        ReleaseBundle{manifest_.name, id_.sequence, id_.key_list}};
   }
   return request;
 }
@@ -253,8 +366,9 @@ Result<schema::ReleaseRequest> Installer::read_stacks(
 // Asks the daemon anew, because it may be that of the bundle by now.
 Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Part*>& archives,
                                                       bool node_needs_apply) {
-  ES_TRY(const auto stacks, matching_parts(PartKind::kStack));
-  if (archives.empty() && stacks.empty()) return Outcome::kNothingToDeploy;
+  ES_TRY(const auto stacks, stacks_to_deploy());
+  if (stacks.empty() && (archives.empty() || manifest_.has(PartKind::kStack)))
+    return Outcome::kNothingToDeploy;
   ES_TRY(const Json info, engine_.get("/info"));
   if (!stacks.empty() && text_at(info, "/Swarm/LocalNodeState") == "locked")
     return unavailable(
@@ -263,14 +377,8 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   const bool is_manager = flag_at(info, "/Swarm/ControlAvailable");
   bool cluster_needs_apply = false;
   if (is_manager && !stacks.empty()) {
-    ES_TRY(const Json cluster, engine_.get("/swarm"));
-    ES_TRY(cluster_needs_apply,
-           needs_apply(text_at(cluster, ("/Spec/Labels/" + label()).c_str()), "the cluster"));
-    if (!cluster_needs_apply &&
-        value_at(cluster, "/Spec/Labels").contains(label() + "." + kBundleFailureSuffix))
-      return precondition(
-          "this bundle has failed in this cluster; see `edgeswarm "
-          "status`, or try it again with --again");
+    ES_TRY(cluster_needs_apply, is_new_for_cluster());
+    if (cluster_needs_apply) ES_CHECK(check_manager_versions(engine_, manifest_));
   }
   ES_TRY(schema::ReleaseRequest request, read_stacks(stacks));
   // The stacks need the bundle's images, whatever has their names by now.
@@ -294,44 +402,47 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   return Outcome::kDeployed;
 }
 
-Status Installer::run() {
-  ES_TRY(const auto archives, matching_parts(PartKind::kImages));
-  const auto programs = upgrade::programs_for(manifest_, platform_);
+// `upgrades_here`: this command installs the program and the system, and only on this node.
+Status Installer::apply_here(const Result<Json>& info, bool upgrades_here) {
+  const auto programs =
+      upgrades_here ? upgrade::programs_for(manifest_, platform_) : upgrade::Programs();
   if (!programs.ok()) return invalid(bundle_.path() + " " + programs.error().message);
-  const Result<Json> info = engine_.get("/info");
   if (!info.ok() && programs->edgeswarm == nullptr) return info.error();
-  const bool upgrades = manifest_.has(PartKind::kProgram) || manifest_.has(PartKind::kSystem);
-  if (options_.is_local && !upgrades)
-    return invalid(bundle_.path() + " has neither edgeswarm nor a system; leave out --local");
-  // Without a daemon, the bundle can only be meant to repair this node.
-  const bool is_alone = !info.ok() || number_at(*info, "/Swarm/Nodes") == 1 ||
-                        text_at(*info, "/Swarm/LocalNodeState") == "inactive";
-  if (upgrades && !options_.is_local && !is_alone)
-    return precondition(bundle_.path() +
-                        " would upgrade only this node; to do that, add --local. A manager "
-                        "upgrades all nodes, with a bundle that has no images or stacks");
   const std::string data = info.ok() ? text_at(*info, "/DockerRootDir") : options_.data_directory;
-  // No daemon may have made the directory yet.
-  ES_TRY(const os::FileHandle lock,
-         os::exists(data) ? upgrade::lock_installation(data, true) : os::FileHandle());
-  ES_TRY(const std::string last_record, upgrade::read_series_record(data, manifest_.name));
-  ES_TRY(const bool node_needs_apply, needs_apply(last_record, "this node"));
-  ES_TRY(const Part* const system, choose_system(console_, engine_, bundle_, platform_));
+  // No daemon may have made the directory yet. The bundle of the cards must not hold up a later one.
+  ES_TRY(const os::FileHandle lock, os::exists(data) && !options_.is_first
+                                        ? upgrade::lock_installation(data, true)
+                                        : os::FileHandle());
+  ES_TRY(const bool node_needs_apply, is_new_for_node(data));
+  const Part* system = nullptr;
+  if (upgrades_here) {
+    ES_TRY(system, choose_system(console_, engine_, bundle_, platform_));
+  }
   ES_CHECK(bundle_.verify());
 
   // First, because the rest may fail for the very reason that the program is meant to remove. Also
   // if the bundle counts as applied: its program may have failed its trial since.
-  if (programs->edgeswarm != nullptr) {
-    const std::string installed =
-        info.ok() ? text_at(*info, "/Program") : installed_program(options_.is_system_daemon);
-    ES_CHECK(update_program(console_, info.ok() ? &engine_ : nullptr, bundle_, *programs, installed,
-                            data));
+  ES_CHECK(update_own_program(info, *programs, data));
+  if (const Status understood = check_own_version(bundle_.header()); !understood.ok()) {
+    if (system == nullptr) return understood;
+    ES_CHECK(update_system(console_, engine_, bundle_, *system, data));
+    return unsupported(
+        "the rest of the bundle needs a newer edgeswarm; repeat this command after the reboot");
   }
+  ES_TRY(const auto archives, matching_parts(PartKind::kImages));
   ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
   // Last, because it ends with a reboot. Like the program, it may have failed its trial before.
   if (system != nullptr) ES_CHECK(update_system(console_, engine_, bundle_, *system, data));
   if (node_needs_apply && lock)
-    ES_CHECK(upgrade::write_series_record(data, manifest_.name, record()));
+    ES_CHECK(upgrade::write_series_record(data, manifest_.name,
+                                          upgrade::series_record(bundle_.header())));
+  const bool is_for_cluster =
+      info.ok() && flag_at(*info, "/Swarm/ControlAvailable") && !options_.is_local;
+  if (is_for_cluster && system == nullptr && !manifest_.has(PartKind::kStack)) {
+    // A file must bring its images also to a manager without a quorum.
+    const Status recorded = record_applied(engine_, manifest_.name, id_);
+    if (options_.is_claimed) return recorded;
+  }
   if (options_.is_claimed) return {};
   const std::string title = manifest_.title();
   console_.out(node_needs_apply || system != nullptr || outcome == Outcome::kDeployed
@@ -340,6 +451,28 @@ Status Installer::run() {
   if (outcome == Outcome::kNeedsManager)
     console_.out("To deploy its stacks, apply it on a manager.\n");
   return {};
+}
+
+Status Installer::run() {
+  const Result<Json> info = engine_.get("/info");
+  if (!upgrade::has_upgrade(manifest_)) {
+    if (!options_.is_local) return apply_here(info, false);
+    return invalid(bundle_.path() + " has neither edgeswarm nor a system; leave out --local");
+  }
+  // Without a daemon, the bundle can only be meant to repair this node.
+  if (options_.is_local || !info.ok()) return apply_here(info, true);
+  const bool is_alone = number_at(*info, "/Swarm/Nodes") == 1 ||
+                        text_at(*info, "/Swarm/LocalNodeState") == "inactive";
+  const bool is_unattended = options_.is_claimed || options_.is_first;
+  if (is_alone && !is_unattended) return apply_here(info, true);
+  if (!flag_at(*info, "/Swarm/ControlAvailable"))
+    return precondition(
+        bundle_.path() +
+        " would upgrade only this node; to do that, add --local. A manager upgrades all nodes");
+  ES_TRY(const bool is_rolling_out, start_roll_out(*info));
+  if (is_rolling_out && !options_.awaits_upgrade) return {};
+  if (is_rolling_out) ES_CHECK(await_roll_out());
+  return apply_here(info, false);
 }
 
 }  // namespace
@@ -351,11 +484,9 @@ Status install(const Console& console, EngineClient& engine, const BundleFile& b
 
 Status await_stacks(const Console& console, EngineClient& engine, const Header& header,
                     bool quiet) {
-  const Status watched = watch_release(console, engine,
-                                       {.request_id = upgrade::series_record(header),
-                                        .stack = {},
-                                        .quiet = quiet,
-                                        .fault_timeout = std::nullopt});
+  const Status watched = watch_release(
+      console, engine,
+      {.request_id = header.digest, .stack = {}, .quiet = quiet, .fault_timeout = std::nullopt});
   return !watched.ok() && watched.error().code == Errc::kNotFound ? Status() : watched;
 }
 

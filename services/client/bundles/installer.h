@@ -1,7 +1,6 @@
 #pragma once
-// Installs a bundle: images and the program on this node, and, on a manager, the stacks in the
-// cluster. The node and the cluster each record the last bundle of every name, but only when their
-// part is complete. So after a power cut, the same command finishes the work.
+// Installs a bundle: first its program and its system, then its images, and, on a manager, its
+// stacks. Each step is left out if it is done, so after a power cut, the same command finishes the work.
 
 #include "services/client/console/console.h"
 #include "services/client/engine/engine_client.h"
@@ -19,6 +18,8 @@ struct InstallOptions {
   std::string endpoint;           // of the daemon
   std::string data_directory;     // used if the daemon does not answer
   bool is_local = false;          // only this node gets the program or the system
+  bool awaits_upgrade = true;     // wait for a roll-out, and then apply the rest
+  bool is_first = false;          // the bundle is that of the site's cards, whatever its sequence
 };
 
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.
@@ -29,9 +30,11 @@ inline Error other_series(const std::string& subject, const Manifest& manifest,
 }
 
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
-// node's last one (kPrecondition), or for other processors (kInvalid). Then installs the program,
-// which needs no daemon, so that a bundle can repair a board. Later errors: those of update_program(); kPrecondition (without
-// its base, or older than the cluster's last one), kIo, those of the daemon and of watch_release().
+// node's last one (kPrecondition), or for other processors (kInvalid). A manager has the leader roll
+// out the program. Otherwise, that needs no daemon, so that a bundle can repair a board. If only the
+// new program understands the rest, it replaces this process. Later errors: those of the upgrade;
+// kUnsupported (it needs a newer version), kPrecondition (it has failed before, or is older than the
+// cluster's last one), kIo, those of the daemon and of watch_release().
 Status install(const Console& console, EngineClient& engine, const BundleFile& bundle,
                InstallOptions options);
 

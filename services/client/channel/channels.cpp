@@ -9,16 +9,12 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
-#include "services/client/bundles/cluster_upgrade.h"
+#include "services/client/bundles/channel_state.h"
 #include "services/client/channel/remote_bundle.h"
-#include "services/client/channel/series_labels.h"
 #include "services/client/console/document.h"
 #include "services/client/console/exit_code.h"
-#include "services/client/progress/upgrade_progress.h"
-#include "services/shared/json/write.h"
 #include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/series.h"
@@ -28,7 +24,6 @@ namespace {
 
 struct ThisNode {
   std::string id;  // empty unless it is a manager
-  std::string host;
   std::string data_dir;
 };
 
@@ -47,21 +42,26 @@ class ChannelCheck {
 
  private:
   struct Outcome {
-    enum class Kind { kPostponed, kCurrent, kApplied, kRefused, kFailed, kHasFailedBefore };
+    // kKnownFault: the bundle waits or has failed, and an earlier run has said so.
+    enum class Kind { kPostponed, kCurrent, kApplied, kRefused, kNewFault, kKnownFault };
     Kind kind = Kind::kCurrent;
     std::string text;
   };
 
-  Result<bundle::Header> accepted_header(const std::string& cluster_record) const;
-  Status apply_on_this_node();
+  // Whether the file is wanted.
   Result<bool> is_window_open() const;
-  Result<bool> must_wait_for(const Claim& claim);
-  Status start_upgrade(const bundle::BundleFile& file);
-  Result<Outcome> apply_claimed(const bundle::BundleFile& file, Claim claim);
+  Result<bundle::Header> accepted_header() const;
+  // Whose turn it is.
+  bool has_claim() const { return row_.claim && row_.claim->node == node_id_; }
+  bool is_claim_overdue();
+  Status claim(const BundleId& id);
   Result<Outcome> give_up_claim(Outcome outcome);
-  Result<Outcome> download_and_apply(Claim claim);
+  // Applying it.
+  Status apply_on_this_node();
   Result<Outcome> apply_in_cluster();
-  Result<bool> report(schema::BundleFault fault, const std::string& cause);
+  Result<Outcome> known_outcome(const bundle::Header& header);
+  Result<Outcome> download_and_apply(const bundle::Header& header);
+  Result<Outcome> record_error(const BundleId& id, const Error& error);
 
   const Console& console_;
   EngineClient& engine_;
@@ -71,16 +71,16 @@ class ChannelCheck {
   ChannelCache& cache_;
   const bundle::Trust trust_ = upgrade::read_trust(options_.settings, node_.data_dir);
   RemoteBundle remote_;
-  SeriesLabels labels_;
+  const NodeId node_id_ = NodeId::parse(node_.id).value_or(NodeId());
+  Channel row_;  // as it was last read; empty unless the node is a manager
 };
 
 // After this many runs of the timer, which take at least three hours, a channel that fails is a
 // problem, and a claim that has not moved is abandoned. Counting runs needs no clock. The time must
 // stay above TimeoutStartSec of edgeswarm-update.service.
 constexpr uint64_t kMaxFruitlessRuns = 12;
-constexpr size_t kMaxReportBytes = 400;
-// An installation that keeps breaking off may be the cause of that itself, and each one writes images.
-constexpr int64_t kMaxDeployCount = 3;
+// The same for a bundle that waits, at least a day. Another manager would download it in vain.
+constexpr uint64_t kMaxWaitingRuns = 96;
 
 ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
                            const ChannelOptions& options, const ThisNode& node, std::string name,
@@ -92,31 +92,24 @@ ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
       name_(std::move(name)),
       cache_(cache),
       remote_(std::move(url), options.settings.registries, trust_, cache,
-              node.data_dir + "/bundles/" + name_ + ".download"),
-      labels_(engine, name_) {}
+              node.data_dir + "/bundles/" + name_ + ".download") {}
 
-Result<bundle::Header> ChannelCheck::accepted_header(const std::string& cluster_record) const {
+Result<bundle::Header> ChannelCheck::accepted_header() const {
   ES_TRY(bundle::Header header, remote_.header());
   const bundle::Manifest& manifest = header.manifest;
   if (manifest.name != name_) return bundles::other_series(remote_.title(), manifest, name_);
-  ES_CHECK(upgrade::check_sequence(header, cluster_record, remote_.title(), "the cluster"));
-  if (upgrade::series_record(header) == cluster_record && !options_.install.reapply) return header;
-  ES_TRY(const std::string own_record, upgrade::read_series_record(node_.data_dir, name_));
-  ES_CHECK(upgrade::check_sequence(header, own_record, remote_.title(), "this node"));
-  if (!node_.id.empty() && !upgrade::check_is_upgrade(manifest).ok() &&
-      (manifest.has(bundle::PartKind::kProgram) || manifest.has(bundle::PartKind::kSystem)))
-    return invalid(remote_.title() + " has " +
-                   (manifest.has(bundle::PartKind::kProgram) ? "edgeswarm" : "a system") +
-                   " beside images or stacks, so only one node would get it; put it into a bundle "
-                   "of its own");
+  ES_CHECK(upgrade::check_sequence(header, row_.last, remote_.title(), "the cluster"));
+  if (upgrade::bundle_id(header) == row_.last && !options_.install.reapply) return header;
+  ES_TRY(const BundleId own, upgrade::read_series_record(node_.data_dir, name_));
+  ES_CHECK(upgrade::check_sequence(header, own, remote_.title(), "this node"));
   return header;
 }
 
 Status ChannelCheck::apply_on_this_node() {
   ES_CHECK(remote_.check());
-  ES_TRY(const bundle::Header header, accepted_header(""));
-  ES_TRY(const std::string record, upgrade::read_series_record(node_.data_dir, name_));
-  if (record == upgrade::series_record(header) && !options_.install.reapply) {
+  ES_TRY(const bundle::Header header, accepted_header());
+  ES_TRY(const BundleId own, upgrade::read_series_record(node_.data_dir, name_));
+  if (own == upgrade::bundle_id(header) && !options_.install.reapply) {
     console_.out("Bundle " + header.manifest.title() + " is already applied.\n");
     return {};
   }
@@ -134,130 +127,112 @@ Result<bool> ChannelCheck::is_window_open() const {
   return window ? window->contains(console_.now()) : true;
 }
 
-Result<bool> ChannelCheck::must_wait_for(const Claim& claim) {
-  if (claim.node == node_.id) return false;
-  const auto holder = engine_.get("/nodes/" + path_escape(claim.node));
-  if (!holder.ok()) {
-    if (holder.error().code == Errc::kNotFound) return false;
-    return holder.error();
-  }
-  if (text_at(*holder, "/Status/State") == "down" || !holder->contains("ManagerStatus"))
-    return false;
-  if (!options_.is_scheduled)
-    return unavailable("manager " + text_at(*holder, "/Description/Hostname") +
-                       " is applying a bundle of this name; wait, or end its turn with `edgeswarm "
-                       "bundle dismiss " +
-                       name_ + "`");
-  if (std::exchange(cache_.awaited_claim, claim.to_text()) != claim.to_text())
-    cache_.wait_count = 0;
-  return ++cache_.wait_count <= kMaxFruitlessRuns;
+// A user need not wait for the timer of a manager whose attempt has ended.
+bool ChannelCheck::is_claim_overdue() {
+  if (!row_.claim || has_claim()) return false;
+  const bool was_tried = row_.claim->bundle == row_.last;
+  if (!options_.is_scheduled) return was_tried;
+  const std::string awaited = row_.claim->node.to_string() + row_.claim->bundle.digest;
+  if (std::exchange(cache_.awaited_claim, awaited) != awaited) cache_.wait_count = 0;
+  const bool waits = was_tried && row_.outcome == BundleOutcome::kWaiting;
+  return ++cache_.wait_count > (waits ? kMaxWaitingRuns : kMaxFruitlessRuns);
 }
 
-// Only starts the upgrade. The leader rolls it out, and `status` reports a failure.
-Status ChannelCheck::start_upgrade(const bundle::BundleFile& file) {
-  ES_TRY(const Json cluster, engine_.get("/swarm"));
-  if (flag_at(cluster, "/Spec/EncryptionConfig/AutoLockManagers"))
-    return invalid("with autolock, an upgrade needs the unlock key; use `edgeswarm upgrade`");
-  ES_TRY(const auto state, fetch_upgrade(engine_));
-  ES_CHECK(bundles::check_bundle_fits(console_, engine_, file, state.nodes));
-  ES_CHECK(bundles::start_upgrade(engine_, file));
-  console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
+// The claim comes before the download, so that the site pays for only one.
+Status ChannelCheck::claim(const BundleId& id) {
+  const ChannelClaim wanted{node_id_, id};
+  if (row_.claim == wanted) return {};
+  ES_CHECK(remote_.check_space());
+  ES_CHECK(bundles::update_channel(engine_,
+                                   {.name = name_,
+                                    .action = ChannelAction::kClaim,
+                                    .bundle = id,
+                                    .reapplies = options_.install.reapply,
+                                    .overdue = is_claim_overdue() ? row_.claim->node : NodeId()}));
+  row_.claim = wanted;
+  cache_.awaited_claim.clear();
+  console_.out("Fetching " + remote_.title() + "\n");
   return {};
-}
-
-// After an error, the claim remains.
-Result<ChannelCheck::Outcome> ChannelCheck::apply_claimed(const bundle::BundleFile& file,
-                                                          Claim claim) {
-  const bool is_upgrade = upgrade::check_is_upgrade(file.header().manifest).ok();
-  // The cluster would refuse the upgrade, but only after the upload.
-  ES_CHECK(engine_.for_each("/nodes", [is_upgrade](const Json& node) -> Status {
-    if (!is_upgrade || text_at(node, "/ManagerStatus/Reachability") != "unreachable") return {};
-    return unavailable("the upgrade waits for manager " + text_at(node, "/Description/Hostname"));
-  }));
-  Status done = invalid("its installation has broken off");
-  if (claim.deploy_count++ < kMaxDeployCount) {
-    ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
-    bundles::InstallOptions install = options_.install;
-    install.is_claimed = true;
-    done = is_upgrade ? start_upgrade(file) : bundles::install(console_, engine_, file, install);
-  }
-  ES_CHECK(labels_.read());
-  // If the bundle has become a release, the leader has ended the claim, and records the outcome.
-  const bool has_claim = labels_.claim() && labels_.claim()->node == node_.id;
-  const std::string sequence = "sequence " + std::string(cut_at(claim.record, ' ').first);
-  SeriesLabels::Values changes;
-  for (const auto& [suffix, value] : labels_.values()) changes[suffix] = "";
-  changes[""] = claim.record;
-  if (!done.ok()) {
-    using enum Errc;
-    const Error& error = done.error();
-    const bool may_pass = error.code == kUnavailable || error.code == kTimeout ||
-                          error.code == kOutOfSequence || error.code == kIo;
-    if (error.reason == Reason::kInterrupted ||
-        (has_claim && may_pass && claim.deploy_count < kMaxDeployCount))
-      return error;
-    changes[kBundleFailureSuffix] =
-        sequence + " has failed: " + shortened(one_line(error.message), kMaxReportBytes);
-  }
-  if (has_claim) ES_CHECK(labels_.write(changes));
-  remote_.discard();
-  if (!done.ok()) return Outcome{Outcome::Kind::kFailed, done.error().message};
-  return Outcome{Outcome::Kind::kApplied, "Applied bundle " + name_ + " (" + sequence + ")."};
 }
 
 Result<ChannelCheck::Outcome> ChannelCheck::give_up_claim(Outcome outcome) {
   remote_.discard();
-  ES_CHECK(labels_.write({{SeriesLabels::kClaim, ""}}));
+  if (has_claim()) ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kUnclaim}));
   return outcome;
 }
 
-// The claim comes before the download, so that the site pays for only one.
-Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(Claim claim) {
-  ES_CHECK(remote_.check_space());
-  ES_CHECK(labels_.write({{SeriesLabels::kClaim, claim.to_text()}}));
-  console_.out("Fetching " + remote_.title() + "\n");
-  const auto file = remote_.download();
+// No error here is a verdict, so the claim and the download stay for the next run. An outage is
+// recorded only if it lasts, and any other cause at once.
+Result<ChannelCheck::Outcome> ChannelCheck::record_error(const BundleId& id, const Error& error) {
+  using enum Errc;
+  if (error.reason == Reason::kInterrupted) return error;
   if (const auto header = remote_.header(); !header.ok())
     return give_up_claim({Outcome::Kind::kRefused, header.error().message});
+  ES_TRY(row_, bundles::fetch_channel(engine_, name_));
+  const Outcome fault{Outcome::Kind::kNewFault, error.message};
+  if (row_.last == id && row_.outcome == BundleOutcome::kUpgrading) return fault;
+  if (!has_claim() || !row_.needs_manager_for(id)) return give_up_claim(fault);
+  if (error.code == kUnavailable || error.code == kTimeout || error.code == kOutOfSequence ||
+      error.code == kIo)
+    return error;
+  const Channel before = row_;
+  ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kWait, id, error.message}));
+  ES_TRY(row_, bundles::fetch_channel(engine_, name_));
+  return row_ == before ? Outcome{Outcome::Kind::kKnownFault, error.message} : fault;
+}
+
+Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Header& header) {
+  using enum Outcome::Kind;
+  const BundleId id = upgrade::bundle_id(header);
+  ES_CHECK(claim(id));
+  const auto file = remote_.download();
+  if (const auto now = remote_.header(); !now.ok())
+    return give_up_claim({kRefused, now.error().message});
   if (!file.ok()) return file.error();
   ES_TRY(const bool is_open, is_window_open());
-  if (!is_open) return Outcome{Outcome::Kind::kPostponed, ""};
-  return apply_claimed(*file, std::move(claim));
+  if (!is_open) return Outcome{kPostponed, ""};
+  bundles::InstallOptions install = options_.install;
+  install.is_claimed = true;
+  // A timer that waits for a roll-out could not see a newer file.
+  install.awaits_upgrade = !options_.is_scheduled && !upgrade::has_only_upgrade(header);
+  if (const Status done = bundles::install(console_, engine_, *file, install); !done.ok())
+    return record_error(id, done.error());
+  ES_TRY(row_, bundles::fetch_channel(engine_, name_));
+  if (has_claim()) return Outcome{kCurrent, "Bundle " + header.manifest.title() + " is under way."};
+  remote_.discard();
+  return Outcome{kApplied, "Applied bundle " + header.manifest.title() + "."};
+}
+
+// Pre: the bundle is the last one, and needs no manager.
+Result<ChannelCheck::Outcome> ChannelCheck::known_outcome(const bundle::Header& header) {
+  using enum Outcome::Kind;
+  const std::string title = header.manifest.title();
+  const std::string sequence = "sequence " + std::to_string(header.manifest.sequence);
+  const std::string remedy = "; to try it again, use --again";
+  if (row_.outcome == BundleOutcome::kUpgrading)
+    return Outcome{kCurrent, "Bundle " + title + " is under way; see `edgeswarm status`."};
+  if (row_.outcome == BundleOutcome::kFailed)
+    return give_up_claim({kKnownFault, sequence + " has failed" +
+                                           (row_.cause.empty() ? "" : ": " + row_.cause) + remedy});
+  if (row_.outcome == BundleOutcome::kReplaced)
+    return give_up_claim({kKnownFault, "another command has replaced " + sequence + remedy});
+  if (!options_.is_scheduled) ES_CHECK(bundles::await_stacks(console_, engine_, header, true));
+  return give_up_claim({kCurrent, "Bundle " + title + " is already applied."});
 }
 
 Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   using enum Outcome::Kind;
-  std::optional<Claim> claim = labels_.claim();
   ES_TRY(const bool is_open, is_window_open());
   if (!is_open) return Outcome{kPostponed, ""};
-  if (claim) {
-    ES_TRY(const bool must_wait, must_wait_for(*claim));
-    if (must_wait) return Outcome{kPostponed, ""};
-    claim->node = node_.id;
-  }
-  ES_CHECK(remote_.check());
-  const auto header = accepted_header(labels_.at(""));
-  const std::string record = header.ok() ? upgrade::series_record(*header) : "";
-  if (claim && claim->record == record) return download_and_apply(*claim);
+  const Status checked = remote_.check();
+  const auto header = accepted_header();
+  // A bundle that this manager has downloaded and tried needs no server for the next attempt.
+  const bool is_retry = header.ok() && has_claim() && row_.last == upgrade::bundle_id(*header);
+  if (!checked.ok() && !is_retry) return checked.error();
   if (!header.ok()) return give_up_claim({kRefused, header.error().message});
-  if (record != labels_.at("") || options_.install.reapply)
-    return download_and_apply({node_.id, record});
-  if (const std::string failure = labels_.at(kBundleFailureSuffix); !failure.empty())
-    return give_up_claim({kHasFailedBefore, failure + "; to try it again, use --again"});
-  if (!options_.is_scheduled) ES_CHECK(bundles::await_stacks(console_, engine_, *header, true));
-  return give_up_claim({kCurrent, "Bundle " + header->manifest.title() + " is already applied."});
-}
-
-// Returns whether this is news. The errors of an outage vary, and each change would be a write.
-Result<bool> ChannelCheck::report(schema::BundleFault fault, const std::string& cause) {
-  const schema::BundleReport now{name_, fault, shortened(one_line(cause), kMaxReportBytes),
-                                 node_.host};
-  const auto before = labels_.report(node_.id);
-  if (before && before->fault == fault &&
-      (fault == schema::BundleFault::kUnreachable || before->cause == now.cause))
-    return false;
-  ES_CHECK(labels_.write({{node_.id, json::print(json::write(now))}}));
-  return true;
+  if (options_.install.reapply || row_.needs_manager_for(upgrade::bundle_id(*header)))
+    return download_and_apply(*header);
+  return known_outcome(*header);
 }
 
 Status ChannelCheck::run() {
@@ -265,26 +240,28 @@ Status ChannelCheck::run() {
   const bool is_scheduled = options_.is_scheduled;
   if (!is_scheduled) cache_.is_damaged = false;
   if (node_.id.empty()) return apply_on_this_node();
-  ES_CHECK(labels_.read());
+  ES_TRY(row_, bundles::fetch_channel(engine_, name_));
+  const auto report = [this](BundleFault fault, const std::string& cause) {
+    return bundles::report_problem(engine_, row_, {node_id_, fault, cause});
+  };
   const Result<Outcome> outcome = apply_in_cluster();
   if (!outcome.ok()) {
     if (!is_scheduled) return outcome.error();
-    if (outcome.error().code == Errc::kConflict) return {};  // another manager was faster
+    if (outcome.error().code == Errc::kConflict) return {};  // It is another manager's turn.
     if (++cache_.failure_count < kMaxFruitlessRuns) return outcome.error();
-    ES_TRY(const bool is_news, report(schema::BundleFault::kUnreachable, outcome.error().message));
+    ES_TRY(const bool is_news, report(BundleFault::kUnreachable, outcome.error().message));
     return is_news ? outcome.error() : Status();
   }
   if (outcome->kind == kPostponed) return {};
   cache_.failure_count = 0;
   const Error error{Errc::kPrecondition, outcome->text};
   if (outcome->kind == kRefused) {
-    ES_TRY(const bool is_news,
-           is_scheduled ? report(schema::BundleFault::kRefused, outcome->text) : true);
+    ES_TRY(const bool is_news, is_scheduled ? report(BundleFault::kRefused, outcome->text) : true);
     return is_news ? error : Status();
   }
-  ES_CHECK(labels_.write({{node_.id, ""}}));
-  if (is_scheduled && (outcome->kind == kCurrent || outcome->kind == kHasFailedBefore)) return {};
-  if (outcome->kind == kFailed || outcome->kind == kHasFailedBefore) return error;
+  ES_CHECK(report(BundleFault::kRefused, ""));
+  if (is_scheduled && (outcome->kind == kCurrent || outcome->kind == kKnownFault)) return {};
+  if (outcome->kind == kNewFault || outcome->kind == kKnownFault) return error;
   console_.out(outcome->text + "\n");
   return {};
 }
@@ -305,10 +282,10 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   // Without a daemon, a bundle can still repair the program.
   const Result<Json> info = engine.get("/info");
   if (!info.ok() && options.is_scheduled) return info.error();
-  ThisNode node{"", "", options.settings.data_dir};
+  ThisNode node{"", options.settings.data_dir};
   if (info.ok())
     node = {flag_at(*info, "/Swarm/ControlAvailable") ? text_at(*info, "/Swarm/NodeID") : "",
-            text_at(*info, "/Name"), text_at(*info, "/DockerRootDir")};
+            text_at(*info, "/DockerRootDir")};
   if (options.install.is_local) node.id.clear();
   if (node.id.empty() && options.is_scheduled) return kExitSuccess;
 

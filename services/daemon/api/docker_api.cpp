@@ -100,7 +100,7 @@ DockerApi::DockerApi(const Backends& backends, Extension* extension, Logger log)
                           task_stream_routes(),     backup_routes(),       overview_routes(),
                           upgrade_routes(),         reboot_routes(),       stack_routes(),
                           backup_schedule_routes(), alert_routes(),        site_routes(),
-                          unsupported_routes()}) {
+                          channel_routes(),         unsupported_routes()}) {
     routes_.insert(routes_.end(), part.begin(), part.end());
   }
 }

@@ -74,7 +74,8 @@ bool has_ssh_server() {
 
 // Returns true if a program is staged. The change ends last, so the next start repeats all of this.
 Result<bool> end_system_change(const std::string& data_dir, const upgrade::BootCard& card,
-                               std::string error, const os::Cancellation& cancellation) {
+                               std::string error, UpgradeFault fault,
+                               const os::Cancellation& cancellation) {
   ES_TRY(const os::FileHandle lock, upgrade::lock_installation(data_dir, true));
   upgrade::SystemSlots slots(data_dir, card);
   upgrade::ProgramFiles files(data_dir);
@@ -89,7 +90,7 @@ Result<bool> end_system_change(const std::string& data_dir, const upgrade::BootC
   if (!is_staged.ok()) error = is_staged.error().message;
   const bool has_program = is_staged.ok() && *is_staged;
   if (change.order != 0 && !has_program)
-    ES_CHECK(files.set_outcome(change.order, error, change.is_retryable));
+    ES_CHECK(files.set_outcome(change.order, error, change.is_retryable, fault));
   ES_CHECK(slots.end_change(error));
   return has_program;
 }
@@ -174,7 +175,8 @@ void SystemTrial::request_when_safe() {
   if (safe.ok() && needs_leader_ && !ports_.member.has_leader())
     safe = unavailable("it has lost its leader before the reboot");
   if (!safe.ok()) {
-    if (ports_.loop.now() - began_at_ > kMaxRebootDelay) return end(safe.error().message);
+    if (ports_.loop.now() - began_at_ > kMaxRebootDelay)
+      return end(safe.error().message, UpgradeFault::kNotTried);
     if (!std::exchange(is_waiting_, true))
       ports_.log.warn("waiting to reboot", {{"reason", safe.error()}});
     return poll_after(kSystemPollInterval, &SystemTrial::request_when_safe);
@@ -195,7 +197,7 @@ void SystemTrial::request_when_safe() {
         return reboot_board(job.cancellation());
       },
       [this](const Status& requested) {
-        if (!requested.ok()) end(requested.error().message);
+        if (!requested.ok()) end(requested.error().message, UpgradeFault::kInterrupted);
       });
 }
 
@@ -206,11 +208,14 @@ void SystemTrial::resume() {
         const upgrade::BootState state = read.ok() ? *read : upgrade::BootState{0, 0, 0};
         if (card_.running_slot() != change_.slot) {
           if (!change_.error.empty()) return end(change_.error + ", so the old one was restored");
-          return end(state.trial_slot == change_.slot && state.attempts_left == 0
-                         ? "the new system did not start, did not keep its daemon running, or "
-                           "lost power twice, so the old one was restored"
-                         : "the new system was not tried: the power failed, the daemon "
-                           "restarted, or U-Boot could not load it");
+          if (state.trial_slot == change_.slot && state.attempts_left == 0)
+            return end(
+                "the new system did not start, did not keep its daemon running, or "
+                "lost power twice, so the old one was restored");
+          return end(
+              "the new system was not tried: the power failed, the daemon "
+              "restarted, or U-Boot could not load it",
+              UpgradeFault::kInterrupted);
         }
         // Without a trial boot, U-Boot could not load the old system, so there is no way back.
         if (state.good_slot == change_.slot || !card_.is_trial_boot()) return end("");
@@ -262,14 +267,14 @@ void SystemTrial::give_up(const std::string& reason) {
       });
 }
 
-void SystemTrial::end(const std::string& error) {
+void SystemTrial::end(const std::string& error, UpgradeFault fault) {
   if (error.empty())
     ports_.log.info("keeping the new system", {{"reason", "it has passed its trial"}});
   else
     ports_.log.error("keeping the previous system", {{"reason", error}});
   jobs_.start<bool>(
-      [this, error](const loop::Job& job) {
-        return end_system_change(ports_.settings.data_dir, card_, error, job.cancellation());
+      [this, error, fault](const loop::Job& job) {
+        return end_system_change(ports_.settings.data_dir, card_, error, fault, job.cancellation());
       },
       [this](const Result<bool>& has_program) {
         if (has_program.ok() && *has_program)

@@ -42,7 +42,7 @@ class SystemTrial {
   void check_channels(bool is_last_attempt);
   void give_up(const std::string& reason);
   // An empty `error` commits the running system.
-  void end(const std::string& error);
+  void end(const std::string& error, UpgradeFault fault = UpgradeFault::kBroken);
 
   const Upgrader::Ports& ports_;
   const upgrade::BootCard card_;

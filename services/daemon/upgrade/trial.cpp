@@ -26,8 +26,17 @@ constexpr Duration kMinTrialSilence = seconds(10);
 // Must exceed the time after which a daemon that stops exits anyway.
 constexpr Duration kTrialStopTimeout = seconds(7);
 constexpr int kTrialPollIntervalMs = 500;  // far below systemd's WatchdogSec
-constexpr const char* kTrialInterrupted =
-    "the trial of the new program was interrupted by a power cut, a crash or a restart";
+
+Error trial_interrupted() {
+  return {Errc::kUnavailable,
+          "the trial of the new program was interrupted by a power cut, a crash or a restart",
+          Reason::kInterrupted};
+}
+
+UpgradeFault fault_of_trial(const Error& error) {
+  if (error.reason == Reason::kInterrupted) return UpgradeFault::kInterrupted;
+  return error.code == Errc::kIo ? UpgradeFault::kNotTried : UpgradeFault::kBroken;
+}
 
 std::string seconds_text(Duration time) { return std::to_string(time.ms() / 1'000) + " s"; }
 
@@ -133,7 +142,7 @@ Status TrialDaemon::watch(bool needs_leader) {
   for (Instant heard = began, well = began;;) {
     const std::string report = wait();
     const Instant now = os::steady_now();
-    if (is_stop_requested_) return unavailable(kTrialInterrupted);
+    if (is_stop_requested_) return trial_interrupted();
     if (pid_ == 0)
       return unavailable("the new program " +
                          (WIFEXITED(status_)
@@ -168,7 +177,7 @@ Status run_trial(upgrade::ProgramFiles& files, TrialDaemon& daemon, std::string_
                  const Logger& log) {
   const upgrade::ProgramChange change = *files.record().change;
   if (change.phase == upgrade::TrialPhase::kPassed) return {};
-  if (change.phase != upgrade::TrialPhase::kRequested) return unavailable(kTrialInterrupted);
+  if (change.phase != upgrade::TrialPhase::kRequested) return trial_interrupted();
   ES_TRY(const std::string path, files.begin_trial());
   log.info("trying a new program", {{"path", path}});
   Successor program(path, unlock_key);
@@ -194,7 +203,9 @@ bool supervise_trial(const config::Settings& settings, std::string_view unlock_k
       log.info("keeping the new program", {{"reason", "it has passed its trial"}});
     else
       log.error("going back to the previous program", {{"reason", passed.error()}});
-    const Status ended = passed.ok() ? files.keep_new() : files.go_back(passed.error().message);
+    const Status ended =
+        passed.ok() ? files.keep_new()
+                    : files.go_back(passed.error().message, fault_of_trial(passed.error()));
     if (!ended.ok()) log.error("cannot change the program", {{"error", ended.error()}});
     is_replaced = ended.ok() && (passed.ok() || change.is_in_place);
     daemon.stop();

@@ -71,8 +71,10 @@ struct UpgradeReceiver {
 };
 
 Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest) const {
-  if (const Status fits = upgrade::check_is_upgrade(manifest); !fits.ok())
-    return about_bundle(fits.error());
+  if (!upgrade::has_upgrade(manifest)) return invalid("the bundle has no program or system");
+  // Other nodes may need what else the bundle has.
+  const bool is_only_program =
+      upgrade::check_is_upgrade(manifest).ok() && !manifest.has(bundle::PartKind::kSystem);
   const auto programs = upgrade::programs_for(manifest, node.platform);
   if (!programs.ok()) return about_bundle(programs.error());
   const SystemDescription running = card ? card->description() : SystemDescription();
@@ -81,7 +83,7 @@ Result<NewerParts> UpgradeReceiver::newer_parts(const bundle::Manifest& manifest
   NewerParts newer;
   if (programs->edgeswarm != nullptr) {
     const upgrade::ProgramAge age = compare_programs(*programs, installed);
-    if (age == upgrade::ProgramAge::kOlder && order.id == 0)
+    if (age == upgrade::ProgramAge::kOlder && order.id == 0 && is_only_program)
       return invalid(
           "the bundle's program is older than this manager's; only `edgeswarm upgrade --rollback` "
           "goes back");
@@ -157,7 +159,7 @@ Result<Staged> UpgradeReceiver::receive_bundle() {
   if (!trusted.ok())
     return parts.is_empty() ? Result<Staged>(Staged::kNothing) : about_bundle(trusted.error());
   if (!parts.is_empty()) {
-    ES_TRY(const std::string last,
+    ES_TRY(const BundleId last,
            upgrade::read_series_record(settings.data_dir, header->manifest.name));
     ES_CHECK(upgrade::check_sequence(*header, last, "the bundle", "this node"));
   }
@@ -205,6 +207,9 @@ Result<ReceivedUpgrade> receive_upgrade(const config::Settings& settings, const 
   report.order = order.id;
   report.state = staged.ok() ? UpgradeState::kCompleted : UpgradeState::kFailed;
   report.error = staged.ok() ? "" : staged.error().message;
+  report.is_retryable = false;
+  report.fault = staged.ok() || staged.error().code == Errc::kInvalid ? UpgradeFault::kBroken
+                                                                      : UpgradeFault::kNotTried;
   identity::sanitize_text(report.error);
   // A full disk may be the very error. After a restart, the node then gets the order again.
   static_cast<void>(receiver.files.set_report(report).ok());
@@ -223,6 +228,7 @@ UpgradeReport report_at_start(const upgrade::ProgramRecord& record) {
     report.order = record.change->order;
     report.state = UpgradeState::kFailed;
     report.error = is_on_trial ? "" : "it cannot write its program or its data directory";
+    report.fault = UpgradeFault::kNotTried;
   }
   if (is_on_trial) report.state = UpgradeState::kRunning;
   return report;

@@ -16,7 +16,14 @@ constexpr std::string_view kMagic = "edgeswarm bundle ";
 constexpr std::string_view kBundleFormat = "1";
 // Versions that do not know delta bundles refuse this number.
 constexpr std::string_view kDeltaBundleFormat = "2";
-constexpr size_t kMaxBundleNameBytes = 63;  // as for the name of a service
+
+// The bundle of a later version may have the program that understands it.
+Status read_manifest(const json::Json& document, Header& header) {
+  Manifest strict;
+  if (const Status known = json::read(document, strict); !known.ok())
+    header.unknown = known.error().message;
+  return json::read(document, header.manifest, json::Path::lenient());
+}
 
 Result<KeyList> accepted_key_list(std::string_view text, const std::string& signer,
                                   const Trust* trust) {
@@ -33,13 +40,6 @@ bool Manifest::is_delta() const {
 }
 
 bool Manifest::has(PartKind kind) const { return std::ranges::count(parts, kind, &Part::kind) > 0; }
-
-Status check_bundle_name(std::string_view name) {
-  const auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '-' || c == '_'; };
-  if (!name.empty() && name.size() <= kMaxBundleNameBytes && std::ranges::all_of(name, is_allowed))
-    return {};
-  return invalid("the name of a bundle must have 1 to 63 letters, digits, '-' and '_'");
-}
 
 std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }
 
@@ -79,7 +79,7 @@ Result<Header> parse_header(std::string_view start, const Trust* trust) {
                 layers::digest_of(key),
                 signed_lines.size() + last_line.size() + 1};
   const auto document = json::parse(text);
-  Status read = document.ok() ? json::read(*document, header.manifest) : document.error();
+  Status read = document.ok() ? read_manifest(*document, header) : document.error();
   if (read.ok()) read = check_bundle_name(header.manifest.name);
   if (read.ok() && header.manifest.parts.size() > kMaxParts)
     read = invalid("it has too many parts");

@@ -10,6 +10,7 @@
 
 #include "core/base/result.h"
 #include "core/base/time.h"
+#include "core/model/channel.h"
 #include "core/model/platform.h"
 #include "platform/linux/crypto/private_key.h"
 #include "services/shared/bundle/key_list.h"
@@ -40,6 +41,11 @@ struct Part {
   std::string version = {};  // of a program or a system
   uint32_t card_layout = 0;  // the least one that a system needs
 
+  // Returns true if the part goes to each node in a roll-out.
+  bool is_upgrade() const {
+    return kind == PartKind::kProgram || kind == PartKind::kCrun || kind == PartKind::kSystem;
+  }
+
   static constexpr auto kFields = field_list(
       field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
       field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
@@ -61,6 +67,8 @@ struct Manifest {
   // The header has the list in its first line, so that a board checks it before it parses JSON.
   // parse_header() leaves it out for a board without a root key.
   KeyList key_list = {};
+  // An older edgeswarm installs only the program and the system; empty: any version will do.
+  std::string min_version = {};
 
   bool is_delta() const;
   bool has(PartKind kind) const;
@@ -70,7 +78,8 @@ struct Manifest {
   static constexpr auto kFields =
       field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
                  field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
-                 field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key));
+                 field(5, "MinVersion", &Manifest::min_version), field(8, "Site", &Manifest::site),
+                 field(9, "SiteKey", &Manifest::site_key));
 };
 
 struct Header {
@@ -78,10 +87,12 @@ struct Header {
   std::string digest;     // of the manifest; it identifies the bundle
   std::string signer;     // the digest of the public key
   size_t size_bytes = 0;  // of the header; the first part starts at this offset
+  // Says what this version does not understand in the manifest; empty if there is nothing. Such a
+  // bundle is good only for its program and its system. A part of an unknown kind reads as images.
+  std::string unknown = {};
 };
 
-// Checks that `name` is safe as a file name and in a label key. Errors: kInvalid.
-Status check_bundle_name(std::string_view name);
+using es::check_bundle_name;
 
 // Returns the digest of the public key, which is the value of bundle-key in edgeswarm.conf.
 std::string signer_of(const crypto::PrivateKey& key);

@@ -3,24 +3,35 @@
 
 #include <string>
 
-#include "core/model/stack.h"
+#include "core/model/channel.h"
 #include "services/shared/schema/schema.h"
 
 namespace es::schema {
 
-enum class BundleFault : uint8_t { kFailed, kRefused, kUnreachable, kPending };
-constexpr auto enum_names(BundleFault) {
-  using enum BundleFault;
-  return std::array{EnumName{kFailed, "failed"}, EnumName{kRefused, "refused"},
-                    EnumName{kUnreachable, "unreachable"}, EnumName{kPending, "pending"}};
-}
+using es::BundleFault;
+
+// Which bundle of a series the cluster runs.
+struct ChannelOverview {
+  std::string name;
+  uint64_t sequence = 0;       // of the bundle that runs; 0: none, or that of the site's cards
+  std::string digest = {};     // of that bundle; empty: none
+  uint64_t last_sequence = 0;  // of the last bundle that was tried
+  BundleOutcome outcome = BundleOutcome::kNone;  // of the last bundle
+  std::string cause = {};                        // why it waits or has failed
+
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &ChannelOverview::name), field(2, "Sequence", &ChannelOverview::sequence),
+      field(3, "Digest", &ChannelOverview::digest),
+      field(4, "LastSequence", &ChannelOverview::last_sequence),
+      field(5, "Outcome", &ChannelOverview::outcome), field(6, "Cause", &ChannelOverview::cause));
+};
 
 // Why the cluster does not run the bundle of a channel.
 struct BundleReport {
   std::string name;  // of the series
   // `failed`: the cluster has tried the bundle. `refused`: a manager does not accept the file.
   // `unreachable`: many attempts in a row have not come to an end. `pending`: the first board of a
-  // site has not applied its bundle yet.
+  // site has not applied its bundle yet. `waiting`: the site lacks something, and tries again.
   BundleFault fault = BundleFault::kFailed;
   std::string cause;
   std::string node;  // the host name of the manager that reports it

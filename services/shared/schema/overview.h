@@ -342,6 +342,7 @@ struct Overview {
   std::vector<StackOverview> stacks;             // those that have a release
   std::optional<RebootOverview> reboot;          // only managers know it
   std::vector<NetworkOverlap> overlaps;
+  std::vector<ChannelOverview> channels;  // only managers know them
 
   static constexpr auto kFields = field_list(
       field(1, "Scope", &Overview::scope), field(2, "Self", &Overview::self),
@@ -356,7 +357,8 @@ struct Overview {
       field(14, "Healthy", &Overview::is_healthy), field(15, "Problems", &Overview::problems),
       field(16, "Alerts", &Overview::alerts), field(17, "Backup", &Overview::backup),
       field(18, "Bundles", &Overview::bundles), field(19, "Stacks", &Overview::stacks),
-      field(20, "Reboot", &Overview::reboot), field(21, "NetworkOverlaps", &Overview::overlaps));
+      field(20, "Reboot", &Overview::reboot), field(21, "NetworkOverlaps", &Overview::overlaps),
+      field(30, "Channels", &Overview::channels));
 };
 
 }  // namespace es::schema

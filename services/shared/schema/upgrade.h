@@ -39,6 +39,7 @@ struct UpgradeNode {
   WallTime commit_time = {};                // of its program; it tells builds of one version apart
   std::string system = {};   // the version of the card image's system; empty: it runs another one
   uint32_t card_layout = 0;  // 0: its system cannot be updated
+  bool is_down = false;
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &UpgradeNode::name), field(2, "Version", &UpgradeNode::version),
@@ -46,7 +47,7 @@ struct UpgradeNode {
       field(4, "Variant", &UpgradeNode::variant), field(5, "Manager", &UpgradeNode::is_manager),
       field(6, "Bundle", &UpgradeNode::bundle), field(7, "Step", &UpgradeNode::step),
       field(8, "CommitTime", &UpgradeNode::commit_time), field(9, "System", &UpgradeNode::system),
-      field(10, "CardLayout", &UpgradeNode::card_layout));
+      field(10, "CardLayout", &UpgradeNode::card_layout), field(11, "Down", &UpgradeNode::is_down));
 };
 
 // GET /upgrade. POST /upgrade returns only its ID.
@@ -60,6 +61,7 @@ struct UpgradeOverview {
   uint32_t feature_level = 0;                     // of the cluster
   std::vector<UpgradeNode> nodes;                 // empty in the overview
   std::vector<std::string> pending_reboots = {};  // nodes that are down, and still lack its system
+  bool is_superseded = false;  // it has changed no node, and its channel has a newer bundle
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &UpgradeOverview::id), field(2, "Name", &UpgradeOverview::name),
@@ -68,7 +70,8 @@ struct UpgradeOverview {
       field(6, "Activity", &UpgradeOverview::activity),
       field(7, "FeatureLevel", &UpgradeOverview::feature_level),
       field(8, "Nodes", &UpgradeOverview::nodes),
-      field(9, "PendingReboots", &UpgradeOverview::pending_reboots));
+      field(9, "PendingReboots", &UpgradeOverview::pending_reboots),
+      field(10, "Superseded", &UpgradeOverview::is_superseded));
 };
 
 // The body of POST /upgrade.

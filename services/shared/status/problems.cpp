@@ -119,7 +119,7 @@ void check_upgrade(const UpgradeOverview& upgrade, std::vector<Problem>& all) {
   const Findings cluster(all, "cluster", "");
   const std::string what =
       (upgrade.is_rollback ? "the rollback of bundle " : "the upgrade to bundle ") + upgrade.name;
-  if (upgrade.state == UpgradeState::kFailed)
+  if (upgrade.state == UpgradeState::kFailed && !upgrade.is_superseded)
     cluster.error("upgrade-stopped", what + " has stopped: " + upgrade.error,
                   "edgeswarm upgrade FILE, or edgeswarm upgrade --rollback");
   if (upgrade.state == UpgradeState::kRunning)
@@ -173,6 +173,8 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
   if (bundle.fault == BundleFault::kFailed)
     found.error("bundle-failed", bundle.cause,
                 "publish a corrected bundle, or: edgeswarm bundle dismiss {}");
+  else if (bundle.fault == BundleFault::kWaiting)
+    found.warn("bundle-waiting", bundle.cause, "remove the cause, or publish a corrected bundle");
   else if (bundle.fault == BundleFault::kPending)
     found.warn("site-pending", bundle.node + " has not completed the site: " + bundle.cause,
                "on " + bundle.node + ": journalctl -u edgeswarm-site");

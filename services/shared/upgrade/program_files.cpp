@@ -139,9 +139,11 @@ void ProgramFiles::note_outcome(uint64_t order, const std::string& error) {
   record_.report.is_retryable = false;
 }
 
-Status ProgramFiles::set_outcome(uint64_t order, const std::string& error, bool is_retryable) {
+Status ProgramFiles::set_outcome(uint64_t order, const std::string& error, bool is_retryable,
+                                 UpgradeFault fault) {
   note_outcome(order, error);
   record_.report.is_retryable = is_retryable;
+  record_.report.fault = fault;
   return save();
 }
 
@@ -159,7 +161,8 @@ Result<ProgramChange> ProgramFiles::begin_change(const std::string& installed, u
   if (record_.change) {
     ES_CHECK(record_.change->phase == TrialPhase::kPassed
                  ? keep_new()
-                 : go_back("another bundle was applied before the trial had ended"));
+                 : go_back("another bundle was applied before the trial had ended",
+                           UpgradeFault::kInterrupted));
   }
   ProgramChange change;
   change.installed = change.target = installed;
@@ -189,7 +192,7 @@ Status ProgramFiles::stage(const bundle::BundleFile& bundle, const Programs& pro
   change.bundle = bundle.header().digest;
   change.program = programs.edgeswarm->digest;
   change.has_crun = programs.crun != nullptr;
-  if (order != 0) {  // `bundle apply` may have more to do
+  if (order != 0 && has_only_upgrade(bundle.header())) {  // `bundle apply` may have more to do
     change.series = bundle.header().manifest.name;
     change.series_record = series_record(bundle.header());
   }
@@ -304,7 +307,7 @@ Status ProgramFiles::keep_new() {
   return end_change("");
 }
 
-Status ProgramFiles::go_back(const std::string& reason) {
+Status ProgramFiles::go_back(const std::string& reason, UpgradeFault fault) {
   const ProgramChange change = *record_.change;
   if (change.is_in_place) {
     ES_CHECK(put_in_place());  // until then, the previous files are those of an earlier change
@@ -313,6 +316,7 @@ Status ProgramFiles::go_back(const std::string& reason) {
     ES_CHECK(move_to(change.target + kPrevious, change.target));
   }
   ES_CHECK(remove_staged(change.target));
+  if (change.order != 0) record_.report.fault = fault;
   ES_CHECK(end_change(reason));
   // Last, because a repetition would install these files. The board works without them.
   for (const std::string& path : with_crun(change.target)) {

@@ -33,7 +33,8 @@ class ProgramFiles {
   Status set_report(const UpgradeReport& report);
 
   // Records that an order has ended; `error` is empty for a success.
-  Status set_outcome(uint64_t order, const std::string& error, bool is_retryable = false);
+  Status set_outcome(uint64_t order, const std::string& error, bool is_retryable = false,
+                     UpgradeFault fault = UpgradeFault::kBroken);
 
   // The supervisor of a trial holds this lock. Errors: kUnavailable if it is taken; kNotFound.
   Result<os::FileHandle> lock_trial() const;
@@ -63,7 +64,7 @@ class ProgramFiles {
   Result<std::string> begin_trial();
   // Both end the change. After an error, they can be repeated.
   Status keep_new();
-  Status go_back(const std::string& reason);
+  Status go_back(const std::string& reason, UpgradeFault fault = UpgradeFault::kBroken);
 
  private:
   std::string directory() const { return data_dir_ + "/upgrade"; }

@@ -86,10 +86,18 @@ Result<Programs> programs_for(const bundle::Manifest& manifest, const Platform& 
                  joined_with(others, ", "));
 }
 
+bool has_upgrade(const bundle::Manifest& manifest) {
+  return manifest.has(bundle::PartKind::kProgram) || manifest.has(bundle::PartKind::kSystem);
+}
+
+bool has_only_upgrade(const bundle::Header& header) {
+  return header.unknown.empty() && check_is_upgrade(header.manifest).ok();
+}
+
 Status check_is_upgrade(const bundle::Manifest& manifest) {
   bool has_program = false;
   for (const bundle::Part& part : manifest.parts) {
-    if (part.kind == bundle::PartKind::kImages || part.kind == bundle::PartKind::kStack)
+    if (!part.is_upgrade())
       return invalid(
           "has images or stacks, which only `edgeswarm bundle apply` installs; make a bundle "
           "with only --program or --system");

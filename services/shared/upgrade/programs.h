@@ -46,6 +46,10 @@ struct Programs {
 // of the bundle before the message.
 Result<Programs> programs_for(const bundle::Manifest& manifest, const Platform& node);
 
+// Returns true if the bundle has edgeswarm or a system; the second, if it has nothing else.
+bool has_upgrade(const bundle::Manifest& manifest);
+bool has_only_upgrade(const bundle::Header& header);
+
 // Checks that the bundle has edgeswarm or a system, and neither images nor stacks. Errors: kInvalid,
 // as above.
 Status check_is_upgrade(const bundle::Manifest& manifest);

@@ -1,24 +1,27 @@
 #pragma once
-// Bundles with the same name form a series. A node, and the cluster, each record the last bundle of
-// every series, and refuse older ones. Bundles are ordered by the version of their key list, and
-// then by their sequence.
+// Bundles with the same name form a series. A node records the last bundle of every series, and
+// refuses older ones. The record of the cluster is a Channel.
 
 #include <string>
 
+#include "core/model/channel.h"
 #include "services/shared/bundle/manifest.h"
 
 namespace es::upgrade {
 
-// Returns "SEQUENCE DIGEST", and the version of its key list as a third word, if it has one.
-std::string series_record(const bundle::Header& header);
+inline BundleId bundle_id(const bundle::Header& header) {
+  return {header.manifest.sequence, header.digest, header.manifest.key_list.version};
+}
 
-// Accepts the bundle of `last_record` itself, and any bundle if that is empty. The message begins
-// with `subject`, the bundle, and names the `owner` of the record. Errors: kPrecondition.
-Status check_sequence(const bundle::Header& header, const std::string& last_record,
+// See es::check_sequence().
+Status check_sequence(const bundle::Header& header, const BundleId& last,
                       const std::string& subject, const char* owner);
 
-// The record of a node; empty if it has none. Errors of both: kIo.
-Result<std::string> read_series_record(const std::string& data_dir, const std::string& name);
+// Returns the content of the record for this bundle, which is its encoded BundleId.
+std::string series_record(const bundle::Header& header);
+
+// The record of a node; empty if it has none, or a damaged one. Errors of both: kIo.
+Result<BundleId> read_series_record(const std::string& data_dir, const std::string& name);
 Status write_series_record(const std::string& data_dir, const std::string& name,
                            const std::string& record);
 

@@ -4,6 +4,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
+#include "services/shared/upgrade/programs.h"
 #include "services/shared/upgrade/series.h"
 
 namespace es::upgrade {
@@ -56,7 +57,7 @@ Status SystemSlots::stage(const bundle::BundleFile& bundle, const bundle::Part& 
   record_.change = SystemChange{card_.idle_slot(),
                                 order,
                                 header.digest,
-                                order != 0 ? header.manifest.name : "",
+                                order != 0 && has_only_upgrade(header) ? header.manifest.name : "",
                                 series_record(header),
                                 {},
                                 {}};

@@ -19,8 +19,6 @@ TEST_CASE("a label of ours that is unknown, misplaced or malformed is refused wi
   const Case cases[] = {
       {kContainer, "edgeswarm.devices", "/dev/a, /dev/b:/dev/c:r", ""},
       {kContainer, "edgeswarmer.devices", "?", ""},
-      {kCluster, "edgeswarm.bundle.site", "1 sha256:0", ""},
-      {kService, "edgeswarm.bundle.site", "1", ""},
       {kContainer, "edgeswarm.device", "/dev/a", "did you mean edgeswarm.devices?"},
       {kContainer, "edgeswarm.shm_size", "1m", "did you mean edgeswarm.shm-size?"},
       {kNode, "edgeswarm.kitchen", "", "is reserved"},

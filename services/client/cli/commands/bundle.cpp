@@ -2,19 +2,19 @@
 
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "core/model/stack.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/delta.h"
 #include "services/client/bundles/installer.h"
 #include "services/client/bundles/key_files.h"
 #include "services/client/bundles/key_list_update.h"
+#include "services/client/bundles/least_version.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/channel/channels.h"
 #include "services/client/cli/args/alert_flags.h"
-#include "services/client/cli/args/cluster_settings.h"
 #include "services/client/cli/args/common_flags.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
@@ -30,6 +30,7 @@
 #include "services/shared/config/config_file.h"
 #include "services/shared/upgrade/board_trust.h"
 #include "services/shared/upgrade/programs.h"
+#include "services/shared/upgrade/series.h"
 
 namespace es::client::cli {
 
@@ -167,11 +168,13 @@ Result<int> apply_file(Call& call, const std::string& path, const std::string& n
   ES_TRY(const auto file, bundles::open_trusted(engine, options.settings, path));
   const bundle::Manifest& manifest = file.header().manifest;
   if (!name.empty() && name != manifest.name) return bundles::other_series(path, manifest, name);
-  const bool may_roll_out = !options.install.is_local && upgrade::check_is_upgrade(manifest).ok();
+  const bool may_roll_out = !options.install.is_local && upgrade::has_only_upgrade(file.header());
   const Json info = may_roll_out ? engine.get("/info").value_or({}) : Json();
   if (flag_at(info, "/Swarm/ControlAvailable") && number_at(info, "/Swarm/Nodes") > 1) {
     Call roll_out{call.command, {"--", path}, call.console, call.endpoint};
-    return upgrade_cluster(roll_out);
+    ES_CHECK(upgrade_cluster(roll_out));
+    ES_CHECK(bundles::record_applied(engine, manifest.name, upgrade::bundle_id(file.header())));
+    return kExitSuccess;
   }
   ES_CHECK(bundles::install(call.console, engine, file, options.install));
   return kExitSuccess;
@@ -232,6 +235,8 @@ Result<int> bundle_create(Call& call) {
                  manifest.name = text;
                  return bundle::check_bundle_name(text);
                });
+  syntax.text(manifest.min_version, "min-version", "VERSION",
+              "Least edgeswarm for the stacks (default: MAJOR.MINOR of this one)");
   syntax.value("sequence", "N",
                "Sequence number in the series; nodes reject older bundles (default: Unix time)",
                [&manifest](const std::string& text) -> Status {
@@ -258,6 +263,7 @@ Result<int> bundle_create(Call& call) {
     ES_TRY(contents.emplace_back(), bundles::pack_images(path));
   }
   ES_CHECK(bundles::check_images_of_stacks(call.console, contents));
+  ES_CHECK(bundles::set_least_version(manifest, contents));
   if (!base_file.empty()) {
     ES_TRY(const auto base, bundle::BundleFile::open(base_file));
     ES_CHECK(bundles::make_deltas(base, contents));
@@ -344,17 +350,7 @@ Result<int> bundle_dismiss(Call& call) {
   if (const auto code = syntax.parse()) return *code;
 
   EngineClient engine(call.endpoint);
-  const auto dismiss = [&names](Json& cluster) -> Status {
-    Json& labels = cluster["Spec"]["Labels"];
-    const Json before = labels;
-    for (const auto& [label, value] : before.items()) {
-      if (label.starts_with(kBundleLabelPrefix + names[0] + ".")) labels.erase(label);
-    }
-    if (labels.size() != before.size()) return {};
-    return not_found("bundles of the name " + names[0] +
-                     " have no problem; see `edgeswarm status`");
-  };
-  ES_CHECK(update_cluster(engine, dismiss, ""));
+  ES_CHECK(bundles::update_channel(engine, {names[0], ChannelAction::kDismiss}));
   call.console.out(one_line(names[0]) + "\n");
   return kExitSuccess;
 }

@@ -12,13 +12,12 @@
 #include "core/base/backoff.h"
 #include "core/base/printable.h"
 #include "core/base/text.h"
-#include "core/base/utf8.h"
 #include "core/membership/founding.h"
 #include "platform/linux/os/cancellation.h"
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/os_error.h"
+#include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/installer.h"
-#include "services/client/channel/series_labels.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -27,7 +26,6 @@
 #include "services/shared/bundle/bundle_file.h"
 #include "services/shared/config/config_file.h"
 #include "services/shared/config/settings.h"
-#include "services/shared/json/write.h"
 #include "services/shared/upgrade/board_trust.h"
 
 namespace es::client::cli {
@@ -103,7 +101,6 @@ constexpr Duration kSitePollInterval = seconds(2);
 // After a deploy has failed. Each attempt reads the whole bundle, and loads its images.
 constexpr Duration kMinFirstDeployBackoff = seconds(5);
 constexpr Duration kMaxFirstDeployBackoff = hours(1);
-constexpr size_t kMaxSiteCauseBytes = 400;  // a label is in every snapshot
 
 class FirstDeploy {
  public:
@@ -154,7 +151,10 @@ Status FirstDeploy::deploy(EngineClient& engine) {
   ES_CHECK(check_boards(engine));
   pause_ = backoff_.next();
   return bundles::install(console_, engine, file,
-                          {false, false, true, endpoint_, settings_.data_dir});
+                          {.is_system_daemon = true,
+                           .endpoint = endpoint_,
+                           .data_directory = settings_.data_dir,
+                           .is_first = true});
 }
 
 // Only `swarm update` can refuse such an address, because the laptop did not see the site's network.
@@ -175,18 +175,13 @@ Status FirstDeploy::attempt() {
     console_.out("This board has joined a cluster that exists, so it applies no bundle.\n");
     return {};
   }
-  channel::SeriesLabels labels(engine, config::kSiteSeries);
-  ES_CHECK(labels.read());
-  if (labels.claim()) return unavailable("a manager is applying a bundle from bundle-url");
-  Status done = labels.at("").empty() ? deploy(engine) : Status();
+  ES_TRY(const Channel row, bundles::fetch_channel(engine, config::kSiteSeries));
+  const bool has_verdict = row.last.is_first() && row.outcome == BundleOutcome::kFailed;
+  Status done = row.has_deployed || has_verdict ? Status() : deploy(engine);
   if (done.ok()) done = check_site_address(value_at(info, "/Swarm/FloatingAddr"));
-  std::string report;
-  if (!done.ok())
-    report = json::print(json::write(schema::BundleReport{
-        config::kSiteSeries, schema::BundleFault::kPending,
-        shortened(one_line(done.error().message), kMaxSiteCauseBytes), text_at(info, "/Name")}));
-  ES_CHECK(labels.read());  // a deploy has changed them
-  ES_CHECK(labels.write({{text_at(info, "/Swarm/NodeID"), report}}));
+  const NodeId self = NodeId::parse(text_at(info, "/Swarm/NodeID")).value_or(NodeId());
+  ES_CHECK(bundles::report_problem(
+      engine, row, {self, BundleFault::kPending, done.ok() ? "" : done.error().message}));
   return done;
 }
 

@@ -238,7 +238,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   ES_TRY(auto contents, pack_site(console, request));
   const bundle::Recipient recipient{request.name, secret.site_key.public_key};
   request.manifest.name = config::kSiteSeries;
-  request.manifest.sequence = static_cast<uint64_t>(console.now().ns / seconds(1).ns);
+  request.manifest.sequence = kFirstBundleSequence;
   ES_CHECK(bundles::address_to_site(recipient, key, request.manifest, contents));
 
   ES_CHECK(os::make_directories(own_directory, 0700));

@@ -25,34 +25,6 @@
 namespace es::daemon::api {
 namespace {
 
-// The problems with bundles that managers have recorded in the cluster's labels.
-
-// Returns one report for each series and fault. Leaves out what a former manager has said about a
-// channel, because nobody would withdraw it.
-std::vector<schema::BundleReport> bundle_reports(const state::Tables& tables) {
-  std::vector<schema::BundleReport> reports;
-  const auto cluster = tables.cluster();
-  if (!cluster) return reports;
-  for (const auto& [label, value] : cluster->spec.labels) {
-    if (!label.starts_with(kBundleLabelPrefix)) continue;
-    const std::string suffix = label.substr(label.rfind('.') + 1);
-    const auto node = tables.node(NodeId::parse(suffix).value_or(NodeId()));
-    const auto [series, rest] =
-        cut_at(std::string_view(label).substr(std::string_view(kBundleLabelPrefix).size()), '.');
-    if (rest == kBundleFailureSuffix)
-      reports.push_back({std::string(series), schema::BundleFault::kFailed, value, {}});
-    if (!node || !node->manager) continue;
-    const auto document = json::parse(value);
-    schema::BundleReport report;
-    if (!document.ok() || !json::read(*document, report, json::Path::lenient()).ok()) continue;
-    if (std::ranges::none_of(reports, [&](const schema::BundleReport& other) {
-          return other.name == report.name && other.fault == report.fault;
-        }))
-      reports.push_back(std::move(report));
-  }
-  return reports;
-}
-
 // A board that does not answer must delay no command by more than 2 s.
 constexpr int64_t kMaxReadingsTimeoutMs = 1'400;
 
@@ -217,7 +189,7 @@ schema::Overview cluster_overview(const Backends& backends, bool with_tasks) {
   out.upgrade = upgrade_overview(backends);
   out.reboot = reboot_overview(backends);
   out.alerts = alert_overviews(backends);
-  out.bundles = bundle_reports(tables);
+  describe_channels(tables, out);
   out.backup = backup_overview(tables, out.self.time);
   for (const auto& [id, node] : tables.rows<Node>())
     out.nodes.push_back(member_overview(backends, *node, out.self.id, with_tasks));

@@ -21,4 +21,7 @@ schema::RebootOverview reboot_overview(const Backends& call);
 // Returns nothing if there is no schedule.
 std::optional<schema::BackupOverview> backup_overview(const state::Tables& tables, WallTime now);
 
+// Fills in the channels of `out`, and the problems with their bundles.
+void describe_channels(const state::Tables& tables, schema::Overview& out);
+
 }  // namespace es::daemon::api

@@ -30,6 +30,7 @@ std::span<const Route> site_routes();
 std::span<const Route> backup_schedule_routes();
 std::span<const Route> overview_routes();
 std::span<const Route> upgrade_routes();
+std::span<const Route> channel_routes();
 std::span<const Route> reboot_routes();
 std::span<const Route> unsupported_routes();
 

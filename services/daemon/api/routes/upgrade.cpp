@@ -73,7 +73,8 @@ void show_upgrade(const CallPtr& call) {
     out.nodes.push_back({one.hostname, one.engine_version, one.platform.architecture,
                          one.platform.variant, node->manager.has_value(), one.upgrade.bundle,
                          upgrade_step(*call, tables.cluster()->upgrade, *node), one.commit_time,
-                         one.system.version, one.system.card_layout});
+                         one.system.version, one.system.card_layout,
+                         call->cluster.liveness(id) == NodeState::kDown});
   }
   call->reply(json::write(out));
 }
@@ -127,7 +128,8 @@ schema::UpgradeOverview upgrade_overview(const Backends& call) {
           upgrade_activity(call, upgrade),
           cluster ? cluster->feature_level : 0,
           {},
-          pending_reboots(call, upgrade)};
+          pending_reboots(call, upgrade),
+          upgrade.is_superseded};
 }
 
 std::span<const Route> upgrade_routes() { return kUpgradeRoutes; }

@@ -1,0 +1,199 @@
+#pragma once
+// Channel: what the cluster knows about one series of bundles, whether they come from a URL or from
+// a file (docs/decisions/0071). core/orchestrator/channels.h has the rules by which it changes.
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "core/base/fields.h"
+#include "core/base/id.h"
+#include "core/base/result.h"
+
+namespace es {
+
+// Each change of the cluster writes all channels.
+constexpr size_t kMaxChannels = 64;
+constexpr size_t kMaxChannelCauseBytes = 1'200;
+// A program may itself be the cause of a power cut or a crash, so this many fail its bundle.
+constexpr uint32_t kMaxTrialInterruptions = 3;
+// The sequence of the bundle on the cards of a new site, which is older than any other.
+constexpr uint64_t kFirstBundleSequence = 0;
+
+// Identifies a bundle, and orders it in its series.
+struct BundleId {
+  uint64_t sequence = 0;
+  std::string digest = {};  // empty: there is no bundle
+  uint64_t key_list = 0;    // the number of its list of keys; a higher one resets the sequence
+
+  bool empty() const { return digest.empty(); }
+  bool is_first() const { return sequence == kFirstBundleSequence; }
+  bool is_newer_than(const BundleId& other) const {
+    return other.empty() ||
+           std::pair(key_list, sequence) > std::pair(other.key_list, other.sequence);
+  }
+
+  static constexpr auto kFields =
+      field_list(field(1, "Sequence", &BundleId::sequence), field(2, "Digest", &BundleId::digest),
+                 field(3, "KeyList", &BundleId::key_list));
+  bool operator==(const BundleId&) const = default;
+};
+
+// Checks that the name of a series is safe as a file name. Errors: kInvalid.
+Status check_bundle_name(std::string_view name);
+
+// Accepts `last` itself, and any newer bundle of the series `name`. The message begins with
+// `subject`, the bundle, and names the `owner` of `last`. Errors: kPrecondition.
+Status check_sequence(const std::string& name, const BundleId& bundle, const BundleId& last,
+                      const std::string& subject, const char* owner);
+
+enum class BundleOutcome : uint8_t {
+  kNone = 0,       // No bundle has been tried.
+  kWaiting = 1,    // Something is missing, and each run of the timer tries again.
+  kUpgrading = 2,  // The leader rolls out the program and the system.
+  kUpgraded = 3,   // The nodes have them, and a manager must apply the rest.
+  kDeploying = 4,  // The leader carries out the releases of the stacks.
+  kApplied = 5,
+  kFailed = 6,    // A program or a task has failed, so nobody tries again.
+  kReplaced = 7,  // A command has undone or replaced the bundle before its verdict.
+};
+constexpr auto enum_names(BundleOutcome) {
+  using enum BundleOutcome;
+  return std::array{EnumName{kNone, "none"},           EnumName{kWaiting, "waiting"},
+                    EnumName{kUpgrading, "upgrading"}, EnumName{kUpgraded, "upgraded"},
+                    EnumName{kDeploying, "deploying"}, EnumName{kApplied, "applied"},
+                    EnumName{kFailed, "failed"},       EnumName{kReplaced, "replaced"}};
+}
+
+enum class BundleFault : uint8_t {
+  kFailed = 0,
+  kRefused = 1,
+  kUnreachable = 2,
+  kPending = 3,
+  kWaiting = 4,
+};
+constexpr auto enum_names(BundleFault) {
+  using enum BundleFault;
+  return std::array{EnumName{kFailed, "failed"}, EnumName{kRefused, "refused"},
+                    EnumName{kUnreachable, "unreachable"}, EnumName{kPending, "pending"},
+                    EnumName{kWaiting, "waiting"}};
+}
+
+// Why one manager gets no bundle.
+struct ChannelProblem {
+  NodeId node;
+  BundleFault fault = BundleFault::kRefused;  // see BundleReport
+  std::string cause = {};
+
+  // A manager has at most one problem with its channel, and one with the bundle of its card.
+  bool is_replaced_by(NodeId reporter, BundleFault reported) const {
+    return node == reporter &&
+           (fault == BundleFault::kPending) == (reported == BundleFault::kPending);
+  }
+
+  static constexpr auto kFields =
+      field_list(field(1, "Node", &ChannelProblem::node), field(2, "Fault", &ChannelProblem::fault),
+                 field(3, "Cause", &ChannelProblem::cause));
+  bool operator==(const ChannelProblem&) const = default;
+};
+
+// Which manager downloads and applies a bundle, so that the site pays for one download.
+struct ChannelClaim {
+  NodeId node;
+  BundleId bundle = {};
+
+  static constexpr auto kFields =
+      field_list(field(1, "Node", &ChannelClaim::node), field(2, "Bundle", &ChannelClaim::bundle));
+  bool operator==(const ChannelClaim&) const = default;
+};
+
+// The last roll-out that a channel has begun.
+struct ChannelUpgrade {
+  std::string contents = {};     // a digest of its programs, its systems and their signer
+  bool is_whole_bundle = false;  // the bundle has nothing else
+  bool is_complete = false;      // it has reached all nodes that were up
+  std::string bundle = {};       // the digest of the bundle
+
+  static constexpr auto kFields =
+      field_list(field(1, "Contents", &ChannelUpgrade::contents),
+                 field(2, "WholeBundle", &ChannelUpgrade::is_whole_bundle),
+                 field(3, "Complete", &ChannelUpgrade::is_complete),
+                 field(4, "Bundle", &ChannelUpgrade::bundle));
+  bool operator==(const ChannelUpgrade&) const = default;
+};
+
+// The state of a series of bundles. GET /channels returns a list of these.
+struct Channel {
+  std::string name;
+  BundleId running = {};   // the last bundle that was applied completely
+  BundleId previous = {};  // the one before it, which runs again if a release fails its trial
+  BundleId last = {};      // the last bundle that was tried; older ones are refused
+  BundleOutcome outcome = BundleOutcome::kNone;  // of the last bundle
+  std::string cause = {};           // why it waits or has failed; `bundle dismiss` clears this
+  uint32_t interruption_count = 0;  // of the trials of its program and system
+  std::optional<ChannelClaim> claim = {};
+  std::vector<ChannelProblem> problems = {};
+  ChannelUpgrade upgrade = {};
+  bool has_deployed = false;  // the leader has accepted the stacks of some bundle
+
+  // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
+  bool needs_manager_for(const BundleId& bundle) const {
+    return bundle != last || outcome == BundleOutcome::kWaiting ||
+           outcome == BundleOutcome::kUpgraded;
+  }
+
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &Channel::name), field(2, "Running", &Channel::running),
+      field(3, "Previous", &Channel::previous), field(4, "Last", &Channel::last),
+      field(5, "Outcome", &Channel::outcome), field(6, "Cause", &Channel::cause),
+      field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
+      field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
+      field(11, "Deployed", &Channel::has_deployed));
+  bool operator==(const Channel&) const = default;
+};
+
+// Returns the channel of this name, or a new one if there is none.
+Channel channel_named(const std::vector<Channel>& channels, const std::string& name);
+
+enum class ChannelAction : uint8_t {
+  kClaim = 0,    // The node is going to download the bundle.
+  kUnclaim = 1,  // The node's source no longer has the bundle that it has claimed.
+  kUpgrade = 2,  // The leader must roll out the programs of the bundle, which a manager has.
+  kWait = 3,     // The bundle could not be applied, for a cause that may pass.
+  kFinish = 4,   // The bundle is applied, and has no stacks whose releases would say so.
+  kReport = 5,   // The node has a problem, or none if the cause is empty.
+  kDismiss = 6,  // The user ends the claim and all problems.
+};
+constexpr auto enum_names(ChannelAction) {
+  using enum ChannelAction;
+  return std::array{EnumName{kClaim, "claim"},     EnumName{kUnclaim, "unclaim"},
+                    EnumName{kUpgrade, "upgrade"}, EnumName{kWait, "wait"},
+                    EnumName{kFinish, "finish"},   EnumName{kReport, "report"},
+                    EnumName{kDismiss, "dismiss"}};
+}
+
+// The body of POST /channels, and the command for the leader.
+struct UpdateChannel {
+  std::string name;
+  ChannelAction action = ChannelAction::kClaim;
+  BundleId bundle = {};
+  std::string cause = {};                     // for `wait` and `report`
+  BundleFault fault = BundleFault::kRefused;  // for `report`
+  ChannelUpgrade upgrade = {};                // for `upgrade`
+  bool reapplies = false;                     // a verdict on the bundle does not count
+  NodeId overdue = {};  // for `claim`: this manager has had its turn for too long
+  NodeId node = {};     // the manager that asks; its daemon sets this
+
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &UpdateChannel::name), field(2, "Action", &UpdateChannel::action),
+      field(3, "Bundle", &UpdateChannel::bundle), field(4, "Cause", &UpdateChannel::cause),
+      field(5, "Fault", &UpdateChannel::fault), field(6, "Upgrade", &UpdateChannel::upgrade),
+      field(7, "Again", &UpdateChannel::reapplies), field(8, "Overdue", &UpdateChannel::overdue),
+      field(9, "Node", &UpdateChannel::node));
+  bool operator==(const UpdateChannel&) const = default;
+};
+
+}  // namespace es

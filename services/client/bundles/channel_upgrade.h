@@ -1,0 +1,23 @@
+#pragma once
+// The first step of a bundle in a cluster: its program and its system, if a node lacks them.
+
+#include "core/model/channel.h"
+#include "services/client/engine/engine_client.h"
+#include "services/shared/bundle/bundle_file.h"
+
+namespace es::client::bundles {
+
+// Returns true if the roll-out must begin before the rest of the bundle is applied. Nodes that are
+// down do not count, nor do workers that have come after a roll-out of the same contents.
+// `is_newer_here` is the result of compare_programs() on this node, which also sees another crun.
+// Errors: kInvalid if the bundle does not suit a node; kUnavailable while an earlier bundle rolls out
+// the same contents; those of the daemon.
+Result<bool> needs_upgrade(EngineClient& engine, const es::bundle::Header& header,
+                           const Channel& channel, bool is_newer_here);
+
+// Hands the program and the system to the leader, which records the outcome in the channel under
+// `id`. Errors: kPrecondition with autolock; those of upload_bundle() and update_channel().
+Status start_channel_upgrade(EngineClient& engine, const es::bundle::BundleFile& file,
+                             const BundleId& id, bool reapplies);
+
+}  // namespace es::client::bundles

@@ -1,0 +1,68 @@
+// /edgeswarm/v1/channels: the state of each series of bundles.
+
+#include <algorithm>
+
+#include "services/daemon/api/call.h"
+#include "services/daemon/api/routes/overview.h"
+#include "services/daemon/api/routes/routes.h"
+#include "services/shared/json/write.h"
+
+namespace es::daemon::api {
+
+namespace {
+
+void list_channels(const CallPtr& call) {
+  const auto cluster = call->cluster.tables()->cluster();
+  call->reply(json::write(cluster ? cluster->channels : std::vector<Channel>()));
+}
+
+void change_channel(const CallPtr& call) {
+  ES_REPLY_TRY(auto command, call, call->body_as<UpdateChannel>());
+  command.node = call->membership.status().node;
+  submit_for_status(call, std::move(command));
+}
+
+constexpr std::array kChannelRoutes{
+    Route{"GET", "/edgeswarm/v1/channels", Access::kLinearizable, list_channels},
+    Route{"POST", "/edgeswarm/v1/channels", Access::kManager, change_channel},
+};
+
+// Only a bundle from a timer has a claim. Nothing repeats a command that was given by hand.
+std::optional<schema::BundleReport> outcome_report(const Channel& channel) {
+  const auto report = [&](BundleFault fault, const std::string& text) {
+    return schema::BundleReport{
+        channel.name, fault, "sequence " + std::to_string(channel.last.sequence) + text, {}};
+  };
+  if (channel.outcome == BundleOutcome::kUpgraded && !channel.claim)
+    return report(BundleFault::kWaiting, " has only upgraded the nodes; apply it again");
+  if (channel.cause.empty()) return std::nullopt;
+  if (channel.outcome == BundleOutcome::kFailed)
+    return report(BundleFault::kFailed, " has failed: " + channel.cause);
+  return report(BundleFault::kWaiting,
+                " waits: " + channel.cause +
+                    (channel.claim ? "; the timer tries again" : "; apply it again"));
+}
+
+}  // namespace
+
+// Each fault of a series is reported once, and not for a former manager, who cannot withdraw it.
+void describe_channels(const state::Tables& tables, schema::Overview& out) {
+  if (!tables.cluster()) return;
+  for (const Channel& channel : tables.cluster()->channels) {
+    out.channels.push_back({channel.name, channel.running.sequence, channel.running.digest,
+                            channel.last.sequence, channel.outcome, channel.cause});
+    if (const auto report = outcome_report(channel)) out.bundles.push_back(*report);
+    std::vector<BundleFault> reported;
+    for (const ChannelProblem& problem : channel.problems) {
+      const auto node = tables.node(problem.node);
+      if (!node || !node->manager || std::ranges::count(reported, problem.fault) > 0) continue;
+      reported.push_back(problem.fault);
+      out.bundles.push_back(
+          {channel.name, problem.fault, problem.cause, node->description.hostname});
+    }
+  }
+}
+
+std::span<const Route> channel_routes() { return kChannelRoutes; }
+
+}  // namespace es::daemon::api
