@@ -81,7 +81,7 @@ debian_system() (
       dpkg-deb --show --showformat="$versions_format" "$package" >>versions
     done
     rm -rf apt ./*.deb
-    depmod -b root "$(kernel_release root)"
+    [[ ! -d root/lib/modules ]] || depmod -b root "$(kernel_release root)"
     mv "$directory.new" "$directory"
   fi
   say "$directory"

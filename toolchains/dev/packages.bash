@@ -108,6 +108,13 @@ fetch_login_programs() {
     fetch_packages "$EDGESWARM_CACHE/login-programs" openssh-server libwrap0 libnsl2 sudo # Debian 12
 }
 
+# The packages of Debian 13 that take part in the first boot of Raspberry Pi OS (tests/lib/stock_board.py).
+fetch_stock_system() (
+  source toolchains/dev/debian.bash
+  directory=$(debian_system "$board_suite" "$(dpkg --print-architecture)" '?essential' cloud-init dbus iproute2 netplan.io \
+    network-manager openssh-server runc systemd-sysv udev) && ln -sfn "$directory/root" "$EDGESWARM_CACHE/stock-system"
+)
+
 # chrony, and the libraries for it that this machine lacks. Installed, it would set this machine's clock.
 fetch_chrony() {
   local libraries
@@ -214,6 +221,7 @@ fetch_e2e_tools() {
   [[ -x $EDGESWARM_CACHE/tofu/bin/tofu ]] ||
     micromamba create -q -y -p "$EDGESWARM_CACHE/tofu" -c conda-forge opentofu terraform-provider-docker=4.2.0 || warn "cannot fetch OpenTofu"
   fetch_login_programs || warn "cannot fetch sshd and sudo"
+  fetch_stock_system || warn "cannot fetch Debian 13 with cloud-init"
   fetch_from_conda caddy=2.11.2 caddy "$EDGESWARM_CACHE/bin" || warn "cannot fetch Caddy"
   fetch_from_conda ntfy=2.21.0 ntfy "$EDGESWARM_CACHE/bin" || warn "cannot fetch ntfy"
   fetch_from_conda docker-compose=5.5.1 docker-compose "$EDGESWARM_CACHE/bin" || warn "cannot fetch Docker Compose"
