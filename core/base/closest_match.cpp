@@ -45,4 +45,8 @@ std::optional<std::string> closest_match(std::string_view given,
   return best;
 }
 
+bool is_within_one_edit(std::string_view one, std::string_view other) {
+  return std::max(one.size(), other.size()) <= kMaxComparedBytes && edit_distance(one, other) <= 1;
+}
+
 }  // namespace es

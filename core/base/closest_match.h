@@ -13,4 +13,7 @@ namespace es {
 std::optional<std::string> closest_match(std::string_view given,
                                          const std::vector<std::string>& candidates);
 
+// Whether one insertion, deletion, replacement or swap of neighbours, or none, makes the words equal.
+bool is_within_one_edit(std::string_view one, std::string_view other);
+
 }  // namespace es

@@ -52,6 +52,7 @@ inline constexpr Kind kKinds[] = {
     {"node-network-blocked", kNode, "a firewall or a wrong MTU blocks the daemons"},
     {"data-path-failed", kNode, "the traffic of tasks does not reach another node"},
     {"address-kept", kNode, "a board gets no DHCP lease, and keeps its last address"},
+    {"settings-invalid", kNode, "edgeswarm.conf has an unknown key or a wrong line"},
     {"port-in-use", kNode, "another program uses a published port"},
     {"kernel-incomplete", kNode, "the kernel cannot limit memory, or connect tasks"},
     {"reboot-pending", kNode, "a board that is down will reboot for a new system"},

@@ -26,6 +26,7 @@ constexpr size_t kMaxMirrorReadings = 40;
 constexpr size_t kMaxReadingsErrorBytes = 1'024;
 constexpr size_t kMaxIncidents = 8;
 constexpr size_t kMaxSilentNfsServers = 4;
+constexpr size_t kMaxSettingsErrors = 5;
 
 // A value is absent if the kernel does not report it, as without the cgroup's controller.
 struct TaskReadings {
@@ -202,6 +203,8 @@ struct NodeReadings {
   std::vector<SilentNfsServer> silent_nfs_servers = {};
   // An address that the node uses without a lease, as "192.168.1.7 on eth0"; empty: none.
   std::string kept_address = {};
+  // The wrong lines of edgeswarm.conf, without their values.
+  std::vector<std::string> settings_errors = {};
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -226,6 +229,7 @@ struct NodeReadings {
       field(26, "DockerVolumes", &NodeReadings::docker_volumes),
       field(27, "CardWrites", &NodeReadings::card_writes),
       field(35, "KeptAddress", &NodeReadings::kept_address),
+      field(36, "SettingsErrors", &NodeReadings::settings_errors),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

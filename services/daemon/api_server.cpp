@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "platform/linux/runtime/user_database.h"
+#include "services/shared/config/config_file.h"
 
 namespace es::daemon {
 
@@ -32,8 +33,13 @@ Status ApiServer::open() {
   options.path = config::socket_in(node_.settings.run_dir);
   const std::string& group = node_.settings.socket_group;
   options.group = runtime::find_host_group(group.empty() ? config::kDefaultSocketGroup : group);
-  if (!options.group && !group.empty())
-    return invalid("the group " + group + " is not in /etc/group; create it, or change --group");
+  if (!options.group && !group.empty()) {
+    // A line of the file must not stop a board that nobody can reach. Only root gets the socket then.
+    config::Settings file;
+    if (!config::apply_config_file(node_.settings.config_file, file).ok() ||
+        file.socket_group != group)
+      return invalid("the group " + group + " is not in /etc/group; create it, or change --group");
+  }
   options.common_headers = api::DockerApi::common_headers(host_);
   ES_TRY(server_, http::Server::open(node_.loop, options, api_));
   link_.emplace(options.path);

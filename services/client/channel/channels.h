@@ -11,7 +11,7 @@ namespace es::client::channel {
 
 struct ChannelOptions {
   config::Settings settings;  // its bundle_urls are the channels to check
-  std::string config_error;   // of the first line of its file that could not be read
+  std::string config_error;   // of a wrong line of its file that stops all channels
   bool is_scheduled = false;  // a run of the timer: only on a manager, and only inside the window
   bundles::InstallOptions install;
 };

@@ -11,6 +11,7 @@
 #include "core/ports/board.h"
 #include "platform/linux/dataplane/kernel_support.h"
 #include "platform/linux/loop/jobs.h"
+#include "services/daemon/host/settings_check.h"
 #include "services/shared/config/settings.h"
 
 namespace es::daemon {
@@ -41,6 +42,7 @@ class HostMonitor {
   void query_runtime_version(std::string path);
   // "1.8.1"; empty until the program has reported it.
   const std::string& runtime_version() const { return runtime_version_; }
+  SettingsCheck& settings_check() { return settings_check_; }
 
  private:
   Logger log_;
@@ -50,6 +52,7 @@ class HostMonitor {
   std::vector<std::string> warnings_;
   std::string runtime_version_;
   loop::Jobs jobs_;
+  SettingsCheck settings_check_;
 };
 
 }  // namespace es::daemon

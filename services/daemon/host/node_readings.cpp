@@ -77,6 +77,7 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   wire::NodeReadings readings;
   node.time.add_readings(readings);
   readings.board = node.host.read_board();
+  readings.settings_errors = node.host.settings_check().errors(node.settings.config_file);
   read_processor_times(machine, readings);
   const std::string memory = machine.text("/proc/meminfo");
   readings.memory_total_bytes = scaled_number(board::value_of(memory, "MemTotal"), 1'024);

@@ -32,6 +32,10 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
   readings.error = shortened(readings.error, wire::kMaxReadingsErrorBytes);
   readings.time.ns = std::clamp<int64_t>(readings.time.ns, 0, INT64_MAX / 2);
   readings.kept_address = shortened(readings.kept_address, wire::kMaxReadingsErrorBytes);
+  readings.settings_errors.resize(
+      std::min(readings.settings_errors.size(), wire::kMaxSettingsErrors));
+  for (std::string& text : readings.settings_errors)
+    text = shortened(text, wire::kMaxReadingsErrorBytes);
   readings.clock.error = shortened(readings.clock.error, wire::kMaxReadingsErrorBytes);
   readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
   for (wire::TaskReadings& task : readings.tasks) {

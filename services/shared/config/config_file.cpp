@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "core/base/ascii.h"
 #include "core/base/closest_match.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
@@ -16,7 +17,8 @@ namespace es::config {
 namespace {
 
 constexpr size_t kMaxConfigBytes = 64 << 10;  // enough for dozens of SSH keys
-// Must not be below the longest key. Messages do not quote a longer one, as it may be a secret.
+// Messages do not quote a longer key, as it may be a secret. One that has only lower-case letters and
+// '-' may be twice as long.
 constexpr size_t kMaxKeyBytes = 24;
 
 struct ConfigLine {
@@ -67,8 +69,9 @@ Result<std::string> parse_line_value(const ConfigLine& line) {
 
 std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& to) {
   const std::string_view key = line.key();
-  if (line.text.find('=') == line.text.npos || key.size() > kMaxKeyBytes ||
-      key.find(' ') != key.npos)
+  const bool is_plain = key.find_first_not_of("abcdefghijklmnopqrstuvwxyz-") == key.npos;
+  if (line.text.find('=') == line.text.npos || key.size() > kMaxKeyBytes * (is_plain ? 2 : 1) ||
+      key.find_first_of(" \t:") != key.npos)
     return ConfigError{"must be KEY = VALUE"};
   if (key == "config") return ConfigError{"a configuration file cannot include another one"};
   const auto flag = std::ranges::find(daemon_flags(), key, &Setting::key);
@@ -80,7 +83,39 @@ std::optional<ConfigError> apply_config_line(const ConfigLine& line, Settings& t
   if (status.ok()) return std::nullopt;
   std::string why = status.error().message;
   if (is_flag && value.ok() && !why.starts_with('"')) why = "\"" + shortened(*value) + "\": " + why;
-  return ConfigError{std::string(key) + ": " + why, is_flag};
+  return ConfigError{std::string(key) + ": " + why, "wrong value for " + std::string(key)};
+}
+
+// Whether the line sets `key`, or would without one typing error, or with its '='.
+bool is_line_about(const ConfigLine& line, std::string_view key) {
+  for (const char* ends : {"=", "=: \t"}) {
+    std::string word(trimmed(line.text.substr(0, line.text.find_first_of(ends))));
+    for (char& c : word) c = c == '_' ? '-' : lower(c);
+    if (is_within_one_edit(word, key)) return true;
+  }
+  return false;
+}
+
+// Handles the wrong lines for which the default would be a guess about data or access. Pre: all valid
+// lines are applied.
+ConfigError::Stops fail_safely(const ConfigLine& line, const std::vector<ConfigLine>& all,
+                               Settings& to) {
+  using enum ConfigError::Stops;
+  // Beside a line with the right key, a similar key is just unknown.
+  const auto is_about = [&](std::string_view key) {
+    return line.key() == key ||
+           (is_line_about(line, key) && std::ranges::count(all, key, &ConfigLine::key) == 0);
+  };
+  for (const char* key : {"data-dir", "run-dir", "store-alignment", "listen-addr"}) {
+    if (is_about(key)) return kDaemon;
+  }
+  if (is_about("remote-exec")) to.allows_remote_exec = false;
+  if (is_about("group") && to.socket_group.empty()) to.socket_group = "0";
+  if (is_about("root-key") && to.root_key.empty()) {
+    to.bundle_keys.clear();  // That key may have revoked them.
+    return kChannels;
+  }
+  return is_about("bundle-window") ? kChannels : kNothing;
 }
 
 Status overwrite(int file, const std::string& path, std::string_view bytes, ptrdiff_t offset) {
@@ -93,14 +128,21 @@ Status overwrite(int file, const std::string& path, std::string_view bytes, ptrd
 
 std::vector<ConfigError> apply_config(std::string_view text, Settings& to) {
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
-    return {{"the file is in UTF-16; save it as UTF-8"}};
+    return {{.message = "the file is in UTF-16; save it as UTF-8",
+             .stops = ConfigError::Stops::kDaemon}};
   std::vector<ConfigError> problems;
-  for (const ConfigLine& line : config_lines(text)) {
-    if (const auto problem = apply_config_line(line, to))
-      problems.push_back(
-          {"line " + std::to_string(line.number) + ": " + problem->message, problem->is_fatal});
+  std::vector<ConfigLine> wrong_lines;
+  const std::vector<ConfigLine> lines = config_lines(text);
+  for (const ConfigLine& line : lines) {
+    const auto problem = apply_config_line(line, to);
+    if (!problem) continue;
+    const std::string place = "line " + std::to_string(line.number) + ": ";
+    problems.push_back({place + problem->message, place + problem->summary});
+    wrong_lines.push_back(line);
   }
-  for (const char* message : drop_conflicting_settings(to)) problems.push_back({message, false});
+  for (size_t i = 0; i < problems.size(); ++i)
+    problems[i].stops = fail_safely(wrong_lines[i], lines, to);
+  for (const char* message : drop_conflicting_settings(to)) problems.push_back({message});
   return problems;
 }
 

@@ -14,13 +14,17 @@ namespace es::config {
 constexpr const char* kDefaultConfigFile = "/etc/edgeswarm.conf";
 
 struct ConfigError {
-  std::string message;  // "line 3: …"
-  // Whether the daemon refuses to start. False for an invalid value of one of file_keys(): a typo
-  // in a Wi-Fi setting must not stop the tasks of a board.
-  bool is_fatal = true;
+  // What a wrong line stops. Most stop nothing, because only a running board can get the version
+  // that knows them (docs/decisions/0022).
+  enum class Stops { kNothing, kChannels, kDaemon };
+
+  std::string message;            // "line 3: …"
+  std::string summary = message;  // for other nodes; it never quotes a value
+  Stops stops = Stops::kNothing;
 };
 
-// Applies all valid lines of `text` to `to`, and returns the errors in the others.
+// Applies all valid lines of `text` to `to`, and returns the errors in the others. A wrong line that
+// may be meant to restrict access gives its setting the strictest value.
 std::vector<ConfigError> apply_config(std::string_view text, Settings& to);
 // Reads the file at `path`, applies its valid lines to `to`, and returns the errors in the others.
 // Errors: kNotFound, kIo, kLimit.

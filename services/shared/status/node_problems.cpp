@@ -232,6 +232,10 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
                "it gets no DHCP lease, and keeps its last address, " + node.readings->kept_address +
                    "; check the router. A board that runs the DHCP server needs a static address",
                "on {}: sudo edgeswarm doctor");
+  if (node.readings && !node.readings->settings_errors.empty())
+    found.warn("settings-invalid",
+               "edgeswarm.conf: " + joined_with(node.readings->settings_errors, "; "),
+               "on {}: sudo edgeswarm doctor");
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);

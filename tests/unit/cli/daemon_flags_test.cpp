@@ -119,7 +119,6 @@ TEST_CASE("errors name the flag, or the line of the file") {
   CHECK(refused("\nrun-dir = x") == "line 2: run-dir: \"x\": must be an absolute path");
   CHECK(refused("run-dri = /x") == "line 1: unknown key \"run-dri\"; did you mean run-dir?");
   CHECK(refused("run-dir") == "line 1: must be KEY = VALUE");
-  CHECK(refused("config = /x") == "line 1: a configuration file cannot include another one");
   CHECK(run({"daemon", "--config", "/nosuch"}).code == kExitUsage);
 }
 

@@ -1,5 +1,6 @@
 // edgeswarm.conf, and the files that are made from it.
 
+#include "core/base/closest_match.h"
 #include "services/shared/config/config_file.h"
 
 #include "core/base/text.h"
@@ -71,6 +72,7 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
            {"bundle-url = https://host/a?token=hush\nbundle-url = default=https://host/b\n"
             "bundle-url = https://host/c",
             "line 3: bundle-url: two other lines have a URL for bundles of this name"},
+           {"config = /x", "line 1: a configuration file cannot include another one"},
            {"first-board = 1", "line 1: first-board: must be yes or no"},
            {"first-board = yes\njoin-token = " + kToken,
             "a board cannot have both join-token and first-board; remove one of them"},
@@ -90,6 +92,54 @@ TEST_CASE("errors in the file describe a valid value, and quote no secret") {
       apply_config("join-token = " + kToken.substr(0, 60), settings).at(0).message;
   CHECK(result.starts_with("line 1: join-token: "));
   CHECK(result.find(kToken.substr(12, 8)) == result.npos);
+}
+
+TEST_CASE("a wrong line stops only what it is about, and its summary has no value") {
+  using enum ConfigError::Stops;
+  for (const auto& one : std::initializer_list<std::pair<std::string, ConfigError::Stops>>{
+           {"key-of-next-year = hush", kNothing},
+           {"data-disk = hush", kNothing},
+           {"bundle-window-days = hush", kNothing},
+           {"data-dirs = hush\ndata-dir = /x", kNothing},
+           {"hush", kNothing},
+           {"pin:hush=", kNothing},
+           {"log-level = hush", kNothing},
+           {"registry-mirror = ftp://me:hush@host", kNothing},
+           {"bundle-url = hush", kNothing},
+           {"bundle-key = hush", kNothing},
+           {"bundle-window = hush", kChannels},
+           {"bundle-windw = 2-4", kChannels},
+           {"Bundle_Window: 2-4", kChannels},
+           {"bundle window = 2-4", kChannels},
+           {"root-key = hush", kChannels},
+           {"data-dir = hush", kDaemon},
+           {"datadir = /hush", kDaemon},
+           {"listen-addr hush", kDaemon}}) {
+    CAPTURE(one.first);
+    Settings settings;
+    const ConfigError error = apply_config(one.first, settings).at(0);
+    CHECK(error.stops == one.second);
+    CHECK(error.summary.find("hush") == std::string::npos);
+  }
+}
+
+TEST_CASE("a wrong line grants no access") {
+  Settings settings;
+  const std::string key = "bundle-key = sha256:" + std::string(64, 'a');
+  CHECK(apply_config("remote-exec = No\ngruop = adm\nrootkey = x\n" + key, settings).size() == 3);
+  CHECK(!settings.allows_remote_exec);
+  CHECK(settings.socket_group == "0");
+  CHECK(settings.bundle_keys.empty());
+}
+
+TEST_CASE("an older version takes no key for a misspelling of another") {
+  std::vector<std::string_view> keys;
+  for (const auto table : {daemon_flags(), file_keys()}) {
+    for (const Setting& setting : table) {
+      for (const std::string_view key : keys) CHECK(!is_within_one_edit(key, setting.key));
+      keys.push_back(setting.key);
+    }
+  }
 }
 
 TEST_CASE("a used line becomes a comment of the same length") {

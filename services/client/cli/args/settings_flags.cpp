@@ -15,7 +15,8 @@ std::optional<int> read_daemon_flags(Call& call, config::Settings& to) {
                [&](const std::string& path) -> Status {
                  ES_TRY(const auto problems, config::apply_config_file(path, to));
                  for (const config::ConfigError& problem : problems) {
-                   if (problem.is_fatal) return invalid(problem.message);
+                   if (problem.stops == config::ConfigError::Stops::kDaemon)
+                     return invalid(problem.message);
                  }
                  for (const config::ConfigError& problem : problems)
                    call.console.err("edgeswarm: " + one_line(path + ": " + problem.message) + "\n");

@@ -155,7 +155,10 @@ Status read_apply_settings(const Console& console, const std::string& path,
     ES_TRY(to.settings, settings_in(console, path));
   } else {
     ES_TRY(const auto problems, config::apply_config_file(path, to.settings));
-    if (!problems.empty()) to.config_error = path + ": " + problems[0].message;
+    for (const config::ConfigError& problem : problems) {
+      if (problem.stops == config::ConfigError::Stops::kChannels)
+        to.config_error = path + ": " + problem.message;
+    }
   }
   to.settings.registries.proxies = registry::Proxies::from_environment();
   to.settings.registries.resolver = {to.settings.run_dir, to.settings.data_dir};
