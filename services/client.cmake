@@ -37,5 +37,7 @@ add_subdirectory(services/client/dashboard/page)
 es_executable(edgeswarm . services/client_main.cpp)
 add_library(es_embedded_download STATIC)
 es_embed_file(es_embedded_download download ${CMAKE_SOURCE_DIR}/services/client/engine/download.sh)
+add_library(es_embedded_first_boot STATIC)
+es_embed_file(es_embedded_first_boot first_boot ${CMAKE_SOURCE_DIR}/services/client/cli/site/first_boot.sh)
 target_link_libraries(edgeswarm PRIVATE client_cli client_shared client_platform client_core es_version es_embedded_dashboard
-  es_embedded_download)
+  es_embedded_download es_embedded_first_boot)

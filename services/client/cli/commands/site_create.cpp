@@ -20,6 +20,7 @@
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
 #include "services/client/cli/site/cards.h"
+#include "services/client/cli/site/cloud_init.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/contexts.h"
 #include "services/client/engine/signing_key.h"
@@ -45,6 +46,7 @@ struct SiteRequest {
   std::string settings_file;
   std::vector<std::string> ssh_key_files;
   std::vector<std::string> archives;
+  std::string package;
   bundles::StackOptions stacks;
   std::optional<std::vector<schema::AlertRequest>> alerts;
   bundle::Manifest manifest;  // of the first bundle
@@ -67,6 +69,9 @@ void declare_site_flags(Syntax& syntax, SiteRequest& to) {
   declare_alerts_file(syntax, to.alerts);
   syntax.texts(to.archives, "i,images", "FILE",
                "Add an archive from `docker save` or in OCI format; can be repeated");
+  syntax.text(to.package, "package", "PATH",
+              "Debian package for Raspberry Pi OS, or a directory with one for each architecture "
+              "(default: download them)");
   syntax.text(to.settings_file, "settings", "FILE",
               "Lines of edgeswarm.conf for all cards, such as those for Wi-Fi");
   syntax.texts(to.ssh_key_files, "ssh-key", "FILE",
@@ -161,18 +166,45 @@ Result<std::vector<bundles::Content>> pack_site(const Console& console,
   return contents;
 }
 
+struct CardFiles {
+  std::vector<site::BootFiles> own = {};  // for each board of the plan
+  site::BootFiles packages = {};          // for all of them
+};
+
+Result<CardFiles> card_files(const Console& console, const SiteRequest& request,
+                             const std::vector<std::string>& settings) {
+  CardFiles files;
+  for (const std::string& text : settings) {
+    ES_TRY(files.own.emplace_back(), site::cloud_init_files(text));
+    files.own.back()["edgeswarm.conf"] = text;
+  }
+  config::Settings first;
+  config::apply_config(settings.front(), first);
+  if (!first.board.wifi_ssid.empty() && first.board.wifi_country.empty())
+    console.err("WARNING: without wifi-country, the boards cannot use all channels of Wi-Fi\n");
+  ES_TRY(files.packages, site::package_files(console, request.package));
+  for (const auto& [name, bytes] : files.packages) {
+    if (name.ends_with("_amd64.deb"))
+      console.err("WARNING: no Raspberry Pi can run " + one_line(name) + "\n");
+  }
+  return files;
+}
+
 // Returns what the user must do with the files.
-Result<std::string> write_site_files(const SiteRequest& request,
-                                     const std::vector<std::string>& settings,
+Result<std::string> write_site_files(const SiteRequest& request, const CardFiles& cards,
                                      const std::vector<bundles::Content>& contents,
                                      const crypto::PrivateKey& key) {
   const site::SitePlan& plan = request.plan;
   std::string text =
-      "Flash the cards. Copy the files of each directory to one card's EDGESWARM:\n\n";
+      "Flash Raspberry Pi OS Lite, and copy the files of each directory to one card's\n"
+      "bootfs. The card image needs only edgeswarm.conf and the bundle, in EDGESWARM.\n\n";
   for (size_t i = 0; i < plan.boards.size(); ++i) {
     const std::string directory = request.directory + "/" + plan.boards[i].name;
     ES_CHECK(os::make_directories(directory, 0700));
-    ES_CHECK(os::write_file_atomically(directory + "/edgeswarm.conf", settings[i], 0600));
+    for (const site::BootFiles* files : {&cards.own[i], &cards.packages}) {
+      for (const auto& [name, bytes] : *files)
+        ES_CHECK(os::write_file_atomically(directory + "/" + name, bytes, 0600));
+    }
     text += "    " + one_line(directory) +
             (i == 0                   ? " (first board)\n"
              : i < plan.manager_count ? " (manager)\n"
@@ -240,12 +272,13 @@ Status create_site(const Console& console, SiteRequest& request) {
   request.manifest.name = config::kSiteSeries;
   request.manifest.sequence = kFirstBundleSequence;
   ES_CHECK(bundles::address_to_site(recipient, key, request.manifest, contents));
+  ES_TRY(const CardFiles cards, card_files(console, request, settings));
 
   ES_CHECK(os::make_directories(own_directory, 0700));
   if (!os::exists(request.key_file)) ES_CHECK(write_signing_key(request.key_file, key));
   if (mkdir(request.directory.c_str(), 0700) != 0)
     return os::os_error("cannot create " + request.directory);
-  ES_TRY(const std::string advice, write_site_files(request, settings, contents, key));
+  ES_TRY(const std::string advice, write_site_files(request, cards, contents, key));
   const std::string public_file = own_directory + "/" + request.name + ".pub";
   ES_CHECK(os::write_file_atomically(public_file, recipient.to_string() + "\n", 0644));
   ES_CHECK(add_site_context(request, secret));

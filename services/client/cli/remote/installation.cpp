@@ -63,29 +63,6 @@ findings=$(doctor) && status=0 || status=3
 printf %s "$findings" | grep -v '^ok '
 exit $status)sh";
 
-// Knows the names that `./dev package` and `./dev release` give.
-Result<std::string> find_package(const std::string& given, const std::string& version,
-                                 const std::string& architecture) {
-  if (!given.empty() && !os::DirectoryReader(given)) return given;
-  std::vector<std::string> directories{given};
-  if (given.empty()) {
-    const std::string program = os::program_path();
-    directories = {".", "build/packages", program.substr(0, program.rfind('/'))};
-  }
-  const std::string name = "edgeswarm_" + architecture + ".deb";
-  const std::string of_release = "edgeswarm_" + version + "_" + architecture + ".deb";
-  const std::string of_client =
-      "edgeswarm_" + std::string(version::kVersion) + "_" + architecture + ".deb";
-  for (const std::string& directory : directories) {
-    for (const std::string& file : {of_release, of_client, name}) {
-      const std::string path = directory + "/" + file;
-      if (os::exists(path)) return path;
-    }
-  }
-  return not_found("the board needs " + name + " or " + of_release + ", which is not in " +
-                   joined_with(directories, " or ") + "; name the file with --package");
-}
-
 bool has_old_package(const BoardSystem& system) {
   return !system.package_version.empty() &&
          is_older_version(system.package_version, system.program_version);
@@ -147,6 +124,29 @@ void warn_of_old_package(const Console& console, const SshUrl& url, const BoardS
 }
 
 }  // namespace
+
+// Knows the names that `./dev package` and `./dev release` give.
+Result<std::string> find_package(const std::string& given, const std::string& version,
+                                 const std::string& architecture) {
+  if (!given.empty() && !os::DirectoryReader(given)) return given;
+  std::vector<std::string> directories{given};
+  if (given.empty()) {
+    const std::string program = os::program_path();
+    directories = {".", "build/packages", program.substr(0, program.rfind('/'))};
+  }
+  const std::string name = "edgeswarm_" + architecture + ".deb";
+  const std::string of_release = "edgeswarm_" + version + "_" + architecture + ".deb";
+  const std::string of_client =
+      "edgeswarm_" + std::string(version::kVersion) + "_" + architecture + ".deb";
+  for (const std::string& directory : directories) {
+    for (const std::string& file : {of_release, of_client, name}) {
+      const std::string path = directory + "/" + file;
+      if (os::exists(path)) return path;
+    }
+  }
+  return not_found("the board needs " + name + " or " + of_release + ", which is not in " +
+                   joined_with(directories, " or ") + "; name the file with --package");
+}
 
 Result<BoardSystem> inspect_board(const SshUrl& url) {
   ES_TRY(const std::string line, query_board(url, kInspectScript));

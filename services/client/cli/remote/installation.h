@@ -18,6 +18,11 @@ struct BoardSystem {
 // Errors: those of query_board().
 Result<BoardSystem> inspect_board(const SshUrl& url);
 
+// Returns the path of a package: `given` if that is no directory, or else a file in it. With an empty
+// `given`, searches the current directory and that of this program. Errors: kNotFound.
+Result<std::string> find_package(const std::string& given, const std::string& version,
+                                 const std::string& architecture);
+
 struct Installation {
   std::string package;            // a file or a directory; empty: download it, or search for it
   std::string version;            // of the package that is downloaded
