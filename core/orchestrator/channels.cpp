@@ -6,6 +6,7 @@
 #include "core/base/utf8.h"
 #include "core/model/image_reference.h"
 #include "core/orchestrator/releases/history.h"
+#include "core/orchestrator/revocation.h"
 #include "core/orchestrator/upgrade.h"
 
 namespace es::orchestrator {
@@ -202,6 +203,7 @@ void settle_releases(const state::Draft& draft, Channel& channel) {
 Status update_channel(const UpdateChannel& command, state::Draft& draft,
                       const CommandContext& context) {
   ES_TRY(Channel channel, channel_to_change(draft, command.name));
+  if (!command.bundle.empty()) ES_CHECK(check_not_revoked(draft, command.bundle));
   ES_CHECK(change_channel(command, channel, draft, context));
   put_channel(draft, std::move(channel));
   return {};
@@ -212,6 +214,7 @@ Status check_bundle_release(const state::Draft& draft, const ReleaseOrigin& orig
                             const std::string& stack) {
   ES_TRY(const Channel channel, channel_to_change(draft, origin.bundle->series));
   const BundleId bundle = bundle_of(origin);
+  ES_CHECK(check_not_revoked(draft, bundle));
   if (!bundle.is_first() || channel.has_deployed)
     ES_CHECK(check_sequence(channel.name, bundle, channel.last, "the bundle", "the cluster"));
   const Releases releases = releases_of(draft, stack);

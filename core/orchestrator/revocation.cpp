@@ -14,6 +14,16 @@ void revoke_upgrade(Upgrade& upgrade) {
   upgrade.error = "its bundle lacks the newest key list";
 }
 
+// The sequence needs no reset, because bundles are ordered by their lists first.
+void revoke_channel(Channel& channel, uint64_t list_version) {
+  if (channel.claim && channel.claim->bundle.key_list < list_version) channel.claim.reset();
+  if (channel.last.empty() || channel.last.key_list >= list_version) return;
+  if (channel.outcome != BundleOutcome::kUpgrading && !channel.needs_manager_for(channel.last))
+    return;
+  channel.outcome = BundleOutcome::kWaiting;
+  channel.cause = "it lacks the newest key list; create it again with that list";
+}
+
 }  // namespace
 
 Status adopt_key_list(const SignedKeyList& list, state::Draft& draft) {
@@ -24,8 +34,16 @@ Status adopt_key_list(const SignedKeyList& list, state::Draft& draft) {
   Cluster cluster = *draft.cluster();
   cluster.key_list = list;
   revoke_upgrade(cluster.upgrade);
+  for (Channel& channel : cluster.channels) revoke_channel(channel, list.version);
   draft.put(std::move(cluster));
   return {};
+}
+
+Status check_not_revoked(const state::Draft& draft, const BundleId& bundle) {
+  const uint64_t version = draft.cluster()->key_list.version;
+  if (bundle.key_list >= version) return {};
+  return precondition("the bundle lacks the cluster's key list " + std::to_string(version) +
+                      ", or this board lacks the root-key; create it with the newest --key-list");
 }
 
 }  // namespace es::orchestrator

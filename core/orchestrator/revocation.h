@@ -11,4 +11,8 @@ namespace es::orchestrator {
 // kInvalid, kNotFound.
 Status adopt_key_list(const SignedKeyList& list, state::Draft& draft);
 
+// Refuses a bundle whose list is older than the cluster's: its manager may have verified it long ago.
+// Pre: the draft has a cluster. Errors: kPrecondition.
+Status check_not_revoked(const state::Draft& draft, const BundleId& bundle);
+
 }  // namespace es::orchestrator
