@@ -12,6 +12,8 @@
 #include "platform/linux/os/directory.h"
 #include "platform/linux/os/file.h"
 #include "services/client/bundles/channel_state.h"
+#include "services/client/bundles/key_list_update.h"
+#include "services/client/channel/key_list_poll.h"
 #include "services/client/channel/remote_bundle.h"
 #include "services/client/console/document.h"
 #include "services/client/console/exit_code.h"
@@ -50,6 +52,7 @@ class ChannelCheck {
 
   // Whether the file is wanted.
   Result<bool> is_window_open() const;
+  Status check_remote();
   Result<bundle::Header> accepted_header() const;
   // Whose turn it is.
   bool has_claim() const { return row_.claim && row_.claim->node == node_id_; }
@@ -69,7 +72,7 @@ class ChannelCheck {
   const ThisNode& node_;
   const std::string name_;
   ChannelCache& cache_;
-  const bundle::Trust trust_ = upgrade::read_trust(options_.settings, node_.data_dir);
+  bundle::Trust trust_ = upgrade::read_trust(options_.settings, node_.data_dir);
   RemoteBundle remote_;
   const NodeId node_id_ = NodeId::parse(node_.id).value_or(NodeId());
   Channel row_;  // as it was last read; empty unless the node is a manager
@@ -94,6 +97,13 @@ ChannelCheck::ChannelCheck(const Console& console, EngineClient& engine,
       remote_(std::move(url), options.settings.registries, trust_, cache,
               node.data_dir + "/bundles/" + name_ + ".download") {}
 
+// A newer key list counts, whatever else is wrong with the file.
+Status ChannelCheck::check_remote() {
+  ES_CHECK(remote_.check());
+  ES_TRY(trust_, bundles::update_trust(engine_, options_.settings, cache_.header));
+  return {};
+}
+
 Result<bundle::Header> ChannelCheck::accepted_header() const {
   ES_TRY(bundle::Header header, remote_.header());
   const bundle::Manifest& manifest = header.manifest;
@@ -106,7 +116,7 @@ Result<bundle::Header> ChannelCheck::accepted_header() const {
 }
 
 Status ChannelCheck::apply_on_this_node() {
-  ES_CHECK(remote_.check());
+  ES_CHECK(check_remote());
   ES_TRY(const bundle::Header header, accepted_header());
   ES_TRY(const BundleId own, upgrade::read_series_record(node_.data_dir, name_));
   if (own == upgrade::bundle_id(header) && !options_.install.reapply) {
@@ -224,7 +234,7 @@ Result<ChannelCheck::Outcome> ChannelCheck::apply_in_cluster() {
   using enum Outcome::Kind;
   ES_TRY(const bool is_open, is_window_open());
   if (!is_open) return Outcome{kPostponed, ""};
-  const Status checked = remote_.check();
+  const Status checked = check_remote();
   const auto header = accepted_header();
   // A bundle that this manager has downloaded and tried needs no server for the next attempt.
   const bool is_retry = header.ok() && has_claim() && row_.last == upgrade::bundle_id(*header);
@@ -289,9 +299,11 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   if (options.install.is_local) node.id.clear();
   if (node.id.empty() && options.is_scheduled) return kExitSuccess;
 
-  // A claim names only the node, so a second process here would take it for its own.
   const std::string directory = cache_directory(options);
   ES_CHECK(os::make_directories(directory, 0700));
+  // This comes before the lock, whose holder may wait for the server of a thief.
+  ES_CHECK(poll_key_lists(engine, options, directory, console.now()));
+  // A claim names only the node, so a second process here would take it for its own.
   ES_TRY(const os::FileHandle lock, os::open_file(directory, O_RDONLY | O_DIRECTORY));
   if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
     return unavailable(

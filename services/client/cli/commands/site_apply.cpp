@@ -18,6 +18,7 @@
 #include "platform/linux/os/os_error.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/installer.h"
+#include "services/client/bundles/key_list_update.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -143,9 +144,23 @@ Status FirstDeploy::check_boards(EngineClient& engine) {
   return unavailable("waiting for " + joined_with(missing, ", "));
 }
 
+// Returns true if a channel has brought a key list and stacks. The list may have revoked the bundle
+// of the cards, which nobody can replace, and which the site no longer needs.
+bool has_listed_release(EngineClient& engine) {
+  const Json document = engine.get("/edgeswarm/v1/channels").value_or({});
+  return std::ranges::any_of(
+      read_as<std::vector<Channel>>(document).value_or({}),
+      [](const Channel& one) { return one.has_deployed && one.last.key_list != 0; });
+}
+
 // The bundle comes first, so that whoever is at the site hears of a missing stick at once.
 Status FirstDeploy::deploy(EngineClient& engine) {
-  ES_TRY(const auto file, finder_.find());
+  auto found = finder_.find();
+  if (!found.ok() && found.error().code == Errc::kUnauthorized && has_listed_release(engine))
+    return {};
+  ES_TRY(const auto file, std::move(found));
+  if (const bundle::KeyList& list = file.header().manifest.key_list; list.version != 0)
+    ES_CHECK(bundles::offer_key_list(engine, list.text));
   if (file.header().manifest.name != config::kSiteSeries)
     return invalid(file.path() + " must be a bundle of the name " + config::kSiteSeries);
   ES_CHECK(check_boards(engine));
