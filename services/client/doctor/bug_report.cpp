@@ -144,7 +144,7 @@ std::string without_secrets(std::string text, const std::vector<std::string>& se
          at += kRemovedText.size())
       text.replace(at, secret.size(), kRemovedText);
   }
-  for (const std::string_view mark : {"TKN-1-", "KEY-1-", "://"}) {
+  for (const std::string_view mark : {"TKN-1-", "KEY-1-", "SITE-1.", "://"}) {
     for (size_t at = 0; (at = text.find(mark, at)) != text.npos;) {
       at += mark.size();
       const bool is_url = mark == "://";
