@@ -70,6 +70,8 @@ set(backup_sources backup_reader backup_writer image_writer saved_tree saved_vol
     stream_check)
 list(TRANSFORM backup_sources REPLACE ".+" "services/client/backup/\\0.cpp")
 es_fuzz(backup SOURCES ${backup_sources} LIBS es_wire es_linux_mirrors)
+es_fuzz(sealing SOURCES services/shared/bundle/sealing.cpp LIBS es_json es_linux_crypto)
+es_fuzz(alert_lines LIBS es_cli)
 es_fuzz(ssh_url SOURCES services/client/engine/ssh_url.cpp LIBS es_base)
 es_fuzz(store SOURCES tests/unit/linux_store/power_disk.cpp tests/unit/linux_store/samples.cpp LIBS es_linux_store)
 es_fuzz(node LIBS es_node)

@@ -24,6 +24,7 @@ COMPOSE = """services:
     ports: ["8080:80"]
     deploy: {mode: global}
 """
+WITH_SECRET = COMPOSE + "    secrets: [wifi]\nsecrets: {wifi: {file: all.conf}}\n"
 PROVISION = "[Unit]\nBefore=edgeswarm.service ssh.service\n[Service]\nType=oneshot\nExecStart=/usr/bin/edgeswarm provision\n"
 WIFI = "wifi-ssid = Shop\nwifi-password = hush hush\n"
 SECRET = re.compile("ESWTKN|ESWSITE")
@@ -84,8 +85,8 @@ def laptop(lab):
     # With its defaults, ssh does not accept an unknown host by itself.
     lab.write("laptop/ssh_config", f"IdentityFile {laptop.directory}/key\nUserKnownHostsFile {laptop.directory}/known_hosts\n")
     lab.write("laptop/.ssh/id_ed25519.pub", pathlib.Path(laptop.directory, "key.pub").read_text())
-    for version in ("v1", "v2"):
-        lab.write(f"laptop/{version}.yaml", COMPOSE.replace("VERSION", version))
+    for version, text in (("v1", WITH_SECRET), ("v2", COMPOSE)):
+        lab.write(f"laptop/{version}.yaml", text.replace("VERSION", version))
     yield laptop
     laptop.close()
 
@@ -152,15 +153,15 @@ def test_files(lab, laptop):
     first = files()
     key, cards = ".config/edgeswarm/shop.key", ".config/edgeswarm/shop-cards"
     assert set(first) - set(before) == {key, ".config/edgeswarm/contexts.json", f"{cards}/a/edgeswarm.conf", f"{cards}/a/shop.bundle",
-                                        f"{cards}/b/edgeswarm.conf"}
+                                        f"{cards}/b/edgeswarm.conf", ".config/edgeswarm/shop.pub"}
     assert [(home / path).stat().st_mode & 0o777 for path in (key, cards)] == [0o600, 0o700]
     assert "ssh://root@a.local ssh://root@10.0.0.2" in run("context ls").stdout
     assert "the context shop exists" in run(f"{create} -o other").stderr and files() == first
     run("context rm shop")
     assert "shop-cards exists" in run(create).stderr
     assert run(f"{create} -o other").returncode == 0
-    # The new context is for another cluster, so its managers have another proof.
-    assert [path for path in first if files()[path] != first[path]] == [".config/edgeswarm/contexts.json"]
+    # The new context is for another cluster, so its managers have another proof, and the site another key.
+    assert {path for path in first if files()[path] != first[path]} == {".config/edgeswarm/contexts.json", ".config/edgeswarm/shop.pub"}
 
 
 @pytest.mark.story
@@ -184,6 +185,7 @@ def test_first_card_last(lab, laptop):
 
 @pytest.mark.story
 def test_update_with_the_laptops_key(laptop):
+    assert laptop.sh("edgeswarm site key") == laptop.sh("cat .config/edgeswarm/a.pub")
     laptop.sh("edgeswarm bundle create -k .config/edgeswarm/a.key -s shop=v2.yaml v2.bundle")
     laptop.sh("edgeswarm -H ssh://root@a2.local bundle apply v2.bundle")
     wait_serving(laptop, ["a1", "a2", "a3", "a4"], "v2")

@@ -8,6 +8,7 @@
 
 #include "core/base/id.h"
 #include "platform/linux/crypto/aead.h"
+#include "platform/linux/crypto/hpke.h"
 #include "platform/linux/crypto/key_ring.h"
 #include "platform/linux/crypto/keyed_hash.h"
 #include "platform/linux/crypto/private_key.h"
@@ -217,6 +218,51 @@ TEST_CASE("the keyed hash is Poly1305 in every build") {
     all += hash_of(std::string(32, '\xff'), std::string(size, '\xff'));
   }
   CHECK(to_hex(sha256(all)) == "2e746d166887d5cd55f70e4df748f9d14f32bb62dc14dfbddd1443b4009cb0c2");
+}
+
+TEST_CASE("HPKE gives the test vector of RFC 9180, A.5.1") {
+  const std::string recipient =
+      from_hex("a4d1c55836aa30f9b3fbb6ac98d338c877c2867dd3a77396d13f68d3ab150d3b");  // skRm
+  const std::string ephemeral =
+      from_hex("7550253e1147aae48839c1f8af80d2770fb7a4c763afe7d0afa7e0f42a5b3689");  // skEm
+  const std::string public_key = from_hex(
+      "04a697bffde9405c992883c5c439d6cc358170b51af72812333b015621dc0f40ba"
+      "d9bb726f68a5c013806a790ec716ab8669f84f6b694596c2987cf35baba2a006");
+  // This is `enc`, and `ct` of the sequence number 0.
+  const std::string sealed = from_hex(
+      "04c07836a0206e04e31d8ae99bfd549380b072a1b1b82e563c935c095827824fc1"
+      "559eac6fb9e3c70cd3193968994e7fe9781aa103f5b50e934b5b2f387e381291"
+      "6469c41c5c81d3aa85432531ecf6460ec945bde1eb428cb2fedf7a29f5a685b4ccb0d057f03ea2952a27bb458b");
+  const hpke::Binding binding{"Ode on a Grecian Urn", "Count-0"};
+  const std::string plain = "Beauty is truth, truth beauty";
+  CHECK(hpke::public_key_of(recipient).value() == public_key);
+  CHECK(hpke::seal(public_key, binding, plain, ephemeral).value() == sealed);
+  CHECK(hpke::open(recipient, binding, sealed).value() == plain);
+}
+
+TEST_CASE("HPKE opens only an unchanged message, with its key and its binding") {
+  const std::string key = hpke::generate_private_key();
+  const std::string public_key = hpke::public_key_of(key).value();
+  const std::string sealed = hpke::seal(public_key, {"a"}, "hush").value();
+  CHECK(sealed != hpke::seal(public_key, {"a"}, "hush").value());
+  CHECK(hpke::open(key, {"a"}, sealed).value() == "hush");
+  CHECK_FALSE(hpke::open(key, {"b"}, sealed).ok());
+  CHECK_FALSE(hpke::open(hpke::generate_private_key(), {"a"}, sealed).ok());
+  for (size_t i = 0; i < sealed.size(); ++i) {
+    std::string changed = sealed;
+    changed[i] ^= 1;
+    CHECK_FALSE(hpke::open(key, {"a"}, changed).ok());
+    CHECK_FALSE(hpke::open(key, {"a"}, sealed.substr(0, i)).ok());
+  }
+}
+
+TEST_CASE("HPKE refuses scalars and points that are not of the curve") {
+  for (const std::string& scalar : {std::string(), std::string(32, '\0'), std::string(32, '\xff'),
+                                    std::string(31, 'a'), std::string(48, 'a')})
+    CHECK_FALSE(hpke::public_key_of(scalar).ok());
+  for (const std::string& point :
+       {std::string(1, '\0'), "\4" + std::string(64, '\0'), "\4" + std::string(64, 'a')})
+    CHECK_FALSE(hpke::seal(point, {"a"}, "hush").ok());
 }
 
 }  // namespace es::crypto
