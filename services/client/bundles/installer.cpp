@@ -17,7 +17,9 @@
 #include "services/client/bundles/channel_upgrade.h"
 #include "services/client/bundles/delta.h"
 #include "services/client/bundles/least_version.h"
+#include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
+#include "services/client/bundles/sealed_parts.h"
 #include "services/client/console/console.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archives.h"
@@ -192,7 +194,7 @@ class Installer {
   Status apply_here(const Result<Json>& info, bool upgrades_here);
   Result<std::vector<const Part*>> stacks_to_deploy() const;
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
-  Result<std::string> read_part(const Part& part, size_t max_bytes) const;
+  Status set_alerts();
   Status load_images(const Part& part);
   Status load_all(const std::vector<const Part*>& archives, bool is_manager);
   Result<schema::ReleaseRequest> read_stacks(const std::vector<const Part*>& stacks) const;
@@ -315,9 +317,25 @@ Result<std::vector<const Part*>> Installer::matching_parts(PartKind kind) const 
   return parts;
 }
 
-Result<std::string> Installer::read_part(const Part& part, size_t max_bytes) const {
-  ES_TRY(const auto source, bundle_.read(part));
-  return layers::read_all(*source, max_bytes);
+// They come before the stacks, so that they can tell of a release that fails.
+Status Installer::set_alerts() {
+  if (!manifest_.has(PartKind::kAlerts)) return {};
+  ES_TRY(const Json info, engine_.get("/info"));
+  if (text_at(info, "/Swarm/LocalNodeState") == "locked")
+    return unavailable(
+        "this manager is locked; run `edgeswarm swarm unlock`, and repeat this command");
+  if (!flag_at(info, "/Swarm/ControlAvailable")) {
+    console_.out("To set the bundle's alerts, apply it on a manager.\n");
+    return {};
+  }
+  if (options_.is_first) {
+    // The bundle of the cards must not replace the alerts that a later one may have brought.
+    ES_TRY(const Channel channel, fetch_channel(engine_, manifest_.name));
+    ES_TRY(const Json alerts, engine_.get("/edgeswarm/v1/alerts"));
+    if (channel.last.is_newer_than(id_) && !alerts.empty()) return {};
+  }
+  ES_TRY(const bool is_new, is_new_for_cluster());
+  return is_new ? apply_alerts(console_, engine_, bundle_) : Status();
 }
 
 // The daemon keeps nothing of a request that ends with an error.
@@ -351,11 +369,13 @@ Result<schema::ReleaseRequest> Installer::read_stacks(
   request.prunes = true;
   request.resolve = schema::ResolveImage::kLoaded;
   for (const Part* part : stacks) {
-    ES_TRY(const std::string text, read_part(*part, kMaxStackBytes));
+    ES_TRY(const std::string text, read_text_part(engine_, bundle_, *part));
     ES_TRY(const Json list, json::parse(text));
     ES_TRY(request.stacks[part->name], read_as<std::vector<compose::StackObject>>(list));
     for (compose::StackObject& one : request.stacks[part->name])
       one.location = one.kind + " " + one.name + ": ";
+    for (const auto& [image, login] : value_at(list, "/0/Logins").items())
+      request.logins[image] = text_of(login);
     if (!list.empty())
       request.origin = {id_.digest, text_at(list[0], "/User"), text_at(list[0], "/Commit"),
                         ReleaseBundle{manifest_.name, id_.sequence, id_.key_list}};
@@ -380,7 +400,9 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
     ES_TRY(cluster_needs_apply, is_new_for_cluster());
     if (cluster_needs_apply) ES_CHECK(check_manager_versions(engine_, manifest_));
   }
-  ES_TRY(schema::ReleaseRequest request, read_stacks(stacks));
+  // Only a manager can open a sealed stack.
+  ES_TRY(schema::ReleaseRequest request,
+         cluster_needs_apply ? read_stacks(stacks) : schema::ReleaseRequest());
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) {
     ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
@@ -430,6 +452,7 @@ Status Installer::apply_here(const Result<Json>& info, bool upgrades_here) {
         "the rest of the bundle needs a newer edgeswarm; repeat this command after the reboot");
   }
   ES_TRY(const auto archives, matching_parts(PartKind::kImages));
+  ES_CHECK(set_alerts());
   ES_TRY(const Outcome outcome, load_and_deploy(archives, node_needs_apply));
   // Last, because it ends with a reboot. Like the program, it may have failed its trial before.
   if (system != nullptr) ES_CHECK(update_system(console_, engine_, bundle_, *system, data));
@@ -454,6 +477,7 @@ Status Installer::apply_here(const Result<Json>& info, bool upgrades_here) {
 }
 
 Status Installer::run() {
+  ES_CHECK(check_own_site(engine_, options_.site_name, manifest_, bundle_.path()));
   const Result<Json> info = engine_.get("/info");
   if (!upgrade::has_upgrade(manifest_)) {
     if (!options_.is_local) return apply_here(info, false);

@@ -20,6 +20,7 @@ struct InstallOptions {
   bool is_local = false;          // only this node gets the program or the system
   bool awaits_upgrade = true;     // wait for a roll-out, and then apply the rest
   bool is_first = false;          // the bundle is that of the site's cards, whatever its sequence
+  std::string site_name = {};     // from the board's settings
 };
 
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.
@@ -30,8 +31,8 @@ inline Error other_series(const std::string& subject, const Manifest& manifest,
 }
 
 // Pre: the signer is trusted. Changes nothing if the bundle is damaged (kCorrupt), older than this
-// node's last one (kPrecondition), or for other processors (kInvalid). A manager has the leader roll
-// out the program. Otherwise, that needs no daemon, so that a bundle can repair a board. If only the
+// node's last one (kPrecondition), or for other processors or another site (kInvalid). A manager
+// has the leader roll out the program. Otherwise, that needs no daemon, so that a bundle can repair a board. If only the
 // new program understands the rest, it replaces this process. Later errors: those of the upgrade;
 // kUnsupported (it needs a newer version), kPrecondition (it has failed before, or is older than the
 // cluster's last one), kIo, those of the daemon and of watch_release().

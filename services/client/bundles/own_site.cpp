@@ -18,9 +18,12 @@ OwnSite OwnSite::read(EngineClient& engine, const std::string& configured_name) 
   return own;
 }
 
-Status OwnSite::check(const bundle::Manifest& manifest, const std::string& subject) const {
+Status check_own_site(EngineClient& engine, const std::string& configured_name,
+                      const bundle::Manifest& manifest, const std::string& subject) {
+  if (manifest.site.empty()) return {};
+  const auto [name, cluster_id, public_part] = OwnSite::read(engine, configured_name);
   // The ID stays valid, so that a site can get its first name while a bundle is on its way.
-  if (manifest.site.empty() || manifest.site == name || manifest.site == cluster_id) return {};
+  if (manifest.site == name || manifest.site == cluster_id) return {};
   const std::string start = subject + " is for the site " + one_line(manifest.site);
   if (name.empty())
     return unavailable(start +

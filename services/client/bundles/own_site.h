@@ -19,11 +19,12 @@ struct OwnSite {
 
   // Asks the daemon. `configured_name` is the board's setting site-name, and may be empty.
   static OwnSite read(EngineClient& engine, const std::string& configured_name);
-
-  // Accepts a bundle for this site or for all sites. The message begins with `subject`. Errors:
-  // kInvalid if it is for another site; kUnavailable if the node cannot tell.
-  Status check(const bundle::Manifest& manifest, const std::string& subject) const;
 };
+
+// Accepts a bundle for this site or for all sites. The message begins with `subject`. Errors:
+// kInvalid if it is for another site; kUnavailable if the node cannot tell.
+Status check_own_site(EngineClient& engine, const std::string& configured_name,
+                      const bundle::Manifest& manifest, const std::string& subject);
 
 // Gives a cluster without a name that of the board's settings, so that all managers, `upgrade` and
 // alerts use it. A failure is ignored, because OwnSite falls back on the setting.

@@ -13,6 +13,7 @@
 #include "platform/linux/os/file.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/key_list_update.h"
+#include "services/client/bundles/own_site.h"
 #include "services/client/channel/key_list_poll.h"
 #include "services/client/channel/remote_bundle.h"
 #include "services/client/console/document.h"
@@ -108,6 +109,8 @@ Result<bundle::Header> ChannelCheck::accepted_header() const {
   ES_TRY(bundle::Header header, remote_.header());
   const bundle::Manifest& manifest = header.manifest;
   if (manifest.name != name_) return bundles::other_series(remote_.title(), manifest, name_);
+  ES_CHECK(
+      bundles::check_own_site(engine_, options_.settings.site_name, manifest, remote_.title()));
   ES_CHECK(upgrade::check_sequence(header, row_.last, remote_.title(), "the cluster"));
   if (upgrade::bundle_id(header) == row_.last && !options_.install.reapply) return header;
   ES_TRY(const BundleId own, upgrade::read_series_record(node_.data_dir, name_));

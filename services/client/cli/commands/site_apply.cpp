@@ -169,7 +169,8 @@ Status FirstDeploy::deploy(EngineClient& engine) {
                           {.is_system_daemon = true,
                            .endpoint = endpoint_,
                            .data_directory = settings_.data_dir,
-                           .is_first = true});
+                           .is_first = true,
+                           .site_name = settings_.site_name});
 }
 
 // Only `swarm update` can refuse such an address, because the laptop did not see the site's network.

@@ -133,7 +133,7 @@ Result<int> upgrade_cluster(Call& call) {
     ES_TRY(const auto file, bundle::BundleFile::open(path));
     if (const bundle::KeyList& list = file.header().manifest.key_list; list.version != 0)
       ES_CHECK(bundles::offer_key_list(engine, list.text));
-    ES_CHECK(bundles::OwnSite::read(engine, "").check(file.header().manifest, path));
+    ES_CHECK(bundles::check_own_site(engine, "", file.header().manifest, path));
     ES_TRY(reboots, bundles::check_bundle_fits(call.console, engine, file, before.nodes));
     ES_CHECK(confirm_unlock_key(call.console, engine));
     ES_TRY(id, bundles::start_upgrade(engine, file));
