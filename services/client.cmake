@@ -22,6 +22,7 @@ client_library(platform platform/linux
   crypto/aead crypto/ca crypto/calendar crypto/certificate crypto/hpke
   crypto/keyed_hash crypto/mbedtls crypto/private_key crypto/random crypto/scrypt crypto/secret crypto/sha256
   layers/archive_file layers/archive_reader layers/byte_source layers/chunk_index layers/decompressor layers/delta_archive
+  layers/block layers/block_archive layers/block_archive_writer
   layers/delta_writer layers/file_list layers/packed_tree layers/rooted_dir layers/segment layers/tar_reader
   layers/tar_segmenter layers/tar_writer layers/tree_extractor layers/checksum
   mirrors/archive_changes mirrors/file_archive mirrors/record mirrors/record_reader

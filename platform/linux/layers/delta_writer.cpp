@@ -48,34 +48,20 @@ Result<std::vector<LayerSummary>> summarize_layers(ByteSource& archive) {
 }
 
 void DeltaBase::add_layer(const std::string& diff_id, std::string_view list) {
-  const auto [layer, is_new] = layers_.try_emplace(diff_id, false);
+  const bool is_new = layers_.insert(diff_id).second;
   const size_t count = list.size() / kChunkHashBytes;
   if (!is_new || count == 0 || chunk_count_ + count > ChunkIndex::kMaxChunks) return;
   chunk_count_ += count;
   chunk_sources_ += diff_id;
   for (size_t i = 0; i < count; ++i)
-    chunks_.emplace(read_big_endian(list.substr(i * kChunkHashBytes, kChunkHashBytes)),
-                    &layer->second);
+    chunks_.insert(read_big_endian(list.substr(i * kChunkHashBytes, kChunkHashBytes)));
 }
 
-bool DeltaBase::contains(uint64_t hash) const {
-  const auto chunk = chunks_.find(hash);
-  if (chunk != chunks_.end()) *chunk->second = true;
-  return chunk != chunks_.end();
-}
-
-bool DeltaBase::has_layer(const std::string& diff_id) const {
-  const auto layer = layers_.find(diff_id);
-  if (layer != layers_.end()) layer->second = true;
-  return layer != layers_.end();
-}
-
-std::vector<std::string> DeltaBase::used_layers() const {
-  std::vector<std::string> used;
-  for (const auto& [diff_id, is_used] : layers_) {
-    if (is_used) used.push_back(diff_id);
-  }
-  return used;
+std::string delta_record(DeltaRecord type, std::string_view content) {
+  std::string record(1, static_cast<char>(type));
+  append_big_endian(content.size(), 4, record);
+  record += content;
+  return record;
 }
 
 struct DeltaWriter::OpenLayer {
@@ -89,43 +75,37 @@ struct DeltaWriter::OpenLayer {
 DeltaWriter::DeltaWriter(ByteSource& archive, std::vector<LayerSummary> layers,
                          const DeltaBase& base)
     : plain_(archive), layers_(std::move(layers)), base_(base), records_(kDeltaMagic) {
-  add_record(DeltaRecord::kBase, base.chunk_sources());
+  records_ += delta_record(DeltaRecord::kBase, base.chunk_sources());
 }
 
 DeltaWriter::~DeltaWriter() = default;
-
-void DeltaWriter::add_record(DeltaRecord type, std::string_view content) {
-  records_ += static_cast<char>(type);
-  append_big_endian(content.size(), 4, records_);
-  records_ += content;
-}
 
 Status DeltaWriter::add_entry() {
   TarEntry entry;
   ES_TRY(const bool has_entry, tar_.next(entry));
   if (!has_entry) {
     has_ended_ = true;
-    add_record(DeltaRecord::kEnd, {});
+    records_ += delta_record(DeltaRecord::kEnd, {});
     return skip_all(plain_);
   }
   ES_TRY(std::string path, RootedDir::clean(entry.path));
   path += '\0';
   if (is_link(entry)) {
     ES_TRY(const std::string target, linked_path(entry));
-    add_record(DeltaRecord::kLink, path + target);
+    records_ += delta_record(DeltaRecord::kLink, path + target);
   }
   if (entry.kind != TarEntry::Kind::kFile) return {};
   auto opened = std::make_unique<OpenLayer>(tar_);
   ES_TRY(const ArchiveFile::Type type, opened->file.type());
   if (type == ArchiveFile::Type::kDocument) {
     ES_TRY(const std::string text, read_all(opened->file, ArchiveLimits().max_document_bytes));
-    add_record(DeltaRecord::kDocument, path + text);
+    records_ += delta_record(DeltaRecord::kDocument, path + text);
   } else if (type == ArchiveFile::Type::kLayer) {
     if (next_layer_ == layers_.size()) return invalid("the archive changed while it was read");
     const LayerSummary& layer = layers_[next_layer_++];
     if (!base_.has_layer(layer.diff_id)) layer_ = std::move(opened);
-    add_record(layer_ ? DeltaRecord::kLayer : DeltaRecord::kStoredLayer,
-               path + layer.blob_digest + layer.diff_id);
+    records_ += delta_record(layer_ ? DeltaRecord::kLayer : DeltaRecord::kStoredLayer,
+                             path + layer.blob_digest + layer.diff_id);
   }
   return {};
 }
@@ -134,7 +114,7 @@ Status DeltaWriter::add_frame() {
   ES_TRY(Segment segment, layer_->segmenter.next_segment());
   if (segment.is_last) layer_.reset();
   const std::string omitted = base_.select(chunk_list(segment));
-  add_record(DeltaRecord::kFrame, encode_frame(std::move(segment), omitted));
+  records_ += delta_record(DeltaRecord::kFrame, encode_frame(std::move(segment), omitted));
   return {};
 }
 

@@ -3,8 +3,8 @@
 // ID of a layer, which decides whether it is sent, is known only at its end.
 
 #include <cstdint>
-#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,25 +25,26 @@ struct LayerSummary {
 // kInvalid, kLimit; those of the source.
 Result<std::vector<LayerSummary>> summarize_layers(ByteSource& archive);
 
-// What the receiver of a delta archive has. It records which layers are relied on.
+// What the receiver of a delta archive has.
 class DeltaBase final : public KnownChunks {
  public:
   // Ignores the chunks if a ChunkIndex could not hold them with the earlier ones.
   void add_layer(const std::string& diff_id, std::string_view chunk_list);
 
-  bool contains(uint64_t hash) const override;
-  bool has_layer(const std::string& diff_id) const;
+  bool contains(uint64_t hash) const override { return chunks_.contains(hash); }
+  bool has_layer(const std::string& diff_id) const { return layers_.contains(diff_id); }
   // The diff IDs of the layers with chunks, without separators.
   const std::string& chunk_sources() const { return chunk_sources_; }
-  // The diff IDs of the layers for which, or for whose chunks, a query has returned true.
-  std::vector<std::string> used_layers() const;
 
  private:
-  mutable std::map<std::string, bool> layers_;  // by diff ID: is it used?
-  std::map<uint64_t, bool*> chunks_;            // by hash; they point into `layers_`
-  size_t chunk_count_ = 0;                      // with duplicates
+  std::set<std::string> layers_;
+  std::set<uint64_t> chunks_;
+  size_t chunk_count_ = 0;  // with duplicates
   std::string chunk_sources_;
 };
+
+// Returns a record of a delta archive.
+std::string delta_record(DeltaRecord type, std::string_view content);
 
 // The second pass.
 class DeltaWriter final : public ByteSource {
@@ -57,7 +58,6 @@ class DeltaWriter final : public ByteSource {
 
  private:
   struct OpenLayer;
-  void add_record(DeltaRecord type, std::string_view content);
   Status add_entry();
   Status add_frame();
 

@@ -141,6 +141,12 @@ std::shared_ptr<const ChunkIndex> LayerStore::chunk_index(
   return index;
 }
 
+void LayerStore::forget_chunk_hashes() const {
+  const std::lock_guard lock(shared_->mutex);
+  for (const std::string& diff_id : list_layers())
+    unlink((tar_split_path(diff_id) + std::string(ChunkIndex::kCacheSuffix)).c_str());
+}
+
 std::string LayerStore::tar_split_path(std::string_view diff_id) const {
   ES_ASSERT(is_digest(diff_id));
   return dir_ + "/recipes/" + std::string(diff_id.substr(kAlgorithm.size()));

@@ -62,6 +62,8 @@ class LayerStore {
   std::shared_ptr<const ChunkIndex> chunk_index(
       const std::vector<std::string>& required = {},
       const ChunkIndex::MayContinue& may_continue = {}) const;
+  // Makes the next index read all files again. Any thread may call it.
+  void forget_chunk_hashes() const;
   // Writes a blob durably. Errors: kIo.
   Status put_blob(std::string_view digest, std::string_view bytes);
   // Errors: kNotFound, kCorrupt if the blob is damaged, kLimit, kIo.

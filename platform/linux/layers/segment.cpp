@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstring>
 #include <memory>
+#include <utility>
 
 #include "core/base/big_endian.h"
 #include "platform/linux/layers/chunk_index.h"
@@ -33,8 +34,10 @@ constexpr int kCompressionLevel = 2;
 
 Error damaged_frame() { return invalid("a compressed part of the layer is damaged"); }
 
-// Moves the bytes apart, and reads the omitted chunks into the gaps.
-Status restore_chunks(std::string& bytes, std::string_view omissions, const ChunkIndex* index) {
+// Moves the bytes apart, so that the omitted chunks fit between them.
+Status make_gaps(SparseSegment& sparse, std::string_view omissions) {
+  std::string& bytes = sparse.segment.bytes;
+  if (omissions.size() > kMaxSegmentChunks * kOmissionBytes) return damaged_frame();
   size_t kept_bytes = 0;
   size_t omitted_bytes = 0;
   for (size_t at = 0; at < omissions.size(); at += kOmissionBytes) {
@@ -45,19 +48,17 @@ Status restore_chunks(std::string& bytes, std::string_view omissions, const Chun
         bytes.size() + omitted_bytes > kMaxSegmentBytes)
       return damaged_frame();
   }
-  const Error missing = not_found(
-      "a file that was left out of the layer is not on this node, or has changed on its disk");
-  if (index == nullptr) return missing;
   bytes.insert(0, omitted_bytes, '\0');
-  ChunkIndex::Reader reader(*index);
   char* to = bytes.data();
   const char* from = to + omitted_bytes;
   for (; !omissions.empty(); omissions.remove_prefix(kOmissionBytes)) {
     const auto gap = static_cast<size_t>(read_big_endian(omissions.substr(0, 3)));
     const auto size = static_cast<size_t>(read_big_endian(omissions.substr(3, 3)));
     std::memmove(to, from, gap);
-    if (!reader.read(read_big_endian(omissions.substr(6, kChunkHashBytes)), to + gap, size))
-      return missing;
+    std::memset(to + gap, 0, size);
+    sparse.segment.chunks.push_back(
+        {static_cast<uint32_t>(to + gap - bytes.data()), static_cast<uint32_t>(size)});
+    sparse.chunk_list += omissions.substr(6, kChunkHashBytes);
     from += gap;
     to += gap + size;
   }
@@ -106,7 +107,28 @@ std::string KnownChunks::select(std::string_view list) const {
   return bitmap;
 }
 
-std::string encode_frame(Segment segment, std::string_view omitted) {
+std::string zstd_compress(std::string_view bytes) {
+  std::string frame(ZSTD_COMPRESSBOUND(bytes.size()), '\0');
+  const size_t size =
+      ZSTD_compress(frame.data(), frame.size(), bytes.data(), bytes.size(), kCompressionLevel);
+  ES_ASSERT(!ZSTD_isError(size));
+  frame.resize(size);
+  return frame;
+}
+
+Result<std::string> zstd_decompress(std::string_view frame, size_t max_bytes) {
+  // The codes for errors are above the limit, too.
+  const auto content_bytes = ZSTD_getFrameContentSize(frame.data(), frame.size());
+  if (content_bytes > max_bytes) return damaged_frame();
+  std::string bytes;
+  bytes.reserve(max_bytes);  // it can grow without a copy; unused pages take no memory
+  bytes.resize(static_cast<size_t>(content_bytes));
+  if (ZSTD_decompress(bytes.data(), bytes.size(), frame.data(), frame.size()) != bytes.size())
+    return damaged_frame();
+  return bytes;
+}
+
+std::string encode_frame(Segment segment, std::string_view omitted, std::string_view list) {
   std::string& bytes = segment.bytes;
   ES_ASSERT(bytes.size() <= kMaxSegmentBytes && segment.chunks.size() <= kMaxSegmentChunks);
   std::string trailer;
@@ -118,7 +140,10 @@ std::string encode_frame(Segment segment, std::string_view omitted) {
     const size_t gap = chunk.offset - from;
     append_big_endian(gap, 3, trailer);
     append_big_endian(chunk.size, 3, trailer);
-    append_big_endian(chunk_hash({&bytes[chunk.offset], chunk.size}), kChunkHashBytes, trailer);
+    if (list.empty())
+      append_big_endian(chunk_hash({&bytes[chunk.offset], chunk.size}), kChunkHashBytes, trailer);
+    else
+      trailer += list.substr(i * kChunkHashBytes, kChunkHashBytes);
     std::memmove(&bytes[to], &bytes[from], gap);
     to += gap;
     from = chunk.offset + chunk.size;
@@ -137,18 +162,13 @@ std::string encode_frame(Segment segment, std::string_view omitted) {
   return {frame.get(), size};
 }
 
-Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index) {
-  // The codes for errors are above the limit, too.
-  const auto content_bytes = ZSTD_getFrameContentSize(frame.data(), frame.size());
-  if (frame.size() > kMaxFrameBytes || content_bytes < kFrameTrailerBytes ||
-      content_bytes > kMaxFrameContentBytes)
-    return damaged_frame();
-  Segment segment;
+Result<SparseSegment> decode_sparse_frame(std::string_view frame) {
+  if (frame.size() > kMaxFrameBytes) return damaged_frame();
+  SparseSegment sparse;
+  Segment& segment = sparse.segment;
   std::string& bytes = segment.bytes;
-  bytes.reserve(kMaxFrameContentBytes);
-  bytes.resize(static_cast<size_t>(content_bytes));
-  if (ZSTD_decompress(bytes.data(), bytes.size(), frame.data(), frame.size()) != bytes.size())
-    return damaged_frame();
+  ES_TRY(bytes, zstd_decompress(frame, kMaxFrameContentBytes));
+  if (bytes.size() < kFrameTrailerBytes) return damaged_frame();
 
   const size_t end = bytes.size() - kFrameTrailerBytes;
   const size_t omission_bytes =
@@ -157,10 +177,26 @@ Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index) {
   segment.is_last = bytes.back() == 1;
   const std::string omissions = bytes.substr(end - omission_bytes, omission_bytes);
   bytes.resize(end - omission_bytes);
-  if (!omissions.empty()) ES_CHECK(restore_chunks(bytes, omissions, index));
+  ES_CHECK(make_gaps(sparse, omissions));
   // Otherwise, a sender could keep the receiver busy with empty segments for ever.
   if (!segment.is_last && bytes.size() < kSegmentBytes - kFileChunkBytes) return damaged_frame();
-  return segment;
+  return sparse;
+}
+
+Result<Segment> decode_frame(std::string_view frame, const ChunkIndex* index) {
+  ES_TRY(SparseSegment sparse, decode_sparse_frame(frame));
+  if (sparse.chunk_list.empty()) return std::move(sparse.segment);
+  const Error missing = not_found(
+      "a file that was left out of the layer is not on this node, or has changed on its disk");
+  if (index == nullptr) return missing;
+  ChunkIndex::Reader reader(*index);
+  std::string_view hashes = sparse.chunk_list;
+  for (const Segment::Chunk& chunk : std::exchange(sparse.segment.chunks, {})) {
+    const uint64_t hash = read_big_endian(hashes.substr(0, kChunkHashBytes));
+    if (!reader.read(hash, &sparse.segment.bytes[chunk.offset], chunk.size)) return missing;
+    hashes.remove_prefix(kChunkHashBytes);
+  }
+  return std::move(sparse.segment);
 }
 
 }  // namespace es::layers

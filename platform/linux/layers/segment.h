@@ -71,7 +71,22 @@ class KnownChunks {
 
 // Compresses the segment without the chunks in the bitmap `omitted`; bits without a chunk are
 // ignored. Returns at most kMaxFrameBytes. Needs about 2 MiB meanwhile, the segment included.
-std::string encode_frame(Segment segment, std::string_view omitted = {});
+// If the segment's chunk `list` is given, the bytes of the omitted chunks do not matter.
+std::string encode_frame(Segment segment, std::string_view omitted = {},
+                         std::string_view list = {});
+
+// A frame that is decoded without its omitted chunks.
+struct SparseSegment {
+  Segment segment;         // its `chunks` are the omitted ones, and consist of zeros
+  std::string chunk_list;  // their hashes
+};
+// Errors: kInvalid if the frame is damaged.
+Result<SparseSegment> decode_sparse_frame(std::string_view frame);
+
+// Returns one zstd frame that states its content size.
+std::string zstd_compress(std::string_view bytes);
+// Errors: kInvalid if `frame` is no such frame, or has more than `max_bytes` of content.
+Result<std::string> zstd_decompress(std::string_view frame, size_t max_bytes);
 
 class ChunkIndex;
 

@@ -62,6 +62,25 @@ Result<bool> check_systems_fit(const Console& console, EngineClient& engine,
 
 }  // namespace
 
+// A board that joins later takes the roll-out, too, so all programs are fetched. A system is large,
+// and is fetched only if a board needs it now.
+Status fetch_upgrade_parts(EngineClient& engine, const es::bundle::BundleFile& file) {
+  if (!file.is_remote()) return {};
+  const es::bundle::Manifest& manifest = file.header().manifest;
+  ES_TRY(const auto state, fetch_upgrade(engine));
+  for (const es::bundle::Part* part : upgrade::transferred_parts(manifest)) {
+    const auto needs_it = [&](const schema::UpgradeNode& node) {
+      const SystemDescription running{node.system, node.card_layout};
+      const Platform platform{node.architecture, "linux", node.variant};
+      return upgrade::system_for(manifest, platform, running).value_or(nullptr) == part &&
+             upgrade::compare_systems(*part, running) == upgrade::SystemAge::kNewer;
+    };
+    if (part->kind != es::bundle::PartKind::kSystem || std::ranges::any_of(state.nodes, needs_it))
+      ES_CHECK(file.fetch(*part));
+  }
+  return {};
+}
+
 Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
                                const es::bundle::BundleFile& file,
                                const std::vector<schema::UpgradeNode>& nodes) {

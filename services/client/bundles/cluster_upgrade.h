@@ -11,6 +11,10 @@
 
 namespace es::client::bundles {
 
+// Fetches the programs and systems of a bundle on a server that a roll-out needs. Errors: those of
+// BundleFile::fetch() and of the daemon.
+Status fetch_upgrade_parts(EngineClient& engine, const es::bundle::BundleFile& file);
+
 // Checks that the bundle is intact, and has only programs and systems, which suit each node. Prints
 // which nodes skip its system. Returns true if a node will reboot. Errors: kInvalid, kCorrupt, kIo;
 // kPrecondition if autolock forbids the reboot; those of the daemon.

@@ -15,7 +15,8 @@
 #include "platform/linux/os/process.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/channel_upgrade.h"
-#include "services/client/bundles/delta.h"
+#include "services/client/bundles/cluster_upgrade.h"
+#include "services/client/bundles/image_parts.h"
 #include "services/client/bundles/least_version.h"
 #include "services/client/bundles/own_site.h"
 #include "services/client/bundles/packing.h"
@@ -196,7 +197,8 @@ class Installer {
   Result<std::vector<const Part*>> matching_parts(PartKind kind) const;
   Status set_alerts();
   Status load_images(const Part& part);
-  Status load_all(const std::vector<const Part*>& archives, bool is_manager);
+  std::vector<const Part*> images_to_load(const std::vector<const Part*>& archives,
+                                          bool is_manager) const;
   Result<schema::ReleaseRequest> read_stacks(const std::vector<const Part*>& stacks) const;
   Result<Outcome> load_and_deploy(const std::vector<const Part*>& archives, bool node_needs_apply);
 
@@ -252,6 +254,8 @@ Result<bool> Installer::start_roll_out(const Json& info) {
     return false;
   }
   ES_CHECK(bundle_.verify());
+  ES_CHECK(fetch_upgrade_parts(engine_, bundle_));
+  ES_CHECK(options_.after_fetch());
   ES_CHECK(start_channel_upgrade(engine_, bundle_, id_, options_.reapply));
   console_.out("The nodes take the upgrade one at a time; see `edgeswarm status`.\n");
   return true;
@@ -338,29 +342,27 @@ Status Installer::set_alerts() {
   return is_new ? apply_alerts(console_, engine_, bundle_) : Status();
 }
 
-// The daemon keeps nothing of a request that ends with an error.
 Status Installer::load_images(const Part& part) {
-  ES_TRY(const auto source, bundle_.read(part));
-  http::ClientRequest request = load_request(true);
-  request.upload = [&source] { return source->next(); };
-  ES_TRY(const http::Response response, engine_.request(std::move(request)));
-  ES_CHECK(print_load_response(console_, response.body, false));
-  note_load(response.body, loaded_);
+  ES_TRY(const std::string response, load_image_part(engine_, bundle_, part));
+  ES_CHECK(print_load_response(console_, response, false));
+  note_load(response, loaded_);
   return {};
 }
 
 // A manager also loads the archives for other platforms, because it supplies the other nodes.
-Status Installer::load_all(const std::vector<const Part*>& archives, bool is_manager) {
+std::vector<const Part*> Installer::images_to_load(const std::vector<const Part*>& archives,
+                                                   bool is_manager) const {
+  std::vector<const Part*> parts;
   for (const Part& part : bundle_.parts()) {
     if (part.kind != PartKind::kImages || std::ranges::count(archives, &part) > 0) continue;
     if (is_manager)
-      ES_CHECK(load_images(part));
+      parts.push_back(&part);
     else
       console_.out("Skipping " + one_line(part.name) + ", which has no image for " +
                    platform_text(platform_) + "\n");
   }
-  for (const Part* part : archives) ES_CHECK(load_images(*part));
-  return {};
+  parts.insert(parts.end(), archives.begin(), archives.end());
+  return parts;
 }
 
 Result<schema::ReleaseRequest> Installer::read_stacks(
@@ -405,14 +407,16 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
          cluster_needs_apply ? read_stacks(stacks) : schema::ReleaseRequest());
   // The stacks need the bundle's images, whatever has their names by now.
   if (node_needs_apply || cluster_needs_apply) {
-    ES_CHECK(check_base(engine_, bundle_, is_manager ? nullptr : &archives));
+    const std::vector<const Part*> images = images_to_load(archives, is_manager);
+    ES_CHECK(fetch_images(engine_, bundle_, images));
+    ES_CHECK(options_.after_fetch());
     // A bundle that the cluster would refuse loads no image.
     const Console silent{[](std::string_view) {}, [](std::string_view) {}, console_.now};
     request.is_dry_run = true;
     if (cluster_needs_apply && !archives.empty())
       ES_CHECK(submit_release(silent, engine_, "", request));
     request.is_dry_run = false;
-    ES_CHECK(load_all(archives, is_manager));
+    for (const Part* part : images) ES_CHECK(load_images(*part));
     ES_TRY(request.pins, is_manager ? name_images(engine_, loaded_) : Labels());
   }
   if (stacks.empty()) return Outcome::kNothingToDeploy;

@@ -21,6 +21,8 @@ struct InstallOptions {
   bool awaits_upgrade = true;     // wait for a roll-out, and then apply the rest
   bool is_first = false;          // the bundle is that of the site's cards, whatever its sequence
   std::string site_name = {};     // from the board's settings
+  // Called between a download, which may take hours, and its use. An error ends the installation.
+  std::function<Status()> after_fetch = [] { return Status(); };
 };
 
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.

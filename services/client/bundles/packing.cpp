@@ -11,6 +11,7 @@
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
+#include "services/client/bundles/image_packing.h"
 #include "services/client/console/document.h"
 #include "services/client/engine/archive_upload.h"
 #include "services/client/engine/signing_key.h"
@@ -50,19 +51,11 @@ std::optional<Platform> platform_of_program(std::string_view program) {
   }
 }
 
-Result<Content> pack_archive(const std::string& name, os::FileHandle file) {
-  layers::FilePart bytes{os::FileHandle(dup(file.get()))};
-  layers::HashedSource hashed(bytes);
-  ES_TRY(ArchiveContents images, read_archive_contents(hashed));
-  ES_CHECK(layers::skip_all(hashed));
-  Part part{PartKind::kImages, name, hashed.bytes(), hashed.digest(), images.platforms, {}};
-  return Content{std::move(part), std::move(file), {}, std::move(images)};
-}
-
-Result<Content> pack_bind_source(const compose::StackObject& source) {
+Result<Content> pack_bind_source(const compose::StackObject& source,
+                                 const SharedDirectory* shared) {
   ES_TRY(const auto archive, open_file_image(source.spec));
   ES_TRY(os::FileHandle file, copy_to_temporary_file(*archive));
-  return pack_archive(source.name, std::move(file));
+  return pack_archive(source.name, file, shared);
 }
 
 Labels logins_to_seal(const Console& console, const std::string& stack,
@@ -94,6 +87,7 @@ Result<bool> has_image(const std::vector<Content>& contents, const std::string& 
 }
 
 Status append_content(int file, const std::string& path, const Content& content) {
+  if (content.part.is_shared()) return {};
   for (layers::VerifiedSource verified = content.read();;) {
     ES_TRY(const std::string_view chunk, verified.next());
     if (chunk.empty()) return {};
@@ -120,9 +114,9 @@ layers::VerifiedSource Content::read() const {
   return {std::move(source), part.digest, corrupt(part.name + " changed while it was read")};
 }
 
-Result<Content> pack_images(const std::string& path) {
+Result<Content> pack_images(const std::string& path, const SharedDirectory* shared) {
   ES_TRY(os::FileHandle file, os::open_file(path, O_RDONLY));
-  Result<Content> content = pack_archive(file_name(path), std::move(file));
+  Result<Content> content = pack_archive(file_name(path), file, shared);
   if (!content.ok()) return prefixed(path + ": ", content.error());
   if (content->part.platforms.empty())
     return invalid(path + " contains no image for Linux; make it with `docker save` or skopeo");
@@ -190,7 +184,7 @@ static Status pack_stack(const Console& console, const std::string& name,
     if (one.kind == kBindKind && one.spec.contains("Error"))
       return invalid(one.location + text_at(one.spec, "/Error"));
     if (one.kind == kBindKind && one.spec.contains("Image")) {
-      Result<Content> image = pack_bind_source(one);
+      Result<Content> image = pack_bind_source(one, options.shared);
       if (!image.ok()) return prefixed(one.location + one.name + ": ", image.error());
       contents.push_back(std::move(*image));
       if (options.is_sealed)
@@ -211,7 +205,7 @@ static Status pack_stack(const Console& console, const std::string& name,
                                  options.platforms.empty() ? std::vector<std::string>{"linux/arm64"}
                                                            : options.platforms));
   for (SavedImage& image : built) {
-    ES_TRY(contents.emplace_back(), pack_archive(image.title, std::move(image.archive)));
+    ES_TRY(contents.emplace_back(), pack_archive(image.title, image.archive, options.shared));
   }
   std::string text = json::print(list);
   if (text.size() > kMaxStackBytes)

@@ -27,8 +27,10 @@ struct Content {
   layers::VerifiedSource read() const;
 };
 
+struct SharedDirectory;
+
 // Packs an image archive in a format that `edgeswarm image load` accepts.
-Result<Content> pack_images(const std::string& path);
+Result<Content> pack_images(const std::string& path, const SharedDirectory* shared = nullptr);
 // Packs an edgeswarm executable for any supported architecture.
 Result<Content> pack_program(const std::string& path);
 // Packs a system file of the card image.
@@ -39,7 +41,8 @@ Result<Content> pack_crun(const std::string& path, const std::vector<Content>& c
 struct StackOptions {
   std::map<std::string, std::vector<std::string>> files;  // the compose files, by stack
   std::vector<std::string> env_files;
-  std::vector<std::string> platforms;  // for which `builds` builds; empty: linux/arm64
+  std::vector<std::string> platforms;       // for which `builds` builds; empty: linux/arm64
+  const SharedDirectory* shared = nullptr;  // for the images; null: they are in the bundle
   bool builds = false;
   bool replaces_files = false;
   bool is_sealed = false;  // The caller will seal the stacks, so they may have secrets and logins.

@@ -128,7 +128,8 @@ Status ChannelCheck::apply_on_this_node() {
   }
   ES_TRY(const bundle::BundleFile file, remote_.download());
   const Status installed = bundles::install(console_, engine_, file, options_.install);
-  remote_.discard();
+  // The next attempt continues a download that has broken off.
+  if (installed.ok() || installed.error().code != Errc::kUnavailable) remote_.discard();
   return installed;
 }
 
@@ -185,6 +186,9 @@ Result<ChannelCheck::Outcome> ChannelCheck::record_error(const BundleId& id, con
   const Outcome fault{Outcome::Kind::kNewFault, error.message};
   if (row_.last == id && row_.outcome == BundleOutcome::kUpgrading) return fault;
   if (!has_claim() || !row_.needs_manager_for(id)) return give_up_claim(fault);
+  // How much room the images need shows only after the claim. Another manager may have it.
+  if (error.code == kIo && row_.last != id)
+    ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kUnclaim}));
   if (error.code == kUnavailable || error.code == kTimeout || error.code == kOutOfSequence ||
       error.code == kIo)
     return error;
@@ -208,8 +212,14 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Hea
   install.is_claimed = true;
   // A timer that waits for a roll-out could not see a newer file.
   install.awaits_upgrade = !options_.is_scheduled && !upgrade::has_only_upgrade(header);
-  if (const Status done = bundles::install(console_, engine_, *file, install); !done.ok())
-    return record_error(id, done.error());
+  bool is_still_open = true;
+  install.after_fetch = [&]() -> Status {
+    ES_TRY(is_still_open, is_window_open());
+    return is_still_open ? Status() : unavailable("the window has closed");
+  };
+  const Status done = bundles::install(console_, engine_, *file, install);
+  if (!is_still_open) return Outcome{kPostponed, ""};
+  if (!done.ok()) return record_error(id, done.error());
   ES_TRY(row_, bundles::fetch_channel(engine_, name_));
   if (has_claim()) return Outcome{kCurrent, "Bundle " + header.manifest.title() + " is under way."};
   remote_.discard();

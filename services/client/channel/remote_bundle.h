@@ -22,7 +22,9 @@ struct ChannelCache {
   std::string modified;
   uint64_t size_bytes = 0;  // 0: unknown
   std::string header;       // its first three lines
-  bool is_damaged = false;  // a complete download did not match the header
+  bool is_damaged = false;  // its bytes did not match the header
+  // Identifies a shared file that was fetched whole, and did not match.
+  std::string damaged_shared_file;
 
   uint64_t failure_count = 0;  // of the timer's runs, in a row
   std::string awaited_claim;   // of another manager
@@ -36,7 +38,7 @@ struct ChannelCache {
 
 class RemoteBundle {
  public:
-  // `settings`, `trust` and `cache` must outlive this object. `path`: where a download is kept.
+  // `settings`, `trust` and `cache` must outlive this object. `path`: the directory for downloads.
   RemoteBundle(registry::Url url, const registry::Settings& settings, const bundle::Trust& trust,
                ChannelCache& cache, std::string path);
 
@@ -50,21 +52,23 @@ class RemoteBundle {
   // also if the file is known to be damaged.
   Result<bundle::Header> header() const;
 
-  // These two need a valid header(). Errors: kIo if the rest of the bundle would fill the disk.
+  // These two need a valid header(). Errors: kIo if the disk is too full to begin.
   Status check_space() const;
-  // Continues an earlier download of this bundle, and verifies the result. If the server's file is
-  // damaged, header() fails afterwards. Errors: those of check() and check_space(); kCorrupt, kIo.
+  // Fetches the stacks, and returns a bundle that fetches its other parts when they are needed.
+  // This object must outlive it. What is fetched stays until discard(), also for a later bundle with
+  // the same parts. Errors: those of PartFetcher; after kCorrupt, header() fails, too.
   Result<bundle::BundleFile> download();
   // Removes the download, if there is one.
   void discard() const;
 
  private:
-  Result<std::unique_ptr<registry::Download>> request(std::vector<std::string> headers);
+  friend class BundleDownload;
+
+  Result<std::unique_ptr<registry::Download>> request(const registry::Url& url,
+                                                      std::vector<std::string> headers);
   Error server_error(const Error& error) const;
-  uint64_t total_bytes() const;
-  uint64_t stored_bytes() const;
-  Status append(uint64_t offset_bytes);
-  Status complete();
+  Error status_error(const registry::Download& response) const;
+  Result<bool> check_start(size_t size_bytes);
 
   const registry::Url url_;
   const bundle::Trust& trust_;

@@ -9,8 +9,6 @@
 
 namespace es::client {
 
-namespace {
-
 // The names are in manifest.json and index.json, and the rest is in configurations.
 void add_document(const std::string& text, ArchiveContents& contents) {
   const auto add_name = [&](const std::string& name) {
@@ -33,8 +31,6 @@ void add_document(const std::string& text, ArchiveContents& contents) {
   if (image.platform.os == "linux" && std::ranges::count(contents.platforms, image.platform) == 0)
     contents.platforms.push_back(image.platform);
 }
-
-}  // namespace
 
 Result<ArchiveContents> read_archive_contents(layers::ByteSource& archive) {
   ArchiveContents contents;

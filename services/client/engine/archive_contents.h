@@ -17,6 +17,9 @@ struct ArchiveContents {
   std::set<std::string> diff_ids;
 };
 
+// Adds what one JSON document of an archive says.
+void add_document(const std::string& text, ArchiveContents& contents);
+
 // May leave the end of `archive` unread. Errors: kInvalid, kLimit; those of the source.
 Result<ArchiveContents> read_archive_contents(layers::ByteSource& archive);
 

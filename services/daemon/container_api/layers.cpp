@@ -2,9 +2,12 @@
 // (docs/formats/layer-delta.md).
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "core/base/base64.h"
+#include "core/model/config_archive.h"
+#include "core/state/image_catalog.h"
 #include "services/daemon/container_api/container_api.h"
 #include "services/shared/images/reference.h"
 
@@ -13,7 +16,8 @@ namespace es::daemon::container_api {
 namespace {
 
 // Each can make this node copy an image.
-constexpr size_t kMaxBaseRepositories = 16;
+constexpr size_t kMaxBaseNames = 16;
+constexpr size_t kMaxBaseImages = 64;
 
 std::string repository_of(const std::string& name) {
   return images::RemoteName::parse(name).value_or({}).repository;
@@ -30,20 +34,27 @@ bool has_repository(const api::Call& call, const std::string& repository) {
   return false;
 }
 
-// Returns a request for the image of the repository that is most likely the latest release: one that
-// is loaded on a node that is up, or else one that runs there. It names a digest, so no tag moves.
-// Pre: this node is a manager.
-std::optional<ports::PullRequest> base_in_cluster(const api::ClusterBackend& cluster,
-                                                  const std::string& repository,
-                                                  const Platform& own) {
+// Returns requests for the image that is most likely the latest release of `wanted`: one of its
+// repository that is loaded on a node that is up, or else one that runs there. They name a digest,
+// so no tag moves. Pre: this node is a manager.
+std::vector<ports::PullRequest> base_in_cluster(const api::ClusterBackend& cluster,
+                                                const std::string& wanted, const Platform& own) {
+  const state::Tables& tables = *cluster.tables();
+  const std::string repository = repository_of(wanted);
+  const std::string short_name = ImagePin::parse(wanted).name;
+  std::set<std::string> deployed;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    for (const std::string& image : images_of(service->spec.task->container))
+      deployed.insert(ImagePin::parse(image).digest);
+  }
   // Longer names count as later, so that "app:10" follows "app:9".
   const auto rank = [&](const StoredImage& image) {
-    return std::tuple(!image.is_superseded, image.name.size(), std::string_view(image.name),
+    return std::tuple(image.name == short_name, deployed.contains(image.digest),
+                      !image.is_superseded, image.name.size(), std::string_view(image.name),
                       image.sequence, runs_natively(own, image.platform));
   };
-  const state::Tables& tables = *cluster.tables();
   const StoredImage* loaded = nullptr;
-  std::optional<ports::PullRequest> running;
+  std::vector<ports::PullRequest> running;
   for (const auto& [id, node] : tables.rows<Node>()) {
     if (cluster.liveness(id) == NodeState::kDown) continue;
     for (const StoredImage& image : node->images) {
@@ -52,19 +63,38 @@ std::optional<ports::PullRequest> base_in_cluster(const api::ClusterBackend& clu
         loaded = &image;
     }
     for (const auto& task : tables.tasks_of_node(id)) {
-      if (running || task->status.state != TaskState::kRunning) continue;
+      if (!running.empty() || task->status.state != TaskState::kRunning) continue;
       const auto name = images::RemoteName::parse(task->spec->container.image).value_or({});
       if (name.repository == repository && !name.digest.empty())
-        running = {repository + "@" + name.digest, {}, node->description.platform};
+        running.push_back({repository + "@" + name.digest, {}, node->description.platform});
     }
   }
   if (loaded == nullptr) return running;
-  return ports::PullRequest{repository + "@" + loaded->digest, {}, loaded->platform};
+  const std::vector<Platform> platforms = state::ImageCatalog(tables).platforms_of(loaded->digest);
+  std::vector<ports::PullRequest> requests;
+  for (const Platform& platform : platforms)
+    requests.push_back({repository + "@" + loaded->digest, {}, platform, platforms.size() > 1});
+  return requests;
 }
 
-void reply_layers(const CallPtr& call, bool has_base) {
-  reply_later(call, [has_base, wants_chunks = call->flag("chunks"),
+// Returns the names of the loaded images that services use. Pre: this node is a manager.
+std::set<std::string> names_in_use(const state::Tables& tables) {
+  const state::ImageCatalog catalog(tables);
+  std::set<std::string> names;
+  for (const auto& [id, service] : tables.rows<Service>()) {
+    const ImagePin pin = ImagePin::parse(service->spec.task->container.image);
+    if (!pin.name.empty() && !pin.digest.empty() && !catalog.find(pin.digest).empty())
+      names.insert(pin.name);
+  }
+  return names;
+}
+
+void reply_layers(const CallPtr& call, const std::set<std::string>& names) {
+  const bool has_base = std::ranges::any_of(
+      names, [&](const std::string& name) { return has_repository(*call, repository_of(name)); });
+  reply_later(call, [has_base, wants_chunks = call->flag("chunks"), rehashes = call->flag("rehash"),
                      &store = context_of(call).store](const loop::Job& job) {
+    if (rehashes) store.forget_chunk_hashes();
     const std::vector<std::string> diff_ids = store.list_layers();
     const auto may_continue = [&job] { return job.cancellation().check().ok(); };
     const std::string hashes =
@@ -73,32 +103,37 @@ void reply_layers(const CallPtr& call, bool has_base) {
   });
 }
 
-// Looks for a base for each of `repositories` in turn, and then replies.
-void find_bases(const CallPtr& call, std::vector<std::string> repositories, bool has_base) {
-  if (repositories.empty()) return reply_layers(call, has_base);
-  const std::string repository = std::move(repositories.back());
-  repositories.pop_back();
-  // If the copy fails, the client sends more.
-  const auto next = [=](const Status&) {
-    find_bases(call, repositories, has_base || has_repository(*call, repository));
-  };
+// Copies each of `bases` in turn, and then replies. If a copy fails, the client sends more.
+void copy_bases(const CallPtr& call, std::vector<ports::PullRequest> bases,
+                const std::set<std::string>& names) {
   ports::ImageDistribution* distribution = call->storage.image_distribution();
-  if (!call->flag("copy") || call->cluster.tables() == nullptr || distribution == nullptr)
-    return next({});
-  auto base = base_in_cluster(call->cluster, repository, call->host.board().platform);
-  if (!base) return next({});
-  distribution->ensure_image(TaskId(), std::move(*base), next);
+  if (bases.empty() || distribution == nullptr) return reply_layers(call, names);
+  ports::PullRequest base = std::move(bases.back());
+  bases.pop_back();
+  distribution->ensure_image(TaskId(), std::move(base), [call, bases, names](const Status&) {
+    copy_bases(call, bases, names);
+  });
+}
+
+void find_bases(const CallPtr& call, const std::set<std::string>& names) {
+  const state::Tables* const tables = call->cluster.tables();
+  if (!call->flag("copy") || tables == nullptr) return reply_layers(call, names);
+  std::vector<ports::PullRequest> bases;
+  for (const std::string& name : call->flag("used") ? names_in_use(*tables) : names) {
+    if (bases.size() >= kMaxBaseImages) break;
+    for (auto& base : base_in_cluster(call->cluster, name, call->host.board().platform))
+      bases.push_back(std::move(base));
+  }
+  copy_bases(call, std::move(bases), names);
 }
 
 void list_layers(const CallPtr& call) {
-  std::vector<std::string> repositories;
+  std::set<std::string> names;
   for (const auto& [key, value] : call->request.target.query) {
-    const std::string repository = key == "names" ? repository_of(value) : "";
-    if (!repository.empty() && repositories.size() < kMaxBaseRepositories &&
-        std::ranges::count(repositories, repository) == 0)
-      repositories.push_back(repository);
+    if (key == "names" && !repository_of(value).empty() && names.size() < kMaxBaseNames)
+      names.insert(value);
   }
-  const auto begin = [=](const Status&) { find_bases(call, repositories, false); };
+  const auto begin = [call, names](const Status&) { find_bases(call, names); };
   // A base may just have been loaded on another node.
   if (call->flag("copy") && call->cluster.tables() != nullptr && call->membership.status().leader)
     return call->cluster.barrier(begin);

@@ -108,9 +108,14 @@ Status UpgradeReceiver::set_stored_bundle(const bundle::Header* header) {
 
 Status UpgradeReceiver::store(const bundle::Header& header, const std::string& text) {
   const auto stored = bundle::BundleFile::open(files.bundle_path(), &trust);
-  if (!stored.ok() || stored->header().digest != header.digest || !stored->verify().ok()) {
+  const auto is_intact = [&](const bundle::Part* part) {
+    return !stored->lacks(*part) && stored->verify(*part).ok();
+  };
+  if (!stored.ok() || stored->header().digest != header.digest ||
+      !std::ranges::all_of(upgrade::transferred_parts(stored->header().manifest), is_intact)) {
     ES_CHECK(files.make_directory());
-    ES_CHECK(transfer.receive_parts(header, text, files.bundle_path()));
+    ES_CHECK(transfer.receive_parts(header, text, files.bundle_path(),
+                                    upgrade::transferred_parts(header.manifest)));
   }
   return set_stored_bundle(&header);
 }
@@ -123,7 +128,7 @@ Status UpgradeReceiver::store_needed(const bundle::Header& header, const std::st
   ES_CHECK(set_stored_bundle(nullptr));
   std::vector<const bundle::Part*> needed{parts.programs.edgeswarm, parts.programs.crun};
   if (parts.programs.edgeswarm == nullptr) needed = {parts.system};
-  return transfer.receive_parts(header, text, files.bundle_path(), &needed);
+  return transfer.receive_parts(header, text, files.bundle_path(), needed);
 }
 
 Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerParts& parts) {
@@ -137,6 +142,8 @@ Result<Staged> UpgradeReceiver::stage(const bundle::Header& header, const NewerP
   ES_TRY(const auto file, bundle::BundleFile::open(files.bundle_path(), &trust));
   if (parts.programs.edgeswarm == nullptr) {
     const auto index = static_cast<size_t>(parts.system - header.manifest.parts.data());
+    // This board has joined since the bundle was fetched. It gets the system with the next one.
+    if (file.lacks(file.parts()[index])) return Staged::kNothing;
     ES_CHECK(upgrade::SystemSlots(settings.data_dir, *card)
                  .stage(file, file.parts()[index], order.id, cancellation));
     return Staged::kSystem;

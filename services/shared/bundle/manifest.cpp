@@ -14,8 +14,6 @@ namespace {
 
 constexpr std::string_view kMagic = "edgeswarm bundle ";
 constexpr std::string_view kBundleFormat = "1";
-// Versions that do not know delta bundles refuse this number.
-constexpr std::string_view kDeltaBundleFormat = "2";
 
 // The bundle of a later version may have the program that understands it.
 Status read_manifest(const json::Json& document, Header& header) {
@@ -35,17 +33,13 @@ Result<KeyList> accepted_key_list(std::string_view text, const std::string& sign
 
 }  // namespace
 
-bool Manifest::is_delta() const {
-  return std::ranges::any_of(parts, [](const Part& part) { return !part.base_layers.empty(); });
-}
-
 bool Manifest::has(PartKind kind) const { return std::ranges::count(parts, kind, &Part::kind) > 0; }
 
 std::string signer_of(const crypto::PrivateKey& key) { return layers::digest_of(key.public_key()); }
 
 std::string serialize_header(const Manifest& manifest, const crypto::PrivateKey& key) {
   std::string first_line(kMagic);
-  first_line += manifest.is_delta() ? kDeltaBundleFormat : kBundleFormat;
+  first_line += kBundleFormat;
   if (manifest.key_list.version != 0) first_line += " " + manifest.key_list.text;
   const std::string signed_lines = first_line + "\n" + json::print(json::write(manifest)) + "\n";
   return signed_lines + base64(key.public_key()) + " " + base64(key.sign(signed_lines)) + "\n";
@@ -61,8 +55,7 @@ Result<Header> parse_header(std::string_view start, const Trust* trust) {
     return invalid("is not a bundle; `edgeswarm bundle create` makes one");
   const auto [first_line, later_lines] = cut_at(start, '\n');
   const std::string_view format = cut_at(first_line.substr(kMagic.size()), ' ').first;
-  if (format != kBundleFormat && format != kDeltaBundleFormat)
-    return unsupported("has a newer format; update edgeswarm first");
+  if (format != kBundleFormat) return unsupported("has a newer format; update edgeswarm first");
   const auto [text, rest] = cut_at(later_lines, '\n');
   const std::string_view signed_lines = start.substr(0, start.size() - rest.size());
   const std::string_view last_line = cut_at(rest, '\n').first;

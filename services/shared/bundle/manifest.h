@@ -36,10 +36,14 @@ struct Part {
   std::string digest;
   std::vector<Platform> platforms;  // empty for a stack
   WallTime commit_time;             // of a program; 0: unknown
-  // Not empty if the part is a delta archive: the diff IDs of the layers that a node must have.
-  std::vector<std::string> base_layers = {};
-  std::string version = {};  // of a program or a system
-  uint32_t card_layout = 0;  // the least one that a system needs
+  std::string version = {};         // of a program or a system
+  uint32_t card_layout = 0;         // the least one that a system needs
+  std::string root = {};            // of images: the reference to their root block, in base 64
+  // Not empty if the part is shared: the directory of its own file, relative to the bundle's.
+  std::string directory = {};
+
+  bool is_shared() const { return !directory.empty(); }
+  uint64_t bytes_in_bundle() const { return is_shared() ? 0 : size_bytes; }
 
   // Returns true if the part goes to each node in a roll-out.
   bool is_upgrade() const {
@@ -50,8 +54,8 @@ struct Part {
       field(1, "Kind", &Part::kind), field(2, "Name", &Part::name),
       field(3, "Size", &Part::size_bytes), field(4, "Digest", &Part::digest),
       field(5, "Platforms", &Part::platforms), field(6, "CommitTime", &Part::commit_time),
-      field(7, "BaseLayers", &Part::base_layers), field(8, "Version", &Part::version),
-      field(9, "CardLayout", &Part::card_layout));
+      field(8, "Version", &Part::version), field(9, "CardLayout", &Part::card_layout),
+      field(10, "Root", &Part::root), field(11, "Directory", &Part::directory));
   bool operator==(const Part&) const = default;
 };
 
@@ -60,7 +64,6 @@ struct Manifest {
   std::string name;
   uint64_t sequence = 0;
   std::vector<Part> parts;  // in the order of the file
-  std::string base = {};    // of a delta bundle, for messages: "NAME (sequence N)"
   std::string site = {};    // the only one that takes the bundle; empty: any
   // The digest of the public key to which the stacks and alerts are sealed; empty: they are not.
   std::string site_key = {};
@@ -70,16 +73,14 @@ struct Manifest {
   // An older edgeswarm installs only the program and the system; empty: any version will do.
   std::string min_version = {};
 
-  bool is_delta() const;
   bool has(PartKind kind) const;
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
-  static constexpr auto kFields =
-      field_list(field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
-                 field(3, "Parts", &Manifest::parts), field(4, "Base", &Manifest::base),
-                 field(5, "MinVersion", &Manifest::min_version), field(8, "Site", &Manifest::site),
-                 field(9, "SiteKey", &Manifest::site_key));
+  static constexpr auto kFields = field_list(
+      field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
+      field(3, "Parts", &Manifest::parts), field(5, "MinVersion", &Manifest::min_version),
+      field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key));
 };
 
 struct Header {

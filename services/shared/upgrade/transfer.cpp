@@ -23,13 +23,24 @@ namespace {
 constexpr Duration kTransferTimeout = minutes(3);
 constexpr size_t kTransferChunkBytes = 64 << 10;
 constexpr size_t kHeaderLines = 3;
-constexpr std::string_view kMore = "more";  // with the numbers of some parts, or alone for all
+constexpr std::string_view kMore = "more";  // with the numbers of the parts
 constexpr std::string_view kDone = "done";
 constexpr std::string_view kRefused = "error ";
+// One of these comes before a system.
+constexpr std::string_view kSystemFollows = "+";
+constexpr std::string_view kSystemIsMissing = "-";
 
 Error interrupted() { return unavailable("the transfer of the bundle was interrupted"); }
 
 }  // namespace
+
+std::vector<const bundle::Part*> transferred_parts(const bundle::Manifest& manifest) {
+  std::vector<const bundle::Part*> parts;
+  for (const bundle::Part& part : manifest.parts) {
+    if (part.is_upgrade()) parts.push_back(&part);
+  }
+  return parts;
+}
 
 Transfer::Transfer(const os::FileHandle& socket, const os::Cancellation& cancellation)
     : socket_(socket.get(), kTransferTimeout, &cancellation) {}
@@ -69,20 +80,22 @@ Status Transfer::await_outcome() const {
 }
 
 Status Transfer::send(const bundle::BundleFile& bundle) const {
-  ES_TRY(os::FileHandle file, os::open_file(bundle.path(), O_RDONLY));
-  ES_TRY(const std::string header,
-         os::read_rest(file.get(), bundle.path(), bundle.header().size_bytes));
-  ES_CHECK(write(header));
+  ES_CHECK(write(bundle.header_text()));
   ES_TRY(const std::string reply, read_reply());
   if (!reply.starts_with(kMore)) return reply == kDone ? Status() : interrupted();
   const std::vector<std::string_view> words = split_nonempty(reply, ' ');
-  uint64_t offset = header.size();
-  for (size_t index = 0; index < bundle.parts().size(); ++index) {
-    const uint64_t size_bytes = bundle.parts()[index].size_bytes;
-    lseek(file.get(), static_cast<off_t>(std::exchange(offset, offset + size_bytes)), SEEK_SET);
-    if (words.size() > 1 && std::ranges::count(words, std::to_string(index)) == 0) continue;
-    for (layers::FilePart part(os::FileHandle(dup(file.get())), size_bytes);;) {
-      ES_TRY(const std::string_view chunk, part.next());
+  for (const bundle::Part* part : transferred_parts(bundle.header().manifest)) {
+    if (std::ranges::count(words, std::to_string(part - bundle.parts().data())) == 0) continue;
+    if (part->kind == bundle::PartKind::kSystem) {
+      const bool is_missing = bundle.lacks(*part);
+      if (!write(is_missing ? kSystemIsMissing : kSystemFollows).ok()) return await_outcome();
+      if (is_missing) continue;
+    }
+    ES_TRY(const auto source, bundle.read(*part));
+    // The receiver compares the digest, and reports a mismatch.
+    for (uint64_t sent_bytes = 0; sent_bytes < part->size_bytes;) {
+      ES_TRY(const std::string_view chunk, source->next());
+      sent_bytes += chunk.size();
       if (chunk.empty()) break;
       if (!write(chunk).ok()) return await_outcome();
     }
@@ -101,53 +114,57 @@ Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes)
                               ", but " + room.error().message};
 }
 
+Result<bool> Transfer::receive_part(const bundle::Part& part, int file,
+                                    const std::string& path) const {
+  if (part.kind == bundle::PartKind::kSystem) {
+    ES_TRY(const std::string mark, read_some(1));
+    if (mark != kSystemFollows) return false;
+    // A program is small, and may be what repairs a full disk.
+    ES_CHECK(check_space_for_bundle(path.substr(0, path.rfind('/')), part.size_bytes));
+  }
+  os::WritePacer pacer;
+  for (uint64_t rest = part.size_bytes; rest > 0;) {
+    ES_TRY(const std::string chunk,
+           read_some(static_cast<size_t>(std::min<uint64_t>(rest, kTransferChunkBytes))));
+    if (!pacer.write(file, chunk).ok()) return os::os_error("cannot write " + path);
+    rest -= chunk.size();
+  }
+  return true;
+}
+
 Status Transfer::write_copy(const bundle::Header& header, const std::string& text,
                             const std::string& path,
-                            const std::vector<const bundle::Part*>* only) const {
+                            const std::vector<const bundle::Part*>& only) const {
   const std::vector<bundle::Part>& parts = header.manifest.parts;
-  const auto is_sent = [&](size_t index) {
-    return only == nullptr || std::ranges::count(*only, &parts[index]) > 0;
-  };
+  const auto is_wanted = [&](size_t index) { return std::ranges::count(only, &parts[index]) > 0; };
   std::string request(kMore);
-  uint64_t size_bytes = 0;
   for (size_t index = 0; index < parts.size(); ++index) {
-    if (!is_sent(index)) continue;
-    size_bytes += parts[index].size_bytes;
-    if (only != nullptr) request += " " + std::to_string(index);
+    if (is_wanted(index)) request += " " + std::to_string(index);
   }
   ES_CHECK(os::remove_file(path));
-  // A program is small, and may be what repairs a full disk.
-  if (header.manifest.has(bundle::PartKind::kSystem))
-    ES_CHECK(check_space_for_bundle(path.substr(0, path.rfind('/')), size_bytes));
   ES_TRY(const os::FileHandle file, os::create_file(path, text, 0600));
   ES_CHECK(write(request + "\n"));
-  os::WritePacer pacer;
+  std::vector<size_t> received;
   for (size_t index = 0; index < parts.size(); ++index) {
-    if (!is_sent(index)) {
-      const off_t end = lseek(file.get(), static_cast<off_t>(parts[index].size_bytes), SEEK_CUR);
-      if (ftruncate(file.get(), end) != 0) return os::os_error("cannot write " + path);
+    ES_TRY(const bool is_received,
+           is_wanted(index) ? receive_part(parts[index], file.get(), path) : false);
+    if (is_received) {
+      received.push_back(index);
       continue;
     }
-    for (uint64_t rest = parts[index].size_bytes; rest > 0;) {
-      ES_TRY(const std::string chunk,
-             read_some(static_cast<size_t>(std::min<uint64_t>(rest, kTransferChunkBytes))));
-      if (!pacer.write(file.get(), chunk).ok()) return os::os_error("cannot write " + path);
-      rest -= chunk.size();
-    }
+    const auto hole_bytes = static_cast<off_t>(parts[index].bytes_in_bundle());
+    if (ftruncate(file.get(), lseek(file.get(), hole_bytes, SEEK_CUR)) != 0)
+      return os::os_error("cannot write " + path);
   }
   if (fsync(file.get()) != 0) return os::os_error("cannot sync " + path);
   ES_TRY(const bundle::BundleFile copy, bundle::BundleFile::open(path));
-  for (size_t index = 0; index < parts.size(); ++index) {
-    if (!is_sent(index)) continue;
-    ES_TRY(const auto source, copy.read(copy.parts()[index]));
-    ES_CHECK(layers::skip_all(*source));
-  }
+  for (const size_t index : received) ES_CHECK(copy.verify(copy.parts()[index]));
   return {};
 }
 
 Status Transfer::receive_parts(const bundle::Header& header, const std::string& text,
                                const std::string& path,
-                               const std::vector<const bundle::Part*>* only) const {
+                               const std::vector<const bundle::Part*>& only) const {
   const std::string scratch = path + ".new";
   const Status written = write_copy(header, text, scratch, only);
   if (written.ok()) return os::rename_durably(scratch, path);

@@ -16,6 +16,9 @@ namespace es::upgrade {
 // tasks. Errors: kIo.
 Status check_space_for_bundle(const std::string& directory, uint64_t size_bytes);
 
+// Returns the parts that travel: programs and systems. They point into the manifest.
+std::vector<const bundle::Part*> transferred_parts(const bundle::Manifest& manifest);
+
 class Transfer {
  public:
   // Both outlive this object.
@@ -27,12 +30,11 @@ class Transfer {
 
   // The receiver calls these in this order, and may skip the first two. The header is not verified.
   Result<std::string> receive_header() const;
-  // Writes the whole bundle to `path`, once it has verified it. `header` is parsed from `text`.
-  // `only`, unless it is null, points into `header`: the other parts are not sent, and are holes in
-  // the file. Errors: kCorrupt, kIo.
+  // Writes the bundle to `path`, once it has verified it. `header` is parsed from `text`, and `only`
+  // points into it. The other parts are holes in the file, and so is a system that the sender lacks
+  // because no node needed it. Errors: kCorrupt, kIo.
   Status receive_parts(const bundle::Header& header, const std::string& text,
-                       const std::string& path,
-                       const std::vector<const bundle::Part*>* only = nullptr) const;
+                       const std::string& path, const std::vector<const bundle::Part*>& only) const;
   void send_outcome(const Status& outcome) const;
 
  private:
@@ -41,8 +43,10 @@ class Transfer {
   Status write(std::string_view bytes) const;
   // Returns the line without its end. Errors: the receiver's refusal.
   Result<std::string> read_reply() const;
+  // Returns false if the sender lacks the part.
+  Result<bool> receive_part(const bundle::Part& part, int file, const std::string& path) const;
   Status write_copy(const bundle::Header& header, const std::string& text, const std::string& path,
-                    const std::vector<const bundle::Part*>* only) const;
+                    const std::vector<const bundle::Part*>& only) const;
 
   const os::BlockingSocket socket_;
 };

@@ -5,7 +5,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
 #include "services/client/bundles/channel_state.h"
-#include "services/client/bundles/delta.h"
+#include "services/client/bundles/image_packing.h"
 #include "services/client/bundles/installer.h"
 #include "services/client/bundles/key_files.h"
 #include "services/client/bundles/key_list_update.h"
@@ -117,17 +117,19 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
                           part.version.empty() ? part.name : part.version,
                           human_size(part.size_bytes), joined_with(platforms, ", ")});
   }
+  std::string shared;
+  for (const bundle::Part& part : header.manifest.parts) {
+    if (part.is_shared()) shared += bundle::shared_path(part).value_or("") + "\n";
+  }
   constexpr size_t kColumn = 9;  // a digest then fits into 80 columns
   return pretty_line(
              0, "Name",
              header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
              kColumn) +
-         (header.manifest.is_delta()
-              ? pretty_line(0, "Base", one_line(header.manifest.base), kColumn)
-              : "") +
          site_line(header.manifest, kColumn) + pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) +
-         key_list_lines(header.manifest.key_list, kColumn) + "\n" + table.render(columns);
+         key_list_lines(header.manifest.key_list, kColumn) + "\n" + table.render(columns) +
+         (shared.empty() ? "" : "\nShared files:\n" + shared);
 }
 
 bool is_url(const std::string& source) { return source.find("://") != source.npos; }
@@ -143,8 +145,12 @@ Result<int> apply_over_ssh(const Call& call, std::string flags, const std::strin
           "bundle-url on the board, and leave it out here");
     return run_on_board(call, flags + " " + shell_quoted(source), config);
   }
+  if (source.empty()) return run_on_board(call, flags, config);
   // Before a long copy; the board checks the key.
-  if (!source.empty()) ES_CHECK(bundle::BundleFile::open(source));
+  ES_TRY(const auto file, bundle::BundleFile::open(source));
+  if (std::ranges::any_of(file.parts(), &bundle::Part::is_shared))
+    return invalid(source +
+                   " has its images in other files; give its URL, or create it without --shared");
   return run_on_board(call, flags, config, source);
 }
 
@@ -211,7 +217,7 @@ Result<int> bundle_create(Call& call) {
   bundle::Manifest manifest{
       "default", static_cast<uint64_t>(call.console.now().ns / seconds(1).ns), {}};
   std::string key_file, key_list_file;
-  std::string base_file;
+  std::string shared_directory;
   std::vector<std::string> archives;
   std::vector<std::string> programs, cruns, systems;
   bundles::StackOptions stacks;
@@ -232,7 +238,8 @@ Result<int> bundle_create(Call& call) {
   SiteFlags site;
   site.declare(syntax, stacks);
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
-  syntax.text(base_file, "base", "FILE", "Leave out the image data that this earlier bundle has");
+  syntax.text(shared_directory, "shared", "DIR",
+              "Put the images into this directory, for many bundles; publish it with them");
   syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
                [&manifest](const std::string& text) {
                  manifest.name = text;
@@ -254,24 +261,22 @@ Result<int> bundle_create(Call& call) {
       !site.alerts)
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
-  if (!base_file.empty() && archives.empty() && stacks.files.empty())
-    return syntax.usage_error("--base applies only to images; use --images, or leave it out");
 
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   ES_TRY(manifest.key_list, bundles::read_key_list_for(key_list_file, key));
+  bundles::SharedDirectory shared;
+  if (!shared_directory.empty()) {
+    ES_TRY(shared, bundles::SharedDirectory::open(shared_directory, paths[0], key));
+    stacks.shared = &shared;
+  }
   ES_TRY(auto contents, bundles::pack_stacks(call.console, stacks, key_file));
   ES_CHECK(add_programs(programs, cruns, contents));
   ES_CHECK(add_systems(systems, contents));
   for (const std::string& path : archives) {
-    ES_TRY(contents.emplace_back(), bundles::pack_images(path));
+    ES_TRY(contents.emplace_back(), bundles::pack_images(path, stacks.shared));
   }
   ES_CHECK(bundles::check_images_of_stacks(call.console, contents));
   ES_CHECK(bundles::set_least_version(manifest, contents));
-  if (!base_file.empty()) {
-    ES_TRY(const auto base, bundle::BundleFile::open(base_file));
-    ES_CHECK(bundles::make_deltas(base, contents));
-    manifest.base = base.header().manifest.title();
-  }
   if (site.alerts) contents.push_back(bundles::pack_alerts(*site.alerts));
   ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
   ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));

@@ -1,0 +1,110 @@
+#include "services/client/bundles/image_parts.h"
+
+#include <utility>
+
+#include "core/base/base64.h"
+#include "platform/linux/layers/block_archive.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/archive_contents.h"
+#include "services/client/engine/archives.h"
+
+namespace es::client::bundles {
+
+namespace {
+
+using LayersQuery = std::vector<std::pair<std::string, std::string>>;
+
+// Has no timeout: the node may have to copy images, and to read all its layers.
+Result<Json> ask_for_layers(EngineClient& engine, const LayersQuery& parameters) {
+  http::ClientRequest request;
+  request.method = "POST";
+  request.target = kLayersTarget + query(parameters);
+  ES_TRY(const http::Response response, engine.request(std::move(request)));
+  return json::parse(response.body);
+}
+
+Result<layers::DeltaBase> base_of_node(EngineClient& engine, const LayersQuery& parameters) {
+  ES_TRY(const Json inventory, ask_for_layers(engine, parameters));
+  layers::DeltaBase base;
+  // It does not matter here which layer has a chunk.
+  std::string chunks = from_base64(text_at(inventory, "/Chunks")).value_or("");
+  for (const Json& diff_id : value_at(inventory, "/Layers"))
+    base.add_layer(text_of(diff_id), std::exchange(chunks, {}));
+  return base;
+}
+
+Result<layers::BlockArchive> open_images(const bundle::BundleFile& file, const bundle::Part& part) {
+  ES_TRY(const layers::Block root, bundle::root_block(part));
+  return layers::BlockArchive::open(file.blocks(part), root);
+}
+
+Result<bool> lacks_layers(EngineClient& engine, const layers::BlockArchive& archive) {
+  ES_TRY(const layers::DeltaBase base, base_of_node(engine, {}));
+  return archive.has_new_layers(base);
+}
+
+// Has the node copy what the cluster has of the archive. Returns true if it still lacks a layer.
+Result<bool> copy_from_cluster(EngineClient& engine, const layers::BlockArchive& archive) {
+  ES_TRY(const bool is_incomplete, lacks_layers(engine, archive));
+  if (!is_incomplete) return false;
+  ArchiveContents contents;
+  for (const std::string_view text : archive.documents()) add_document(std::string(text), contents);
+  bool has_bases = !contents.names.empty();
+  for (const std::string& name : contents.names) {
+    ES_TRY(const Json copied, ask_for_layers(engine, {{"copy", "1"}, {"names", name}}));
+    has_bases = has_bases && flag_at(copied, "/HasBase");
+  }
+  // An image of a new name may have the layers of any other.
+  if (!has_bases) ES_CHECK(ask_for_layers(engine, {{"copy", "1"}, {"used", "1"}}));
+  return lacks_layers(engine, archive);
+}
+
+// The daemon keeps nothing of a request that ends with an error.
+Result<std::string> load_delta(EngineClient& engine, const layers::BlockArchive& archive,
+                               const LayersQuery& parameters) {
+  ES_TRY(const layers::DeltaBase base, base_of_node(engine, parameters));
+  ES_CHECK(archive.fetch(base));
+  const auto delta = archive.delta(base);
+  http::ClientRequest request = load_request(true);
+  request.upload = [&delta] { return delta->next(); };
+  ES_TRY(http::Response response, engine.request(std::move(request)));
+  return std::move(response.body);
+}
+
+}  // namespace
+
+Status fetch_images(EngineClient& engine, const bundle::BundleFile& file,
+                    const std::vector<const bundle::Part*>& parts) {
+  if (!file.is_remote()) return {};
+  std::vector<const bundle::Part*> incomplete;
+  for (const bundle::Part* part : parts) {
+    ES_TRY(const layers::BlockArchive archive, open_images(file, *part));
+    ES_TRY(const bool is_incomplete, copy_from_cluster(engine, archive));
+    if (is_incomplete) incomplete.push_back(part);
+  }
+  if (incomplete.empty()) return {};
+  ES_TRY(layers::DeltaBase base, base_of_node(engine, {{"chunks", "1"}}));
+  for (const bundle::Part* part : incomplete) {
+    ES_TRY(const layers::BlockArchive archive, open_images(file, *part));
+    ES_TRY(const auto added, archive.fetch(base));
+    for (const layers::LayerSummary& layer : added) base.add_layer(layer.diff_id, layer.chunk_list);
+  }
+  return {};
+}
+
+Result<std::string> load_image_part(EngineClient& engine, const bundle::BundleFile& file,
+                                    const bundle::Part& part) {
+  ES_TRY(const layers::BlockArchive archive, open_images(file, part));
+  ES_TRY(const bool is_incomplete, lacks_layers(engine, archive));
+  const bool uses_chunks = file.is_remote() && is_incomplete;
+  auto loaded = load_delta(engine, archive, {{"chunks", uses_chunks ? "1" : ""}});
+  const auto has_missed = [&] { return !loaded.ok() && loaded.error().code == Errc::kNotFound; };
+  // A file may have changed on the card since it was hashed.
+  if (has_missed() && uses_chunks)
+    loaded = load_delta(engine, archive, {{"chunks", "1"}, {"rehash", "1"}});
+  // Two chunks may have the same hash, or a layer may just have been removed.
+  if (has_missed()) loaded = load_delta(engine, archive, {});
+  return loaded;
+}
+
+}  // namespace es::client::bundles
