@@ -1,6 +1,7 @@
 #include "services/shared/http/client.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <array>
 #include <cstdio>
@@ -79,6 +80,9 @@ Result<Response> Client::request(const ClientRequest& request) {
     ES_CHECK(connect_());
     ES_CHECK(os::BlockingSocket(request.upload_fd, {}, nullptr).wait(POLLIN));
   }
+  // The daemon closes a connection that is idle for a minute, as during a long download.
+  if (char byte = 0; connection_ && recv(connection_.get(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+    connection_ = {};
   const bool was_connected = static_cast<bool>(connection_);
   if (!was_connected) {
     ES_TRY(connection_, connect_());

@@ -1,6 +1,7 @@
 // The blocking client, with the server in its own thread.
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -75,6 +76,24 @@ TEST_CASE("the client reconnects if the daemon closed an idle connection") {
     REQUIRE(client.request(request).ok());
     ::usleep(40'000);  // the server uses the real clock here
   }
+}
+
+TEST_CASE("a POST does not use a connection that the daemon has closed") {
+  ServerOptions options;
+  options.timeouts = {200, 200};
+  ServerThread server(std::move(options));
+  pollfd connection{-1, POLLIN, 0};
+  Client client([&] {
+    auto socket = connect_unix(server.path());
+    connection.fd = socket->get();
+    return socket;
+  });
+  ClientRequest request;
+  request.method = "POST";
+  request.target = "/echo";
+  REQUIRE(client.request(request).ok());
+  REQUIRE(poll(&connection, 1, 10'000) == 1);
+  CHECK(client.request(request).value().status == 200);
 }
 
 TEST_CASE("an upload from a descriptor") {
