@@ -198,6 +198,22 @@ void settle_releases(const state::Draft& draft, Channel& channel) {
   mark_applied(channel);
 }
 
+// The series of the cards may never get another bundle, which would end its problem.
+void retire_first_bundles(state::Draft& draft) {
+  const state::Ref<Cluster> cluster = draft.cluster();
+  for (Channel channel : cluster->channels) {
+    if (!channel.last.is_first()) continue;
+    if (!channel.has_deployed && channel.outcome != BundleOutcome::kFailed) continue;
+    const auto is_from_it = [&](const auto& one) {
+      return one.second->origin.request_id == channel.last.digest;
+    };
+    if (std::ranges::any_of(newest_releases(draft), is_from_it)) continue;
+    channel.running = {};
+    set_outcome(channel, BundleOutcome::kReplaced);
+    put_channel(draft, std::move(channel));
+  }
+}
+
 }  // namespace
 
 Status update_channel(const UpdateChannel& command, state::Draft& draft,
@@ -232,6 +248,7 @@ void accept_bundle(state::Draft& draft, const ReleaseOrigin& origin, bool has_re
     has_releases ? set_outcome(channel, BundleOutcome::kDeploying) : mark_applied(channel);
   }
   put_channel(draft, std::move(channel));
+  if (!bundle.is_first()) retire_first_bundles(draft);
 }
 
 // A release can fail its trial after a later bundle has left its stack as it was. The site then

@@ -45,12 +45,13 @@ Result<bool> needs_upgrade(EngineClient& engine, const es::bundle::Header& heade
   ES_TRY(const auto state, fetch_upgrade(engine));
   const bool is_known = channel.upgrade.contents == upgrade_contents(header);
   const bool was_rolled_out = is_known && channel.upgrade.is_complete;
-  const auto is_lost = [](const schema::UpgradeNode& node) {
-    return node.is_down &&
-           (node.step == schema::UpgradeStep::kLost || node.step == schema::UpgradeStep::kReboot);
+  // A roll-out that is stuck is replaced, and one that moves saves a download.
+  const auto is_busy = [](const schema::UpgradeNode& node) {
+    using enum schema::UpgradeStep;
+    return !node.is_down && (node.step == kTransfer || node.step == kTrial || node.step == kReboot);
   };
   if (is_known && channel.outcome == BundleOutcome::kUpgrading &&
-      std::ranges::none_of(state.nodes, is_lost))
+      std::ranges::any_of(state.nodes, is_busy))
     return unavailable("the upgrade to bundle " + state.name + " is not complete yet");
   // A node on trial reports the new version, which it may not keep.
   const bool is_unproven = is_known || state.state == UpgradeState::kRunning;

@@ -208,14 +208,13 @@ void SystemTrial::resume() {
         const upgrade::BootState state = read.ok() ? *read : upgrade::BootState{0, 0, 0};
         if (card_.running_slot() != change_.slot) {
           if (!change_.error.empty()) return end(change_.error + ", so the old one was restored");
-          if (state.trial_slot == change_.slot && state.attempts_left == 0)
-            return end(
-                "the new system did not start, did not keep its daemon running, or "
-                "lost power twice, so the old one was restored");
-          return end(
-              "the new system was not tried: the power failed, the daemon "
-              "restarted, or U-Boot could not load it",
-              UpgradeFault::kInterrupted);
+          // A system that does not start cannot be told from one that loses power.
+          return end(state.trial_slot == change_.slot && state.attempts_left == 0
+                         ? "the new system did not start, did not keep its daemon running, or "
+                           "lost power twice, so the old one was restored"
+                         : "the new system was not tried: the power failed, the daemon "
+                           "restarted, or U-Boot could not load it",
+                     UpgradeFault::kInterrupted);
         }
         // Without a trial boot, U-Boot could not load the old system, so there is no way back.
         if (state.good_slot == change_.slot || !card_.is_trial_boot()) return end("");

@@ -192,7 +192,8 @@ Status FirstDeploy::attempt() {
     return {};
   }
   ES_TRY(const Channel row, bundles::fetch_channel(engine, config::kSiteSeries));
-  const bool has_verdict = row.last.is_first() && row.outcome == BundleOutcome::kFailed;
+  const bool has_verdict = row.last.is_first() && (row.outcome == BundleOutcome::kFailed ||
+                                                   row.outcome == BundleOutcome::kReplaced);
   Status done = row.has_deployed || has_verdict ? Status() : deploy(engine);
   if (done.ok()) done = check_site_address(value_at(info, "/Swarm/FloatingAddr"));
   const NodeId self = NodeId::parse(text_at(info, "/Swarm/NodeID")).value_or(NodeId());

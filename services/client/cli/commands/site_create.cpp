@@ -13,6 +13,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "services/client/bundles/key_files.h"
+#include "services/client/bundles/least_version.h"
 #include "services/client/bundles/packing.h"
 #include "services/client/bundles/sealed_parts.h"
 #include "services/client/cli/args/alert_flags.h"
@@ -271,6 +272,7 @@ Status create_site(const Console& console, SiteRequest& request) {
   const bundle::Recipient recipient{request.name, secret.site_key.public_key};
   request.manifest.name = config::kSiteSeries;
   request.manifest.sequence = kFirstBundleSequence;
+  ES_CHECK(bundles::set_least_version(request.manifest, contents));
   ES_CHECK(bundles::address_to_site(recipient, key, request.manifest, contents));
   ES_TRY(const CardFiles cards, card_files(console, request, settings));
 

@@ -49,6 +49,11 @@ std::optional<schema::BundleReport> outcome_report(const Channel& channel) {
 void describe_channels(const state::Tables& tables, schema::Overview& out) {
   if (!tables.cluster()) return;
   for (const Channel& channel : tables.cluster()->channels) {
+    // The series of the cards is not worth a line when the site has its stacks from another one.
+    const bool is_unused =
+        channel.last.is_first() && channel.problems.empty() && !channel.claim &&
+        (channel.outcome == BundleOutcome::kNone || channel.outcome == BundleOutcome::kReplaced);
+    if (is_unused) continue;
     out.channels.push_back({channel.name, channel.running.sequence, channel.running.digest,
                             channel.last.sequence, channel.outcome, channel.cause});
     if (const auto report = outcome_report(channel)) out.bundles.push_back(*report);
