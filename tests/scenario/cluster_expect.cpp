@@ -144,6 +144,7 @@ Status ClusterScenario::expect(Line& line) {
       Handler{"board", &ClusterScenario::expect_board},
       Handler{"floating", &ClusterScenario::expect_floating},
       Handler{"reboot", &ClusterScenario::expect_reboot},
+      Handler{"channel", &ClusterScenario::expect_channel},
       Handler{"upgrade", &ClusterScenario::expect_upgrade},
   };
   ES_TRY(const std::string what, line.word("what to look at"));
@@ -482,11 +483,29 @@ Status ClusterScenario::expect_reboot(Line& line) {
   return line.finish();
 }
 
+Status ClusterScenario::expect_channel(Line& line) {
+  ES_TRY(const std::string name, line.word("a series"));
+  ES_TRY(const state::Tables* tables, world_.tables());
+  const Channel row = channel_named(tables->cluster()->channels, name);
+  const auto text_of = [](const BundleId& one) {
+    return one.empty() ? "none" : std::to_string(one.sequence);
+  };
+  ES_CHECK(expect_name(line, "running", text_of(row.running)));
+  ES_CHECK(expect_name(line, "last", text_of(row.last)));
+  ES_CHECK(expect_name(line, "claim", text_of(row.claim ? row.claim->bundle : BundleId())));
+  ES_CHECK(expect_name(line, "outcome", std::string(to_string(row.outcome))));
+  ES_CHECK(expect_name(line, "interruptions", std::to_string(row.interruption_count)));
+  ES_CHECK(expect_name(line, "problems", std::to_string(row.problems.size())));
+  ES_CHECK(expect_sentence(line, "cause", row.cause));
+  return line.finish();
+}
+
 Status ClusterScenario::expect_upgrade(Line& line) {
   ES_TRY(const state::Tables* known, world_.tables());
   const Cluster& cluster = *known->cluster();
   ES_CHECK(expect_name(line, "state", std::string(to_string(cluster.upgrade.state))));
   ES_CHECK(expect_sentence(line, "error", cluster.upgrade.error));
+  ES_CHECK(expect_name(line, "superseded", cluster.upgrade.is_superseded ? "yes" : "no"));
   ES_CHECK(expect_name(line, "level", cluster.feature_level > kFeatureLevel ? "next" : "same"));
   return line.finish();
 }

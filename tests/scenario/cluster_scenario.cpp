@@ -75,6 +75,7 @@ Status ClusterScenario::run(Line& line) {
       Handler{"hostname", &ClusterScenario::rename_board},
       Handler{"copy", &ClusterScenario::copy},
       Handler{"force-new-cluster", &ClusterScenario::force_new_cluster},
+      Handler{"channel", &ClusterScenario::channel},
       Handler{"upgrade", &ClusterScenario::upgrade},
       Handler{"announce-reboot", &ClusterScenario::announce_reboot},
       Handler{"node-reboot", &ClusterScenario::node_reboot},

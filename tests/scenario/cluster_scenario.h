@@ -71,6 +71,8 @@ class ClusterScenario {
   Status unfence_board(Line& line);
   Status rename_board(Line& line);
   Status upgrade(Line& line);
+  Status channel(Line& line);
+  static BundleId bundle_numbered(uint64_t sequence);
   Status node_reboot(Line& line);
   Status announce_reboot(Line& line);
   Status backup(Line& line);
@@ -99,6 +101,7 @@ class ClusterScenario {
   Status expect_floating(Line& line);
   Status expect_reboot(Line& line);
   Status expect_upgrade(Line& line);
+  Status expect_channel(Line& line);
   Status expect_release(Line& line);
 
   // Whether the line says expect=refused.

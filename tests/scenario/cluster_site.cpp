@@ -38,6 +38,42 @@ Status ClusterScenario::upgrade(Line& line) {
   return submit_command(line, [&] { return orchestrator::Command(command); });
 }
 
+BundleId ClusterScenario::bundle_numbered(uint64_t sequence) {
+  const std::string number = std::to_string(sequence);
+  return {sequence, "sha256:" + std::string(64 - number.size(), 'b') + number};
+}
+
+Status ClusterScenario::channel(Line& line) {
+  UpdateChannel command;
+  ES_TRY(command.name, line.word("a series"));
+  ES_TRY(const std::string action, line.word("an action"));
+  const auto actions = enum_names(ChannelAction());
+  const auto known =
+      std::ranges::find_if(actions, [&](const auto& one) { return one.name == action; });
+  if (known == actions.end()) return invalid("'" + action + "' is no action of a channel");
+  command.action = known->value;
+  ES_TRY(const uint64_t sequence, parse_number(line.optional_word().value_or("0")));
+  command.bundle = bundle_numbered(sequence);
+  ES_CHECK(world_.tables());
+  ES_TRY(const auto on, line.option("on"));
+  ES_TRY(sim::Board * manager, world_.board(on.value_or("manager/1")));
+  command.node = manager->id();
+  for (const std::string& name : line.options("overdue")) {
+    ES_TRY(sim::Board * holder, world_.board(name));
+    command.overdue = holder->id();
+  }
+  ES_TRY(const auto cause, line.option("cause"));
+  command.cause = cause.value_or("");
+  ES_TRY(const auto again, line.option("again"));
+  ES_TRY(command.reapplies, parse_switch(again.value_or("no"), "yes", "no"));
+  if (command.action == ChannelAction::kUpgrade) {
+    ES_TRY(sim::Program program, take_program(line, "v" + std::to_string(sequence)));
+    command.upgrade.contents = program.bundle = command.bundle.digest;
+    world_.cluster().upgrades().upload(*manager, program);
+  }
+  return submit_command(line, [&] { return orchestrator::Command(command); });
+}
+
 Status ClusterScenario::announce_reboot(Line& line) {
   ES_TRY(const std::string name, line.word("a node"));
   ES_TRY(sim::Board * board, world_.board(name));

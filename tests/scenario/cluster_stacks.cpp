@@ -47,6 +47,12 @@ Status ClusterScenario::stack(Line& line) {
   ES_TRY(const auto bundle, line.option("bundle"));
   ReleaseOrigin origin{request.value_or(std::to_string(++request_count_))};
   if (bundle) origin.bundle = ReleaseBundle{*bundle, request_count_};
+  ES_TRY(const auto sequence, line.option("sequence"));
+  if (sequence) {
+    if (!bundle) return invalid("'sequence' needs 'bundle'");
+    ES_TRY(origin.bundle->sequence, parse_number(*sequence));
+    origin.request_id = bundle_numbered(origin.bundle->sequence).digest;
+  }
   return submit_command(line, [&]() -> Result<Command> {
     if (verb == "rollback") {
       ES_TRY(const uint64_t number, parse_number(word.value_or("0")));

@@ -20,7 +20,8 @@ constexpr Duration kSimulatedTrialTime = seconds(8);
 orchestrator::StartUpgrade ScriptedUpgrades::upload(Board& manager, Program program) {
   if (bundles_.empty()) world_.schedule.after(kUpgradePollInterval, [this] { poll(); });
   const std::string number = std::to_string(bundles_.size() + 1);
-  program.bundle = "sha256:" + std::string(64 - number.size(), '0') + number;
+  if (program.bundle.empty())
+    program.bundle = "sha256:" + std::string(64 - number.size(), '0') + number;
   bundles_[program.bundle] = program;
   UpgradeReport report = manager.description().upgrade;
   report.bundle = program.bundle;
@@ -82,7 +83,8 @@ void ScriptedUpgrades::enter(Board& board, Phase phase, Duration time) {
 
 void ScriptedUpgrades::advance_trial(Board& board, Card& card) {
   const Trial trial = *card.trial;
-  if (board.generation() != trial.generation) return end_trial(board, "its trial was interrupted");
+  if (board.generation() != trial.generation)
+    return end_trial(board, "its trial was interrupted", UpgradeFault::kInterrupted);
   if (world_.schedule.now() < trial.until) return;
   switch (trial.phase) {
     case Phase::kAnnounced:
@@ -109,7 +111,7 @@ void ScriptedUpgrades::advance_trial(Board& board, Card& card) {
   }
 }
 
-void ScriptedUpgrades::end_trial(Board& board, const std::string& error) {
+void ScriptedUpgrades::end_trial(Board& board, const std::string& error, UpgradeFault fault) {
   Card& card = cards_[board.index()];
   if (error.empty()) card.previous = std::exchange(card.current, card.trial->program);
   card.trial.reset();
@@ -117,6 +119,7 @@ void ScriptedUpgrades::end_trial(Board& board, const std::string& error) {
   UpgradeReport report = board.description().upgrade;
   report.state = error.empty() ? UpgradeState::kCompleted : UpgradeState::kFailed;
   report.error = error;
+  report.fault = fault;
   board.report_upgrade(report);
 }
 

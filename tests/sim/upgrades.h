@@ -66,7 +66,8 @@ class ScriptedUpgrades {
   void accept(Board& board, const UpgradeOrder& order);
   void advance_trial(Board& board, Card& card);
   void enter(Board& board, Phase phase, Duration time);
-  void end_trial(Board& board, const std::string& error);
+  void end_trial(Board& board, const std::string& error,
+                 UpgradeFault fault = UpgradeFault::kBroken);
   void check_quorum(const Board& restarting);
   void check_feature_level(const Board& board);
 

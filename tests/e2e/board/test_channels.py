@@ -85,8 +85,11 @@ class Channel:
     def download(self, on="m1"):
         return pathlib.Path(self.lab[on].data_dir, "bundles", f"{self.name}.download")
 
+    def row(self):
+        return next((one for one in self.lab["m1"].get("/edgeswarm/v1/channels") if one["Name"] == self.name), {})
+
     def is_claimed(self):
-        return f"edgeswarm.bundle.{self.name}.claim" in self.lab["m1"].get("/swarm")["Spec"]["Labels"]
+        return "Claim" in self.row()
 
     def problems(self, on="m3"):
         return {kind: one["Cause"] for (kind, name), one in problems(self.lab[on]).items() if name == self.name}
@@ -221,15 +224,14 @@ def test_refused(lab, channel):
     for content, reason in ((b"<html>", "is not a bundle"), (b"\n".join([first, manifest, b"", rest]), "signature does not match"),
                             (b"", "is not a bundle"), (channel.create(key=other_key, web=service("2")), "does not trust"),
                             (older, "already has sequence 2"), (channel.create(name="other", web=service("2")), 'the name "other"'),
-                            (good[:-9], "is incomplete"), (good[:-1] + b"x", "is damaged"),
-                            (channel.create("-p", lab.binary, "-i", lab.image()), "a bundle of its own")):
+                            (good[:-9], "is incomplete"), (good[:-1] + b"x", "is damaged")):
         channel.publish(content)
         expect(channel.tick(), 1, reason)
         assert channel.tick() == (0, "")
         assert reason in channel.problems()["bundle-refused"]
         assert len(downloads(lab)) == (reason == "is damaged")
         assert len(channel.releases()) == 1 and not channel.download().exists() and not channel.is_claimed()
-    expect(channel.apply(), 1, "a bundle of its own")
+    expect(channel.apply(), 1, "is damaged")
     channel.publish(good)
     expect(channel.tick("m2"), 0, "Applied bundle")
     assert channel.problems() == {}
@@ -248,7 +250,7 @@ def test_https_redirect_and_password(lab, channel):
     assert f"m1 gets no updates: cannot fetch the file at https://{address}" in channel.problems()["bundle-unreachable"]
     before = quiet_cards(lab)
     assert channel.tick() == (0, "") and cards(lab) == before
-    texts.append(str(lab["m1"].get("/swarm")))
+    texts.append(str(channel.row()))
     channel.configure(f"https://{USER}:{PASSWORD}@{address}/moved", "certs-dir = /nowhere")
     expect(channel.tick(), 1, "certificate")
     channel.configure(f"https://{USER}:{PASSWORD}@{address}/moved")
@@ -327,6 +329,8 @@ def test_failure(lab, channel):
     expect(channel.apply(), 1, "use --again")
     expect(channel.apply(lab.write("bad.bundle", bad)), 1, "has failed in this cluster")
     assert len(channel.releases()) == count
+    expect(channel.apply("--again"), 1, "went back to release 1")
+    assert len(channel.releases()) == count + 1
     channel.publish(web=service("3"), db=database)
     expect(channel.tick("m3"), 0, "Applied bundle")
     assert channel.problems() == {}
@@ -351,16 +355,19 @@ def test_data_stays(lab, channel):
     lab["m2"].expect_refusal("have no problem", "bundle", "dismiss", channel.name)
 
 
-def test_again(lab, channel):
-    """The site lacks a secret."""
+def test_missing_secret(lab, channel):
+    """The timer tries again, without a write or a download."""
     stack = lab.write("secret.json", json.dumps({"services": {"web": service("1", secrets=["key"])},
                                                  "secrets": {"key": {"external": True}}}))
     channel.publish(channel.create("-s", f"{channel.name}={stack}"))
     expect(channel.tick(), 1, "secret create")
-    assert "secret create" in channel.problems()["bundle-failed"]
+    assert "secret create" in channel.problems()["bundle-waiting"]
+    lab.www.requests()
+    expect_silent(lab, channel)
+    assert not downloads(lab)
     lab["m1"].es("secret", "create", "key", "-", input="hush")
-    assert channel.tick() == (0, "")
-    expect(channel.apply("--again", on="m2"), 0, "Applied bundle")
+    os.unlink(f"{lab.www.root}/{channel.name}")
+    expect(channel.tick(), 0, "Applied bundle")
     assert channel.problems() == {}
 
 
