@@ -50,7 +50,7 @@ class Page:
     def __init__(self):
         self.own = definitions(headers("services/shared/schema"))
         self.known = definitions(headers("core/base", "core/model", "core/wire")) | self.own
-        self.pending = [name for name, (_, body, _) in self.own.items() if "kFields" in body] + ["Reason"]
+        self.pending = [name for name, (_, body, _) in self.own.items() if "kFields" in body] + ["Reason", "Channel", "UpdateChannel"]
 
     def type_text(self, kind):
         if wrapper := re.fullmatch(r"std::(optional|vector|map)<(?:std::string, )?(.*)>", kind):
@@ -58,7 +58,7 @@ class Page:
             return texts[wrapper[1]].format(self.type_text(wrapper[2]))
         if re.fullmatch(r"u?int\d+_t", kind):
             return "integer"
-        if kind.endswith("Id"):
+        if kind.endswith("Id") and kind != "BundleId":
             return "ID"
         if kind in SCALARS:
             return SCALARS[kind]
