@@ -1,0 +1,95 @@
+"""The files of `site create` on a stock system, with real cloud-init and no internet."""
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from lib.lan import PREFIX, SWITCH_ADDRESS
+from lib.laptop import laptop_or_skip
+from lib.stock_board import STOCK_SYSTEM, StockBoard
+from lib.waiting import wait_for
+
+COMPOSE = """services:
+  web:
+    image: busybox:latest
+    command: [sh, -c, 'echo open >/tmp/index.html; httpd -f -h /tmp']
+    ports: ["8080:80"]
+"""
+PASSWORD = "hush: '$x' \"y"
+
+
+@pytest.fixture(scope="module")
+def laptop(lab):
+    if not os.path.isdir(STOCK_SYSTEM):
+        pytest.skip("needs the Debian 13 of `./dev tools e2e`")
+    with laptop_or_skip(lab) as laptop:
+        laptop.package = laptop.build_package()
+        yield laptop
+
+
+def create(laptop, arguments, settings):
+    laptop.lab.write("laptop/all.conf", f"runtime = /usr/sbin/runc\n{settings}")
+    laptop.sh(f"edgeswarm site create --ssh-key key.pub --settings all.conf {arguments}")
+
+
+def wait_for_reboot(board):
+    error = board.boot / "edgeswarm-error.txt"
+    wait_for(f"the reboot of {board.name}", lambda: not board.is_running or error.exists(), 180, 0.2)
+    assert not error.exists(), error.read_text()
+    board.power_off()
+    board.power_on()
+
+
+def files_with(board, pattern):
+    found = subprocess.run(["grep", "-rlE", pattern, "boot", "etc", "var/log", "var/lib/cloud", "daemon.log"],
+                           cwd=board.root, capture_output=True, text=True, check=False)
+    return set(found.stdout.split())
+
+
+def test_site_forms_after_a_power_cut(lab, laptop):
+    """The second board loses its power during the installation, and with it the contents of cloud-init's files."""
+    lab.write("laptop/compose.yaml", COMPOSE)
+    number = len(lab.boards)
+    create(laptop, f"--package {laptop.package} -s shop=compose.yaml -i {lab.image()} -o shop shop "
+                   f"a={PREFIX}.{number + 1}/24 b={PREFIX}.{number + 2}/24", f"gateway = {SWITCH_ADDRESS}\n")
+    first, second = boards = [StockBoard(lab, name, laptop, f"{laptop.directory}/shop/{name}").power_on() for name in "ab"]
+    wait_for("dpkg", lambda: list(second.root.glob("upper/bin/edgeswarm*")), 180, 0.01)
+    second.power_off()
+    for pattern in ("etc/hostname", "etc/ssh/ssh_host_*", "root/.ssh/*", "etc/NetworkManager/system-connections/*",
+                    "var/lib/cloud/instances/**/*", "var/lib/cloud/data/*.json"):
+        for path in second.root.glob(pattern):
+            if path.is_file():
+                path.write_text("")
+    second.power_on()
+    for board in boards:
+        wait_for_reboot(board)
+    wait_for("the stack", lambda: laptop.call(f"timeout 3 busybox wget -qO- http://{second.ip}:8080/").stdout == "open\n", 120, 0.5)
+    assert len(laptop.sh("edgeswarm node ls -q").split()) == 2
+    for board in boards:
+        assert laptop.sh(f"ssh root@{board.ip} uname -n") == board.name
+        wait_for("no secret", lambda board=board: not files_with(board, "ESWTKN|ESWSITE"))
+    assert f"default via {SWITCH_ADDRESS}" in first.sh("ip route")
+    assert "vfat    defaults,fmask=0077 " in first.sh("cat /etc/fstab")
+    for board in boards:
+        board.power_off()
+
+
+def test_wifi_and_a_late_package(lab, laptop):
+    """A card without a package says so. NetworkManager gets the Wi-Fi, and cloud-init keeps no copy of its password."""
+    create(laptop, "-o barn barn no=192.168.7.2/24", f"wifi-ssid = Café 1\nwifi-password = {PASSWORD}\nwifi-country = no\ndns = 9.9.9.9\n")
+    board = StockBoard(lab, "no", laptop, f"{laptop.directory}/barn/no").power_on()
+    error = board.boot / "edgeswarm-error.txt"
+    assert os.path.basename(laptop.package) in wait_for("the error", lambda: error.exists() and error.read_text(), 180, 0.2)
+    board.sh("cd /boot/firmware; cloud-init schema -c user-data; cloud-init schema -t network-config -c network-config")
+    board.power_off()
+    error.unlink()
+    shutil.copy(laptop.package, board.boot)
+    wait_for_reboot(board.power_on())
+    wait_for("the cluster", lambda: board.get("/info")["Swarm"]["ControlAvailable"], 90)
+    fields = "802-11-wireless.ssid,802-11-wireless-security.psk,ipv4.addresses,ipv4.dns"
+    shown = board.sh(f"LC_ALL=C.UTF-8 nmcli -s -e no -g {fields} connection show 'site-wlan0-Café 1'")
+    assert shown.splitlines() == ["Café 1", PASSWORD, "192.168.7.2/24", "9.9.9.9"]
+    assert board.sh("nmcli radio wifi; cat /raspi-config.log") == "enabled\nnonint do_wifi_country NO"
+    assert {os.path.dirname(path) for path in files_with(board, "hush")} == {"boot/firmware", "etc/NetworkManager/system-connections"}
+    board.power_off()
