@@ -27,6 +27,7 @@ COMPOSE = """services:
 WITH_SECRET = COMPOSE + "    secrets: [wifi]\nsecrets: {wifi: {file: all.conf}}\n"
 PROVISION = "[Unit]\nBefore=edgeswarm.service ssh.service\n[Service]\nType=oneshot\nExecStart=/usr/bin/edgeswarm provision\n"
 WIFI = "wifi-ssid = Shop\nwifi-password = hush hush\n"
+CLOUD_INIT = ("user-data", "meta-data", "network-config")
 SECRET = re.compile("ESWTKN|ESWSITE")
 
 
@@ -61,7 +62,7 @@ class CardBoard(FreshBoard):
     def flash(self, files):
         for path in (self.boot, self.data_dir):
             shutil.rmtree(path, ignore_errors=True)
-        shutil.copytree(files, self.boot)
+        shutil.copytree(files, self.boot, ignore=shutil.ignore_patterns(*CLOUD_INIT))
 
     def swarm(self):
         return self.get("/info")["Swarm"]
@@ -153,7 +154,9 @@ def test_files(lab, laptop):
     first = files()
     key, cards = ".config/edgeswarm/shop.key", ".config/edgeswarm/shop-cards"
     assert set(first) - set(before) == {key, ".config/edgeswarm/contexts.json", f"{cards}/a/edgeswarm.conf", f"{cards}/a/shop.bundle",
-                                        f"{cards}/b/edgeswarm.conf", ".config/edgeswarm/shop.pub"}
+                                        f"{cards}/b/edgeswarm.conf", ".config/edgeswarm/shop.pub",
+                                        *(f"{cards}/{board}/{name}" for board in "ab" for name in CLOUD_INIT)}
+    assert "the cards get no package" in made.stderr
     assert [(home / path).stat().st_mode & 0o777 for path in (key, cards)] == [0o600, 0o700]
     assert "ssh://root@a.local ssh://root@10.0.0.2" in run("context ls").stdout
     assert "the context shop exists" in run(f"{create} -o other").stderr and files() == first

@@ -18,7 +18,8 @@ replace() { # file; its content is on standard input
 }
 
 # The dialog that asks for a user would keep the boot, and so cloud-init, from ever ending.
-systemctl mask --now userconfig.service
+systemctl mask --now userconfig.service || true
+systemctl enable getty@tty1.service || true
 timeout 300 cloud-init status --wait >/dev/null || true
 
 echo "$name" | replace /etc/hostname
@@ -33,23 +34,23 @@ rm -f /etc/ssh/sshd_config.d/rename_user.conf # a banner about that dialog
 ssh-keygen -A
 systemctl enable --now --no-block ssh.service
 
-# The radio is off until it is turned on once. raspi-config writes the country to cmdline.txt.
+# The radio is off until it is turned on once. raspi-config writes the country to cmdline.txt. A cable may work without both.
 if grep -q '^ *wifis:' $boot/network-config; then
   [ -z "$country" ] || raspi-config nonint do_wifi_country "$country" || true
   sync
-  nmcli radio wifi on
+  nmcli radio wifi on || true
 fi
 
-# The profiles become plain files of NetworkManager, which nothing writes again.
+# The profiles become plain files of NetworkManager, which nothing writes again. If netplan fails, those of cloud-init stay.
 install -D -m 600 $boot/network-config $work/etc/netplan/site.yaml
-/usr/libexec/netplan/generate --root-dir $work
+netplan generate --root-dir $work || true
 for profile in "$work"/run/NetworkManager/system-connections/netplan-*; do
+  [ -e "$profile" ] || break
   # By default, NetworkManager gives up after a few failures, and waits for somebody to enter a password.
   sed -e 's/^id=netplan-/id=site-/' -e '/^\[connection\]/a auth-retries=0\nautoconnect-retries=0' "$profile" >$work/profile
   install -D -m 600 $work/profile "/etc/NetworkManager/system-connections/site-${profile##*/netplan-}"
 done
-sync
-rm -f /etc/netplan/50-cloud-init.yaml /etc/netplan/90-NM-*.yaml
+[ ! -e $work/profile ] || rm -f /etc/netplan/50-cloud-init.yaml /etc/netplan/90-NM-*.yaml
 
 # The 32-bit system may run a 64-bit kernel, so dpkg decides.
 architecture=$(dpkg --print-architecture) package=
