@@ -20,6 +20,7 @@ es_fuzz(dns LIBS es_dns)
 es_fuzz(resolver LIBS es_dns)
 es_fuzz(arp LIBS es_model)
 es_fuzz(probe_reply LIBS es_base)
+es_fuzz(version_order LIBS es_base)
 es_fuzz(netlink
         SOURCES platform/linux/dataplane/netlink/kernel_messages.cpp platform/linux/dataplane/nftables/nft_contents.cpp
                 platform/linux/dataplane/nftables/nft_set.cpp platform/linux/dataplane/nftables/rule_evaluation.cpp

@@ -299,7 +299,7 @@ def test_window(lab, channel):
     assert channel.tick() == (0, "") and not lab.www.requests()
     channel.configure(lab.www.nginx, "bundle-window = at night")
     expect(channel.tick(), 1, "bundle-window: must be like")
-    channel.configure(lab.www.nginx, f"bundle-window = {hour}-{(hour + 2) % 24}")
+    channel.configure(lab.www.nginx, f"bundle-window = {hour}-{(hour + 2) % 24}\nnext-year = 1\nbundle-url = other=ftp://x")
     expect(channel.tick(), 0, "Applied bundle")
 
 
