@@ -188,7 +188,9 @@ Result<bool> BundleDownload::receive_rest(const bundle::Part& part, uint64_t beg
 // Keeps all parts, because the next request would bring the whole file again.
 Status BundleDownload::receive_whole_file(const bundle::Part& wanted, Body& body) {
   if (wanted.is_shared()) {
+    const std::string length = body.response().header("Content-Length");
     const bool is_damaged =
+        (!length.empty() && length != std::to_string(wanted.size_bytes)) ||
         remote_.cache_.damaged_shared_file == shared_file_version(wanted, body.response());
     ES_TRY(const bool matches, is_damaged ? false : receive_rest(wanted, 0, body));
     return matches ? Status() : mismatch(wanted, body);

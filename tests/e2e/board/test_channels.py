@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from lib.archives import archive_of_layers, random_layer
 from lib.programs import SLEEPER
 from lib.status import problems
 from lib.upgrades import Builds, upgrade_state, years
@@ -15,7 +16,7 @@ from lib.waiting import wait_for
 from lib.web_servers import PASSWORD, USER, WebServers
 
 RUNS_UNTIL_PROBLEM = 12
-HEADER_RANGE = "bytes=0-262143"
+BLOCK_BYTES = 66_000
 
 
 @pytest.fixture(scope="module")
@@ -41,14 +42,17 @@ class Channel:
                                      f"bundle-url = {self.name}={self.url}\n{more}\n")
 
     def create(self, *flags, name=None, key=None, **services):
-        """Returns the bytes of the next bundle. Without services, it has an image."""
+        """Returns the bytes of the next bundle. Without services, it has a new image."""
         self.sequence += 1
         stack = self.lab.write("stack.json", json.dumps({"services": services, "volumes": {"data": {}}}))
-        parts = flags or (("-s", f"{self.name}={stack}") if services else ("-i", self.lab.image()))
+        parts = flags or (("-s", f"{self.name}={stack}") if services else ("-i", self.new_image()))
         path = pathlib.Path(self.lab.directory, "next.bundle")
         subprocess.run([self.lab.binary, "bundle", "create", "-k", key or self.lab.builds.key, "--name", name or self.name,
                         "--sequence", str(self.sequence), *parts, path], check=True, capture_output=True)
         return path.read_bytes()
+
+    def new_image(self):
+        return self.lab.write("new.tar", archive_of_layers([random_layer(1_500_000)], "noise:1"))
 
     def publish(self, content=None, **services):
         content = self.create(**services) if content is None else content
@@ -76,11 +80,14 @@ class Channel:
         """Ends a run in the middle of its download. Returns the size of what it has stored."""
         self.configure(f"{self.lab.www.nginx}/slow")
         run = self.start_tick()
-        wait_for("a part of the bundle", lambda: self.download().exists() and self.download().stat().st_size > 200_000)
+        wait_for("a part of the bundle", lambda: self.stored_bytes() > 200_000)
         kill(run)
-        wait_for("the end of the request", lambda: any(one[3] == "bytes=0-" for one in self.lab.www.requests()))
+        wait_for("the end of the request", lambda: any(one[2] > 100_000 for one in self.lab.www.requests()))
         self.configure(self.lab.www.nginx)
-        return self.download().stat().st_size
+        return self.stored_bytes()
+
+    def stored_bytes(self):
+        return sum(512 * path.stat().st_blocks for path in self.download().glob("*"))
 
     def download(self, on="m1"):
         return pathlib.Path(self.lab[on].data_dir, "bundles", f"{self.name}.download")
@@ -146,7 +153,11 @@ def expect_silent(lab, channel):
 
 
 def downloads(lab):
-    return [one for one in lab.www.requests() if one[3] != HEADER_RANGE]
+    return [one for one in lab.www.requests() if not one[3].startswith("bytes=0-")]
+
+
+def downloaded_bytes(lab):
+    return sum(one[2] for one in downloads(lab))
 
 
 def test_once(lab, channel):
@@ -181,7 +192,8 @@ def test_resume(lab, channel):
     assert channel.tick("m2") == (0, "")
     expect(channel.apply(on="m2"), 1, "manager m1 is applying")
     expect(channel.tick(), 0, "Applied bundle")
-    assert downloads(lab) == [(lab["m1"].ip, 206, size - stored, f"bytes={stored}-")]
+    [(client, status, rest, _)] = downloads(lab)
+    assert (client, status) == (lab["m1"].ip, 206) and rest < size - stored + BLOCK_BYTES
 
 
 def test_connection_lost(lab, channel):
@@ -189,27 +201,29 @@ def test_connection_lost(lab, channel):
     content = channel.publish()
     channel.configure(f"{lab.www.nginx}/slow")
     run = channel.start_tick()
-    wait_for("a part of the bundle", lambda: channel.download().exists() and channel.download().stat().st_size > 200_000)
+    wait_for("a part of the bundle", lambda: channel.stored_bytes() > 200_000)
     os.link(f"{lab.www.root}/{channel.name}", f"{lab.www.root}/open")
     channel.publish(content)
     os.truncate(f"{lab.www.root}/open", 0)  # nginx gives up on the file that it has open
     assert b"Applied bundle" in run.communicate()[0]
-    first, second = downloads(lab)
-    assert second[3] == f"bytes={first[2]}-" and first[2] + second[2] == len(content)
+    *_, first, second = downloads(lab)
+    assert first[2] > 200_000 and first[2] + second[2] < len(content) + BLOCK_BYTES
 
 
 def test_change_between_attempts(lab, channel):
-    """Neither the start of another bundle nor a start that the card has spoilt is used."""
+    """Neither the blocks of another bundle nor one that the card has spoilt are used."""
     channel.publish()
     channel.cut_download()
-    channel.publish()
+    content = channel.publish()
     expect(channel.tick(), 0, "(sequence 2)")
-    assert [one[3] for one in downloads(lab)] == ["bytes=0-"]
+    assert downloaded_bytes(lab) == len(content.split(b"\n", 3)[3])
     channel.publish()
-    stored = channel.cut_download()
-    channel.download().write_bytes(channel.download().read_bytes()[:-9] + b"spoilt it")
+    channel.cut_download()
+    with open(next(channel.download().iterdir()), "r+b") as file:
+        file.write(b"spoilt it")
     expect(channel.tick(), 0, "(sequence 3)")
-    assert [one[3] for one in downloads(lab)] == [f"bytes={stored}-", "bytes=0-"]
+    spoilt, _ = downloads(lab)
+    assert spoilt[2] < BLOCK_BYTES
 
 
 def test_refused(lab, channel):
@@ -282,12 +296,18 @@ def test_disk_fills_during_download(lab, channel):
     machine.run("mount", "-t", "tmpfs", "-o", "size=80M", "tmpfs", directory)
     try:
         run = channel.start_tick()
-        wait_for("the download", lambda: machine.run("ls", directory).stdout)
+        wait_for("the download", lambda: int(machine.run("du", "-sk", directory).stdout.split()[0]) > 100)
         machine.run("cp", "/dev/zero", directory / "filler", check=False)
         assert b"No space left" in b"".join(run.communicate()) and run.returncode == 1
         assert machine.run("ls", directory).stdout == "filler\n"
     finally:
         machine.run("umount", directory)
+    expect(channel.tick("m2"), 0, "Applied bundle")
+
+
+def test_abandoned_claim(channel):
+    channel.publish()
+    channel.cut_download()
     assert [channel.tick("m2") for _ in range(RUNS_UNTIL_PROBLEM)] == RUNS_UNTIL_PROBLEM * [(0, "")]
     expect(channel.tick("m2"), 0, "Applied bundle")
 
@@ -309,7 +329,7 @@ def test_url_by_hand(lab, channel):
     for board in ("w1", "m2"):
         expect(channel.apply("--name", channel.name, channel.url, on=board), 0, "Applied bundle")
         expect(channel.apply("--name", channel.name, channel.url, on=board), 0, "is already applied")
-    assert len(downloads(lab)) == 2
+    assert {one[0] for one in downloads(lab)} == {lab["w1"].ip, lab["m2"].ip}
 
 
 def test_failure(lab, channel):
