@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# usage: ./dev bench card|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|releases|status|store|system [COUNT]
+# usage: ./dev bench card|channel|create|exec|failover|grow|idle|images|memory|mirror|move|network|per_byte|pull|releases|status|store|system [COUNT]
 #
 # Measure a build, and compare it with the targets in docs/BENCHMARKS.md. COUNT is the number of
 # runs (default: create 9, exec 30, failover 10, grow 9, network 5, pull 5, store 15), of seconds (default:
@@ -8,6 +8,8 @@
 # therefore, the output includes the load.
 #   card       time, bytes written and the longest fsync of a deploy and an update on a model of an SD
 #              card, compared with Docker Swarm
+#   channel    bytes, requests and time of releases from a web server that is 150 ms away; time of a
+#              bundle with shared images
 #   create     time until 1 and 50 tasks of a new service run; the same number of `crun run` alone
 #   exec       time of `exec true` in a task of the same node and of another, compared with Docker
 #   failover   time until a write succeeds after the leader was killed, and until tasks run on
@@ -39,9 +41,9 @@ root=$(cd "$here/../.." && pwd)
 case ${1:-} in
   memory) ES_MEMORY_SECONDS=${2:-120} exec "$root/dev" qemu memory ;;
   system) exec "$root/dev" qemu system ;;
-  card | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
+  card | channel | create | exec | failover | grow | idle | images | mirror | move | network | per_byte | pull | releases | status | store) ;;
   -h | --help) sed -n '2,/^[^#]/{/^#/s/^# \{0,1\}//p}' "$0"; exit 0 ;;
-  *) echo "bench: choose card, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
+  *) echo "bench: choose card, channel, create, exec, failover, grow, idle, images, memory, mirror, move, network, per_byte, pull, releases, status, store or system; see ./dev bench --help" >&2; exit 2 ;;
 esac
 "$root/dev" setup tests
 [[ -n ${EDGESWARM:-} || -x $root/build/x86_64/edgeswarm ]] || "$root/dev" build x86_64 edgeswarm
