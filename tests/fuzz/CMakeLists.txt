@@ -47,6 +47,7 @@ set(image_sources services/shared/images/archive_plan.cpp services/shared/images
                   services/shared/images/manifest.cpp services/shared/images/platform_match.cpp services/shared/images/reference.cpp
                   services/shared/images/saved_digests.cpp services/shared/images/variants.cpp)
 es_fuzz(archive SOURCES ${image_sources} LIBS es_json es_linux_layers)
+es_fuzz(block_archive LIBS es_linux_layers)
 es_fuzz(layer_delta LIBS es_linux_layers)
 es_fuzz(volume_pass LIBS es_linux_mirrors)
 es_fuzz(image_reference SOURCES services/shared/images/reference.cpp LIBS es_model)

@@ -1,8 +1,10 @@
-// Segments, frames, the chunk index and delta archives.
+// Segments, frames, the chunk index, delta archives and block archives.
 
 #include <doctest.h>
 
 #include "core/base/prng.h"
+#include "platform/linux/layers/block_archive.h"
+#include "platform/linux/layers/block_archive_writer.h"
 #include "platform/linux/layers/delta_writer.h"
 #include "platform/linux/layers/rebuilt_layer.h"
 #include "platform/linux/layers/tar_segmenter.h"
@@ -271,6 +273,73 @@ TEST_CASE("frames that would make no progress, or are not frames, are refused") 
   CHECK(decode_frame("", nullptr).error().code == Errc::kInvalid);
   const Segment segment{std::string(64, 'x'), {{0, 64}}, true};
   CHECK(decode_frame(encode_frame(segment, "\xff\xff"), nullptr).error().code == Errc::kNotFound);
+}
+
+struct BlocksInMemory final : BlockSource {
+  Status fetch(std::vector<Block> blocks) override {
+    for (const Block& block : blocks) {
+      if (fetched.insert(block.offset).second) fetched_bytes += block.size_bytes;
+    }
+    return {};
+  }
+  Result<std::string> read(const Block& block) override {
+    const std::string content = bytes.substr(static_cast<size_t>(block.offset), block.size_bytes);
+    REQUIRE((fetched.contains(block.offset) && block.matches(content)));
+    return content;
+  }
+
+  std::string bytes;
+  std::set<uint64_t> fetched;
+  size_t fetched_bytes = 0;
+};
+
+TEST_CASE("a node reads only the blocks that it lacks, and gets the same layer") {
+  if (!is_root()) return;
+  const struct {
+    int stored_version;  // 0: none
+    size_t max_bytes;
+  } cases[] = {{0, 21 * kFileChunkBytes}, {1, 6'000}, {2, 300}};
+  for (const auto& one : cases) {
+    CAPTURE(one.stored_version);
+    StoredLayers node;
+    DeltaBase base;
+    if (one.stored_version != 0) {
+      const std::string diff_id = node.add(app_layer(one.stored_version));
+      base.add_layer(diff_id, node.store.chunk_index()->hashes());
+    }
+    const std::string tar = TarBuilder().file("layer", app_layer(2)).file("index", "{}").finish();
+    TextSource source(tar);
+    auto owner = std::make_unique<BlocksInMemory>();
+    BlocksInMemory& blocks = *owner;
+    const auto root = write_block_archive(source, [&](std::string_view bytes) {
+      blocks.bytes += bytes;
+      return Status();
+    });
+    const BlockArchive archive = BlockArchive::open(std::move(owner), root.value()).value();
+    REQUIRE(archive.fetch(base).ok());
+    CHECK(blocks.fetched_bytes <= one.max_bytes);
+    const auto contents = node.read(read_all(*archive.delta(base), 1 << 24).value()).value();
+    CHECK(contents.documents.at("index") == "{}");
+    CHECK(contents.layers.at("layer").diff_id == digest_of(app_layer(2)));
+  }
+}
+
+TEST_CASE("blocks share a request if that costs few bytes") {
+  const struct {
+    uint32_t block_count;  // of 10,000 bytes
+    uint32_t gap_bytes;
+    size_t request_count;
+  } cases[] = {{0, 0, 0}, {9, 2'000, 1}, {9, 3'000, 9}, {1000, 3'000, 64}, {1000, 50'000, 900}};
+  for (const auto& one : cases) {
+    std::vector<Block> blocks;
+    for (uint64_t i = 0; i < one.block_count; ++i)
+      blocks.push_back({i * (10'000 + one.gap_bytes), 10'000});
+    const auto runs = coalesce(blocks);
+    CHECK(runs.size() == one.request_count);
+    size_t count = 0;
+    for (const auto& run : runs) count += run.size();
+    CHECK(count == blocks.size());
+  }
 }
 
 }  // namespace

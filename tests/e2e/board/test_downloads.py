@@ -1,0 +1,213 @@
+"""A site fetches only what its cluster lacks (docs/guide/downloads.md)."""
+import json
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+
+import pytest
+
+from lib.archives import archive_of_layers, busybox_layer
+from lib.programs import SLEEPER
+from lib.releases import release_layer
+from lib.waiting import wait_for
+from lib.web_servers import PASSWORD, USER, WebServers
+
+FILE_BYTES = 20_000  # an image has a hundred files, and each build changes one
+SMALL_BYTES = 8_000  # for the header, a stack, and the documents of the images
+
+
+@pytest.fixture(scope="module")
+def lab(lab):
+    lab.www = WebServers(lab)
+    lab.form(with_image=False, workers=())
+    lab.key = f"{lab.directory}/key"
+    lab.settings = bundle(lab, "key", lab.key)
+    lab.sequence = 0
+    return lab
+
+
+def bundle(lab, *args):
+    return subprocess.run([lab.binary, "bundle", *args], check=True, capture_output=True, text=True).stdout
+
+
+def files_of(seed):
+    noise = random.Random(seed)
+    return [(f"app/{number}", noise.randbytes(FILE_BYTES)) for number in range(100)]
+
+
+def image(lab, name, build, seed=None, runs=False):
+    layers = [busybox_layer(lab)] * runs + [release_layer(files_of(seed or name), build)]
+    return "-i", lab.write(f"{name}.tar", archive_of_layers(layers, f"{name}:{build}"))
+
+
+def stack(lab, name, **more):
+    web = {"image": name, "command": SLEEPER, "environment": [f"V={lab.sequence}"], "stop_grace_period": "0s",
+           "deploy": {"placement": {"constraints": ["node.hostname==m1"]}}, **more}
+    secrets = {one: {"external": True} for one in more.get("secrets", ())}
+    return "-s", "shop=" + lab.write("project/shop.json", json.dumps({"services": {"web": web}, "secrets": secrets}))
+
+
+def publish(lab, *flags):
+    lab.sequence += 1
+    path = pathlib.Path(lab.www.root, "sites/a.bundle")
+    path.parent.mkdir(exist_ok=True)
+    bundle(lab, "create", "-k", lab.key, "--sequence", str(lab.sequence), *flags, path)
+    lab.www.publish("sites/a.bundle", path.read_bytes())
+    return path
+
+
+def settings(lab, base):
+    return lab.write("conf", f"{lab.settings}bundle-url = {base}/sites/a.bundle\n")
+
+
+def tick(lab, on="m1", text="Applied bundle", base=WebServers.nginx):
+    """Returns the size of each response."""
+    lab.www.requests()
+    result = lab[on].on_board("bundle", "apply", "--config", settings(lab, base), "--scheduled")
+    assert text in result.stdout + result.stderr, result
+    return [one[2] for one in lab.www.requests()]
+
+
+def await_report(lab, name):
+    wait_for(f"the report of {name}", lambda: lab["m3"].get(f"/edgeswarm/v1/loaded-images?names={name}"))
+
+
+def flip(path, offset):
+    with open(path, "r+b") as file:
+        byte = os.pread(file.fileno(), 1, offset)[0]
+        os.pwrite(file.fileno(), bytes([byte ^ 1]), offset)
+
+
+@pytest.mark.parametrize("name", ["app", "renamed"])
+def test_whichever_manager_asks(lab, name):
+    """A rebuild after a missed one, and then a changed variable, each on a manager that runs no task."""
+    size = publish(lab, *image(lab, "app", 1, name, True), *stack(lab, "app:1")).stat().st_size
+    first = tick(lab)
+    assert len(first) <= 7 and sum(first) < size + SMALL_BYTES
+    rebuilt = image(lab, name, 3, name, True)
+    publish(lab, *rebuilt, *stack(lab, f"{name}:3"))
+    lacking, other = sorted(("m2", "m3"), key=lambda one: len(lab[one].get("/images/json")))
+    assert sum(tick(lab, lacking)) < 2 * FILE_BYTES
+    assert lab["m1"].es("exec", "shop_web", "head", "-n1", "/app/99") == "release 3"
+    publish(lab, *rebuilt, *stack(lab, f"{name}:3"))
+    last = tick(lab, other)
+    assert len(last) == 3 and sum(last) < SMALL_BYTES
+
+
+def test_platforms_and_bound_directory(lab):
+    for name, content in files_of("bound"):
+        lab.write(f"project/{name}", content)
+    images = ("-i", lab.image("both:1"), "-i", lab.image("both:1", "arm/v7"))
+    pins = set()
+    for board in ("m1", "m2", "m3"):
+        publish(lab, *images, *stack(lab, "both:1", volumes=["./app:/app:ro"]))
+        assert sum(tick(lab, board)) < 2 * SMALL_BYTES or board == "m1"
+        pins.add(lab[board].get("/services/shop_web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"])
+    assert len(pins) == 1
+
+
+def test_archives_with_the_same_files(lab):
+    size = publish(lab, *image(lab, "one", 1), *image(lab, "two", 2, "one")).stat().st_size
+    assert sum(tick(lab)) < 0.55 * size
+
+
+def test_missing_secret(lab):
+    publish(lab, *image(lab, "waits", 1, runs=True), *stack(lab, "waits:1", secrets=["key"]))
+    tick(lab, text="secret create")
+    lab["m1"].es("secret", "create", "key", "-", input="hush")
+    assert tick(lab) == [0]
+
+
+def test_damaged_file_on_the_card(lab):
+    publish(lab, *image(lab, "worn", 1))
+    tick(lab)
+    lab["m1"].request("POST", "/edgeswarm/v1/layers?chunks=1")
+    content = files_of("worn")[7][1]
+    stored = pathlib.Path(lab["m1"].data_dir, "images/objects").rglob("*")
+    flip(next(one for one in stored if one.is_file() and one.read_bytes() == content), 9)
+    publish(lab, *image(lab, "worn", 2))
+    assert 2 * FILE_BYTES < sum(tick(lab)) < 3 * FILE_BYTES
+
+
+def test_damaged_block_on_the_server(lab):
+    flip(publish(lab, *image(lab, "changed", 1)), 1_000_000)
+    tick(lab, text="is damaged or was changed")
+    assert tick(lab, text="") == [0] and "changed" not in lab["m1"].es("image", "ls")
+
+
+def test_file_replaced_in_the_middle(lab):
+    """It is overwritten in place, which is no reason to refuse the new one."""
+    old = publish(lab, *image(lab, "old", 1)).read_bytes()
+    path = publish(lab, *image(lab, "new", 1))
+    new, board = path.read_bytes(), lab["m1"]
+    lab.www.publish("sites/a.bundle", old)
+    run = board.machine.start(board.binary, "--run-dir", board.run_dir, "bundle", "apply", "--scheduled",
+                              "--config", settings(lab, f"{lab.www.nginx}/slow"), output=subprocess.PIPE)
+    wait_for("the download", lambda: list(pathlib.Path(board.data_dir).glob("bundles/*.download/*")))
+    with open(path, "r+b") as file:
+        file.write(new)
+        file.truncate()
+    assert b"cannot fetch" in b"".join(run.communicate())
+    tick(lab, text="Loaded image: new:1")
+
+
+def test_server_without_ranges(lab):
+    """One request is for the header, and one for all parts."""
+    publish(lab, *image(lab, "whole", 1), *image(lab, "more", 1))
+    assert len(tick(lab, base=f"{lab.www.nginx}/whole")) == 2
+
+
+def test_long_header(lab):
+    publish(lab, *30 * image(lab, "long", 1), "--shared", f"{lab.www.root}/sites")
+    tick(lab)
+
+
+def test_shared_images(lab):
+    """A file that is missing or damaged is asked for again. The requests have the password, and follow redirects."""
+    base = lab.www.nginx.replace("//", f"//{USER}:{PASSWORD}@") + "/moved"
+    directory = pathlib.Path(lab.www.root, "images")
+    path = publish(lab, *image(lab, "shared", 1), "--shared", directory)
+    [file] = directory.glob("[!.]*")
+    assert path.stat().st_size < 1000 and f"../images/{file.name}" in bundle(lab, "inspect", path)
+    hidden = file.rename(directory / "hidden")
+    tick(lab, text="404 for its shared file", base=base)
+    flip(hidden.rename(file), 1_000_000)
+    tick(lab, text="is damaged", base=base)
+    flip(file, 1_000_000)
+    assert sum(tick(lab, base=base)) < 1_100_000
+    await_report(lab, "shared:1")
+    publish(lab, *image(lab, "shared", 2), "--shared", directory)
+    assert sum(tick(lab, "m2")) < 2 * FILE_BYTES
+
+    publish(lab, *image(lab, "shared", 3), "--shared", directory)
+    stick = shutil.copytree(path.parent, f"{lab.directory}/stick/sites")
+    words = ("bundle", "apply", "--config", settings(lab, base), f"{stick}/a.bundle")
+    assert "without its shared file" in lab["m3"].on_board(*words).stderr
+    shutil.copytree(directory, f"{lab.directory}/stick/images")
+    assert "Loaded image: shared:3" in lab["m3"].on_board(*words).stdout
+
+
+def test_cache_of_shared_images(lab):
+    directory = pathlib.Path(lab.www.root, "cached")
+
+    def share(archive):
+        """`inspect` verifies the file."""
+        return directory / bundle(lab, "inspect", publish(lab, "-i", archive, "--shared", directory)).split("/")[-1].strip()
+    archive = image(lab, "cached", 1)[1]
+    first = share(archive)
+    written = first.stat().st_mtime_ns
+    assert share(archive).stat().st_mtime_ns == written
+    flip(first, 99)
+    os.utime(first, ns=(written, written))
+    assert share(archive) == first
+
+    entry, before = next(directory.glob(".cache/*")).read_bytes(), os.stat(archive)
+    pathlib.Path(archive).write_bytes(pathlib.Path(archive).read_bytes().replace(b"cached:1", b"cached:2"))
+    os.utime(archive, ns=(before.st_atime_ns, before.st_mtime_ns))
+    second = share(archive)
+    assert second != first
+    for path in directory.glob(".cache/*"):
+        path.write_bytes(entry)
+    assert share(archive) == second
