@@ -151,10 +151,11 @@ struct ReleaseBundle {
   std::string series;
   uint64_t sequence = 0;
   uint64_t key_list = 0;  // as in BundleId
+  bool prunes = false;    // The request removes the stacks of the series that it lacks.
 
-  static constexpr auto kFields = field_list(field(1, "Series", &ReleaseBundle::series),
-                                             field(2, "Sequence", &ReleaseBundle::sequence),
-                                             field(10, "KeyList", &ReleaseBundle::key_list));
+  static constexpr auto kFields = field_list(
+      field(1, "Series", &ReleaseBundle::series), field(2, "Sequence", &ReleaseBundle::sequence),
+      field(3, "Prune", &ReleaseBundle::prunes), field(10, "KeyList", &ReleaseBundle::key_list));
   bool operator==(const ReleaseBundle&) const = default;
 };
 
@@ -198,6 +199,10 @@ struct StackRelease {
   // The release is a rollback to versions that had succeeded before the running ones were deployed.
   bool is_downgrade = false;
   ReleaseTrial trial;
+
+  // A bundle removes a stack by a release without services (docs/decisions/0097).
+  bool is_removal() const { return services.empty(); }
+  bool has_removed_stack() const { return is_removal() && phase == ReleasePhase::kSucceeded; }
 
   static constexpr auto kFields = field_list(
       field(1, "ID", &StackRelease::id), field(2, "Meta", &StackRelease::meta),

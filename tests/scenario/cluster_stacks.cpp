@@ -46,7 +46,7 @@ Status ClusterScenario::stack(Line& line) {
   ES_TRY(const auto request, line.option("request"));
   ES_TRY(const auto bundle, line.option("bundle"));
   ReleaseOrigin origin{request.value_or(std::to_string(++request_count_))};
-  if (bundle) origin.bundle = ReleaseBundle{*bundle, request_count_};
+  if (bundle) origin.bundle = ReleaseBundle{*bundle, request_count_, 0, word == "prune"};
   ES_TRY(const auto sequence, line.option("sequence"));
   if (sequence) {
     if (!bundle) return invalid("'sequence' needs 'bundle'");

@@ -14,6 +14,7 @@
 #include "core/orchestrator/releases/planning.h"
 #include "core/orchestrator/releases/release_supervisor.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/orchestrator/releases/stack_removal.h"
 #include "core/placement/data_group.h"
 #include "core/state/affinity.h"
 #include "core/state/bounds.h"
@@ -163,6 +164,8 @@ Status check_no_second_writer(const Draft& draft, const CommandContext& context,
 bool changes_nothing(const Releases& earlier, const StackRelease& release) {
   if (earlier.empty() || earlier.back()->phase != ReleasePhase::kSucceeded) return false;
   if (!has_same_versions(release, *earlier.back()) || !release.pruned.empty()) return false;
+  // A stack that has moved to this series must not be pruned by its former one.
+  if (release.origin.bundle && release.origin.bundle->series != series_of(earlier)) return false;
   return std::ranges::all_of(
       release.plans, [](const ServicePlan& plan) { return plan.change == ServiceChange::kNone; });
 }
@@ -175,10 +178,17 @@ bool only_starts_ended(const StackRelease& release) {
   return ended > 0 && ended + count(ServiceChange::kNone) == std::ssize(release.plans);
 }
 
+// A stack that a bundle has removed begins anew, as after `stack rm`.
+Releases history_for_next_release(const Draft& draft, const std::string& stack) {
+  const Releases releases = releases_of(draft, stack);
+  return !releases.empty() && releases.back()->has_removed_stack() ? Releases() : releases;
+}
+
 // A stopped stack starts with its new versions, each in its turn.
 void begin_release(Draft& draft, StackRelease release, WallTime wall) {
   end_trial(draft, release.stack, wall);
-  const Releases earlier = releases_of(draft, release.stack);
+  const Releases earlier = history_for_next_release(draft, release.stack);
+  if (earlier.empty()) remove_releases(draft, release.stack);
   // A release that only repeats the steps has no trial that could clear these versions.
   if (!earlier.empty() && earlier.back()->trial.state == TrialState::kEndedCrashing &&
       has_same_versions(release, *earlier.back()))
@@ -204,6 +214,7 @@ void begin_release(Draft& draft, StackRelease release, WallTime wall) {
     mark_superseded_images(draft, (*oldest)->loaded_images);
   }
   for (const Ref<Service>& service : services_of(draft, release.stack)) {
+    if (release.is_removal()) break;  // If it fails, the stack must still be stopped.
     if (service->stopped_by == StoppedBy::kUser && !is_one_off(*service->spec.task))
       edit_service(draft, service->id, [](Service& one) { one.stopped_by = StoppedBy::kRelease; });
   }
@@ -240,8 +251,10 @@ Result<CommandResult> submit_release(const SubmitRelease& command, Draft& draft,
   Draft scratch = draft;
   std::set<std::string> stacks;
   std::map<std::string, StackRelease> accepted;
+  ES_TRY(const std::vector<StackRelease> removals, plan_removals(draft, command, context));
+  for (const StackRelease& removal : removals) scratch.put(accepted[removal.stack] = removal);
   for (const StackRelease& requested : command.releases) {
-    const Releases earlier = releases_of(draft, requested.stack);
+    const Releases earlier = history_for_next_release(draft, requested.stack);
     if (is_repeated(earlier, origin)) return result;
     if (requested.stack.empty() || requested.services.empty() ||
         requested.origin.request_id.empty())
@@ -349,9 +362,7 @@ void leave_release(Draft& draft, const Service& service) {
 }
 
 void remove_unused_releases(Draft& draft, const std::string& stack) {
-  if (stack.empty() || !services_of(draft, stack).empty()) return;
-  for (const Ref<StackRelease>& release : releases_of(draft, stack))
-    draft.remove<StackRelease>(release->id);
+  if (!stack.empty() && services_of(draft, stack).empty()) remove_releases(draft, stack);
 }
 
 }  // namespace es::orchestrator

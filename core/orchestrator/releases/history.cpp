@@ -24,6 +24,11 @@ Releases releases_of(const state::Draft& draft, const std::string& stack) {
   return releases;
 }
 
+void remove_releases(state::Draft& draft, const std::string& stack) {
+  for (const ReleaseRef& release : releases_of(draft, stack))
+    draft.remove<StackRelease>(release->id);
+}
+
 std::map<std::string, state::Ref<StackRelease>> newest_releases(const state::Draft& draft) {
   std::map<std::string, state::Ref<StackRelease>> newest;
   for (const state::Ref<StackRelease>& one : draft.all<StackRelease>()) {

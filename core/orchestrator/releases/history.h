@@ -6,6 +6,7 @@
 namespace es::orchestrator {
 
 Releases releases_of(const state::Draft& draft, const std::string& stack);
+void remove_releases(state::Draft& draft, const std::string& stack);
 
 // Returns the newest release of each stack, by the name of the stack.
 std::map<std::string, state::Ref<StackRelease>> newest_releases(const state::Draft& draft);

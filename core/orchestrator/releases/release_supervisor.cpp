@@ -10,6 +10,7 @@
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/releases/undo.h"
 
 namespace es::orchestrator {
@@ -279,6 +280,8 @@ void ReleaseSupervisor::watch_trial(Round& round, std::vector<StackRelease>& rel
 // The releases of one request enter each phase together.
 void ReleaseSupervisor::advance_request(Round& round, std::vector<StackRelease>& releases) {
   using enum ReleasePhase;
+  // A removal goes back last, when it is known which of the other services stay.
+  std::ranges::stable_partition(releases, [](const auto& one) { return !one.is_removal(); });
   const auto find_failed = [&] {
     return std::ranges::find(releases, kRollingBack, &StackRelease::phase);
   };
@@ -293,7 +296,13 @@ void ReleaseSupervisor::advance_request(Round& round, std::vector<StackRelease>&
     for (StackRelease& release : releases) release.phase = kUpdating;
     if (finish_all(kUpdating, &ReleaseSupervisor::update)) {
       const bool has_trial = std::ranges::any_of(releases, needs_trial);
+      const bool is_whole = has_whole_request_succeeded(round.draft, releases);
       for (StackRelease& release : releases) {
+        if (release.is_removal() && !is_whole) {
+          release.cause = "another command has taken over a stack of its bundle";
+          end_release(release, kReplaced);
+          continue;
+        }
         finish_success(round, release, has_trial);
         trials_.try_emplace(release.id, round);
       }
@@ -317,7 +326,7 @@ bool ReleaseSupervisor::run(Round& round) {
     }
     if (!is_under_way(release->phase)) continue;
     is_dirty_ = true;
-    if (!is_stack_stopped(round.draft, stack))
+    if (release->is_removal() || !is_stack_stopped(round.draft, stack))
       requests[release->origin.request_id].push_back(*release);
   }
   for (auto& [id, releases] : requests) {
@@ -330,6 +339,9 @@ bool ReleaseSupervisor::run(Round& round) {
   for (auto& [id, releases] : requests_on_trial) watch_trial(round, releases);
   settle_channels(round.draft);
   end_rollouts(round);
+  size_t state_bytes = 0;
+  for (const auto& [stack, release] : newest_releases(round.draft))
+    finish_removal(round.draft, {round.liveness, round.wall, round.prng, state_bytes}, *release);
   std::erase_if(trials_, [&](const auto& one) {
     const Ref<StackRelease> release = round.draft.find<StackRelease>(one.first);
     return !release || release->trial.state != TrialState::kRunning;

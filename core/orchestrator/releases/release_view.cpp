@@ -5,6 +5,7 @@
 #include "core/model/static_address.h"
 #include "core/orchestrator/releases/image_pulls.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/orchestrator/releases/stack_removal.h"
 #include "core/placement/data_group.h"
 #include "core/placement/filter.h"
 #include "core/state/new_task.h"
@@ -20,6 +21,16 @@ bool takes_static_address(const state::Draft& draft, const ServiceSpec& spec) {
     }
   }
   return false;
+}
+
+// Returns the services that go when the release has succeeded.
+std::vector<state::Ref<Service>> pruned_services(const state::Draft& draft,
+                                                 const StackRelease& release) {
+  std::vector<state::Ref<Service>> services = departing_services(draft, release);
+  for (const std::string& name : release.pruned) {
+    if (const auto old = draft.service_by_name(name)) services.push_back(old);
+  }
+  return services;
 }
 
 }  // namespace
@@ -143,10 +154,8 @@ std::string ReleaseView::placement_obstacle(size_t index) const {
     return {};
   if (member.service) stopping.push_back(member.service);
   // The pruned services give way to a task that needs their room.
-  for (const std::string& name : release_.pruned) {
-    if (const auto old = draft_.service_by_name(name);
-        old && std::ranges::count(stopping, old) == 0)
-      stopping.push_back(old);
+  for (const state::Ref<Service>& old : pruned_services(draft_, release_)) {
+    if (std::ranges::count(stopping, old) == 0) stopping.push_back(old);
   }
   if (!finds_node(member, stopping)) return "no node that is up can run it";
   for (size_t i = 0; i < members_.size(); ++i) {
@@ -208,11 +217,10 @@ std::vector<state::Ref<Service>> ReleaseView::services_to_stop_first(size_t inde
            state::needs_node(*task) && liveness_.of(old->node_id) == NodeState::kReady &&
            placement::fits_in_place_of(draft_, *task, *old);
   };
-  for (const std::string& name : release_.pruned) {
-    const state::Ref<Service> old = draft_.service_by_name(name);
-    if (old && (placement::shares_data(*old->spec.task, *member.spec.task) ||
-                (uses_host(old->spec) && uses_host(member.spec)) ||
-                std::ranges::any_of(draft_.tasks_of_service(old->id), has_needed_room)))
+  for (const state::Ref<Service>& old : pruned_services(draft_, release_)) {
+    if (placement::shares_data(*old->spec.task, *member.spec.task) ||
+        (uses_host(old->spec) && uses_host(member.spec)) ||
+        std::ranges::any_of(draft_.tasks_of_service(old->id), has_needed_room))
       found.push_back(old);
   }
   return found;

@@ -10,6 +10,7 @@
 #include "core/orchestrator/releases/ended_slots.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_progress.h"
+#include "core/orchestrator/releases/stack_removal.h"
 #include "core/orchestrator/slot.h"
 
 namespace es::orchestrator {
@@ -127,12 +128,20 @@ Result<CommandResult> change_with_undo(Draft& draft, const CommandContext& conte
   return result;
 }
 
-// Takes the ports of `spec` from each other service of the stack for which gives_up(service, port).
+// Returns the services among which the release may move a port.
+std::vector<Ref<Service>> port_holders(const Draft& draft, const StackRelease& release) {
+  std::vector<Ref<Service>> services = services_of(draft, release.stack);
+  std::ranges::copy(departing_services(draft, release), std::back_inserter(services));
+  std::ranges::copy(arriving_services(draft, release), std::back_inserter(services));
+  return services;
+}
+
+// Takes the ports of `spec` from each other one of these for which gives_up(service, port).
 template <class GivesUp>
 Status take_ports(Draft& draft, const CommandContext& context, const StackRelease& release,
                   const ServiceSpec& spec, GivesUp gives_up) {
   if (!spec.endpoint || spec.endpoint->ports.empty()) return {};
-  for (const Ref<Service>& other : services_of(draft, label_value(spec.labels, kStackLabel))) {
+  for (const Ref<Service>& other : port_holders(draft, release)) {
     const auto is_taken = [&](const PublishedPort& port) {
       return other->spec.name != spec.name && publishes_port(spec, port) && gives_up(*other, port);
     };
@@ -184,7 +193,7 @@ ServiceSpec without_ports_of_others(const Draft& draft, const StackRelease& rele
   if (!spec.endpoint || !release.plans[index].has_new_version() || mounts_data(*spec.task) ||
       (own && own->spec.task->container == spec.task->container))
     return spec;
-  for (const Ref<Service>& other : services_of(draft, release.stack)) {
+  for (const Ref<Service>& other : port_holders(draft, release)) {
     std::erase_if(spec.endpoint->ports, [&](const PublishedPort& port) {
       return port.mode == PublishMode::kIngress && port.published != 0 &&
              gives_up_in(release)(*other, port) &&
@@ -288,7 +297,9 @@ Status take_endpoint_back(Draft& draft, const CommandContext& context, const Sta
            other.rollout->undo != UndoAction::kNone && !keeps_new_version(other.rollout->undo);
   }));
   return take_ports(
-      draft, context, release, old, [](const Service& other, const PublishedPort& port) {
+      draft, context, release, old, [&](const Service& other, const PublishedPort& port) {
+        // A new stack stays after its failure, but must not keep the port of the one that returns.
+        if (release.is_removal()) return true;
         if (!other.rollout || keeps_new_version(other.rollout->undo)) return false;
         const bool has_old_version = other.rollout->undo == UndoAction::kNone ||
                                      other.rollout->stage == RolloutStage::kRolledBack;

@@ -5,6 +5,7 @@
 #include "core/orchestrator/commands/service_commands.h"
 #include "core/orchestrator/releases/history.h"
 #include "core/orchestrator/releases/service_changes.h"
+#include "core/orchestrator/releases/stack_removal.h"
 #include "core/placement/data_group.h"
 #include "core/state/reservations.h"
 
@@ -144,6 +145,7 @@ class ReleaseUndo {
         return other != service && is_suspended(*other) && holds_data_of(*other, *service);
       };
       if (std::ranges::any_of(services, is_closing_its_data)) continue;
+      if (std::ranges::any_of(arriving_services(draft_, release_), is_closing_its_data)) continue;
       edit_service(draft_, service->id,
                    [](Service& after) { after.stopped_by = StoppedBy::kNobody; });
     }
@@ -167,6 +169,12 @@ class ReleaseUndo {
   // A pruned service must not open data that a service which stays has taken over, in this release or
   // in one that it has replaced.
   bool has_successor(const ServiceSpec& old) const {
+    for (const Ref<Service>& other : arriving_services(draft_, release_)) {
+      // After its trial, the services of a new stack have no rollout.
+      const bool stays = other->rollout ? other->rollout->stage == RolloutStage::kKept
+                                        : release_.trial.state == TrialState::kFailed;
+      if (stays && placement::shares_data(*old.task, *other->spec.task)) return true;
+    }
     for (const Ref<Service>& other : services_of(draft_, release_.stack)) {
       const RolloutStage stage = other->rollout.value_or(Rollout()).stage;
       const bool returns_in_its_place =

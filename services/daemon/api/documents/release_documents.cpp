@@ -192,6 +192,7 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
   const state::Draft draft(*backends.cluster.tables());
   std::vector<schema::StackOverview> stacks;
   for (const auto& [name, release] : orchestrator::newest_releases(draft)) {
+    if (release->has_removed_stack()) continue;
     stacks.push_back({name, release->number, release->phase, release->meta.created_at,
                       release->origin, orchestrator::is_stack_stopped(draft, name),
                       is_under_way(release->phase)

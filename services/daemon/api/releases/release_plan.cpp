@@ -104,6 +104,9 @@ class ReleasePlanner {
     ES_CHECK(try_command(plan_.release));
     for (const StackRelease& requested : plan_.release.releases)
       describe(*orchestrator::releases_of(draft_, requested.stack).back());
+    for (const auto& [stack, release] : orchestrator::newest_releases(draft_)) {
+      if (release->is_removal()) describe(*release);
+    }
     return std::move(plan_);
   }
 
