@@ -1,0 +1,49 @@
+#pragma once
+// UsbStick: a file system on a USB disk that the system does not use. It is mounted in a mount
+// namespace that the calling thread gets for itself, so whatever ends the process leaves no mount
+// behind. It is read-only except during write(), so the stick can be pulled at any other time.
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.h"
+
+namespace es::client::channel {
+
+class UsbStick {
+ public:
+  // Returns the sticks that have a regular file of this name at their top, mounted below
+  // `directory`. Each stays mounted until it is destroyed, and no later call finds it until then.
+  // Errors: kIo.
+  static Result<std::vector<std::unique_ptr<UsbStick>>> find(const std::string& file_name,
+                                                             const std::string& directory);
+
+  UsbStick(const UsbStick&) = delete;
+  UsbStick& operator=(const UsbStick&) = delete;
+  ~UsbStick();
+
+  std::string path_of(const std::string& file_name) const { return mount_point_ + "/" + file_name; }
+  // Returns true for a regular file. To open a pipe or a link of a stranger could block or harm.
+  bool has_file(const std::string& file_name) const;
+  const std::string& device() const { return device_; }  // "sda1"
+  // Changes when the stick is plugged in again.
+  const std::string& insertion() const { return insertion_; }
+
+  // Replaces a file, and leaves the file system clean and unmounted. Pre: no file of the stick is
+  // open. Errors: kUnavailable if the stick was pulled; kIo.
+  Status write(const std::string& file_name, std::string_view bytes);
+
+ private:
+  UsbStick(std::string device, const std::string& directory);
+
+  bool attach(bool is_writable) const;
+  void detach() const;
+
+  const std::string device_;
+  const std::string mount_point_;
+  const std::string insertion_;
+};
+
+}  // namespace es::client::channel
