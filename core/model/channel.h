@@ -12,6 +12,7 @@
 #include "core/base/fields.h"
 #include "core/base/id.h"
 #include "core/base/result.h"
+#include "core/model/channel_settings.h"
 
 namespace es {
 
@@ -74,12 +75,13 @@ enum class BundleFault : uint8_t {
   kUnreachable = 2,
   kPending = 3,
   kWaiting = 4,
+  kNodeKept = 5,
 };
 constexpr auto enum_names(BundleFault) {
   using enum BundleFault;
-  return std::array{EnumName{kFailed, "failed"}, EnumName{kRefused, "refused"},
+  return std::array{EnumName{kFailed, "failed"},           EnumName{kRefused, "refused"},
                     EnumName{kUnreachable, "unreachable"}, EnumName{kPending, "pending"},
-                    EnumName{kWaiting, "waiting"}};
+                    EnumName{kWaiting, "waiting"},         EnumName{kNodeKept, "node kept"}};
 }
 
 // Why one manager gets no bundle.
@@ -138,6 +140,9 @@ struct Channel {
   std::vector<ChannelProblem> problems = {};
   ChannelUpgrade upgrade = {};
   bool has_deployed = false;  // the leader has accepted the stacks of some bundle
+  ChannelSettings settings = {};
+  BundleId configured = {};  // the last bundle that has changed settings or removed nodes
+  std::vector<NodeId> kept_nodes = {};  // which that bundle has not removed
 
   // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
   bool needs_manager_for(const BundleId& bundle) const {
@@ -151,7 +156,8 @@ struct Channel {
       field(5, "Outcome", &Channel::outcome), field(6, "Cause", &Channel::cause),
       field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
       field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
-      field(11, "Deployed", &Channel::has_deployed));
+      field(11, "Deployed", &Channel::has_deployed), field(25, "Settings", &Channel::settings),
+      field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes));
   bool operator==(const Channel&) const = default;
 };
 
@@ -159,20 +165,23 @@ struct Channel {
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name);
 
 enum class ChannelAction : uint8_t {
-  kClaim = 0,    // The node is going to download the bundle.
-  kUnclaim = 1,  // The node's source no longer has the bundle that it has claimed.
-  kUpgrade = 2,  // The leader must roll out the programs of the bundle, which a manager has.
-  kWait = 3,     // The bundle could not be applied, for a cause that may pass.
-  kFinish = 4,   // The bundle is applied, and has no stacks whose releases would say so.
-  kReport = 5,   // The node has a problem, or none if the cause is empty.
-  kDismiss = 6,  // The user ends the claim and all problems.
+  kClaim = 0,      // The node is going to download the bundle.
+  kUnclaim = 1,    // The node's source no longer has the bundle that it has claimed.
+  kUpgrade = 2,    // The leader must roll out the programs of the bundle, which a manager has.
+  kWait = 3,       // The bundle could not be applied, for a cause that may pass.
+  kFinish = 4,     // The bundle is applied, and has no stacks whose releases would say so.
+  kReport = 5,     // The node has a problem, or none if the cause is empty.
+  kDismiss = 6,    // The user ends the claim and all problems.
+  kConfigure = 7,  // The bundle asks for other URLs or another window, or has removed its nodes.
+  kConfirm = 8,    // A URL has served the bundle.
 };
 constexpr auto enum_names(ChannelAction) {
   using enum ChannelAction;
   return std::array{EnumName{kClaim, "claim"},     EnumName{kUnclaim, "unclaim"},
                     EnumName{kUpgrade, "upgrade"}, EnumName{kWait, "wait"},
                     EnumName{kFinish, "finish"},   EnumName{kReport, "report"},
-                    EnumName{kDismiss, "dismiss"}};
+                    EnumName{kDismiss, "dismiss"}, EnumName{kConfigure, "configure"},
+                    EnumName{kConfirm, "confirm"}};
 }
 
 // The body of POST /channels, and the command for the leader.
@@ -186,13 +195,20 @@ struct UpdateChannel {
   bool reapplies = false;                     // a verdict on the bundle does not count
   NodeId overdue = {};  // for `claim`: this manager has had its turn for too long
   NodeId node = {};     // the manager that asks; its daemon sets this
+  // For `configure`: those of the bundle. For `confirm`: those of the manager's edgeswarm.conf.
+  std::vector<std::string> urls = {};
+  std::string window = {};              // for `configure`; it and the URLs are empty if they stay
+  std::vector<NodeId> kept_nodes = {};  // for `configure`
+  std::string url = {};                 // for `confirm`
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &UpdateChannel::name), field(2, "Action", &UpdateChannel::action),
       field(3, "Bundle", &UpdateChannel::bundle), field(4, "Cause", &UpdateChannel::cause),
       field(5, "Fault", &UpdateChannel::fault), field(6, "Upgrade", &UpdateChannel::upgrade),
       field(7, "Again", &UpdateChannel::reapplies), field(8, "Overdue", &UpdateChannel::overdue),
-      field(9, "Node", &UpdateChannel::node));
+      field(9, "Node", &UpdateChannel::node), field(25, "URLs", &UpdateChannel::urls),
+      field(26, "Window", &UpdateChannel::window),
+      field(27, "KeptNodes", &UpdateChannel::kept_nodes), field(28, "URL", &UpdateChannel::url));
   bool operator==(const UpdateChannel&) const = default;
 };
 

@@ -33,6 +33,7 @@ inline constexpr Kind kKinds[] = {
      "the last backup has found its base damaged, or its disk too small"},
     {"backup-overdue", kTables, "a backup is an hour late, or the clock is not set"},
     {"bundle-failed", kTables, "the bundle of a channel has failed"},
+    {"bundle-kept-node", kTables, "a node that a bundle should remove was not down"},
     {"bundle-waiting", kTables, "the site lacks something for the bundle of a channel"},
     {"bundle-refused", kTables, "the bundle of a channel is not accepted"},
     {"bundle-unreachable", kTables, "a channel has not answered for hours"},

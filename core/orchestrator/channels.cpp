@@ -69,6 +69,7 @@ void make_last(Channel& channel, const BundleId& bundle) {
   if (bundle != channel.last || channel.outcome == BundleOutcome::kFailed)
     channel.interruption_count = 0;
   if (std::exchange(channel.last, bundle) == bundle) return;
+  if (bundle.is_newer_than(channel.configured)) channel.kept_nodes.clear();
   std::erase_if(channel.problems,
                 [](const ChannelProblem& one) { return one.fault != BundleFault::kPending; });
 }
@@ -122,6 +123,24 @@ void note_problem(const UpdateChannel& command, Channel& channel, const state::D
   if (!problem.cause.empty()) channel.problems.push_back(problem);
 }
 
+// A bundle changes the settings before it becomes the last one, so they have a sequence of their own.
+Status change_settings(const UpdateChannel& command, Channel& channel) {
+  ES_CHECK(check_sequence(channel.name, command.bundle, channel.configured, "the bundle",
+                          "the cluster"));
+  if (command.kept_nodes.size() > kMaxNodesToRemove)
+    return invalid("the request has too many nodes");
+  if (command.action == ChannelAction::kConfirm) {
+    channel.settings.confirm(command.url, command.urls);
+  } else {
+    channel.configured = command.bundle;
+    channel.kept_nodes = command.kept_nodes;
+    if (!command.urls.empty()) channel.settings.next_urls = command.urls;
+    if (channel.settings.next_urls == channel.settings.urls) channel.settings.next_urls.clear();
+    if (!command.window.empty()) channel.settings.window = command.window;
+  }
+  return check_channel_settings(channel.settings);
+}
+
 Status change_channel(const UpdateChannel& command, Channel& channel, state::Draft& draft,
                       const CommandContext& context) {
   switch (command.action) {
@@ -149,13 +168,19 @@ Status change_channel(const UpdateChannel& command, Channel& channel, state::Dra
     case ChannelAction::kReport:
       note_problem(command, channel, draft);
       return {};
+    case ChannelAction::kConfigure:
+    case ChannelAction::kConfirm:
+      ES_CHECK(check_bundle_is_due(command, channel));
+      return change_settings(command, channel);
     case ChannelAction::kDismiss:
-      if (!channel.claim && channel.cause.empty() && channel.problems.empty())
+      if (!channel.claim && channel.cause.empty() && channel.problems.empty() &&
+          channel.kept_nodes.empty())
         return not_found("bundles of the name " + channel.name +
                          " have no problem; see `edgeswarm status`");
       channel.claim.reset();
       channel.cause.clear();
       channel.problems.clear();
+      channel.kept_nodes.clear();
       return {};
   }
   return invalid("the action is unknown");

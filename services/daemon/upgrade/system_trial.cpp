@@ -41,6 +41,16 @@ const char* lost_reach(const upgrade::NetworkReach& before, const upgrade::Netwo
   return before.has_leader && !now.has_leader ? "leader" : nullptr;
 }
 
+// The server of the card's own URL may be gone since a bundle has moved the channel.
+config::Settings with_present_urls(config::Settings settings, const state::Tables* tables) {
+  if (tables == nullptr || !tables->cluster()) return settings;
+  for (const es::Channel& channel : tables->cluster()->channels) {
+    std::vector<std::string>& urls = settings.bundle_urls[channel.name];
+    urls = channel.settings.urls_to_ask(urls);
+  }
+  return settings;
+}
+
 // Any response of the server shows that a repair could be fetched; one from 500 on may be a proxy's.
 std::vector<std::string> answering_channels(const config::Settings& settings,
                                             const os::Cancellation& cancellation) {
@@ -185,14 +195,15 @@ void SystemTrial::request_when_safe() {
   before.has_leader = needs_leader_;
   ports_.log.info("rebooting to try another system", {{"slot", card_.idle_slot()}});
   jobs_.start(
-      [this, before](const loop::Job& job) -> Status {
+      [this, before, settings = with_present_urls(ports_.settings, ports_.member.tables())](
+          const loop::Job& job) -> Status {
         ES_TRY(const os::FileHandle lock,
                upgrade::lock_installation(ports_.settings.data_dir, true));
         upgrade::SystemSlots staged = slots();
         if (!staged.record().change) return not_found("the new system is gone");
         ES_CHECK(upgrade::pin_program(os::program_path(), card_.shipped_program()));
         upgrade::NetworkReach all = before;
-        all.channels = answering_channels(ports_.settings, job.cancellation());
+        all.channels = answering_channels(settings, job.cancellation());
         ES_CHECK(staged.request_trial(all));
         return reboot_board(job.cancellation());
       },
@@ -241,9 +252,8 @@ void SystemTrial::watch() {
 void SystemTrial::check_channels(bool is_last_attempt) {
   if (!change_.before || change_.before->channels.empty()) return end("");
   jobs_.start<std::vector<std::string>>(
-      [this](const loop::Job& job) {
-        return answering_channels(ports_.settings, job.cancellation());
-      },
+      [settings = with_present_urls(ports_.settings, ports_.member.tables())](
+          const loop::Job& job) { return answering_channels(settings, job.cancellation()); },
       [this, is_last_attempt](const Result<std::vector<std::string>>& names) {
         if (names.ok() && std::ranges::includes(*names, change_.before->channels)) return end("");
         if (!is_last_attempt) return poll_after(kSystemPollInterval * 5, &SystemTrial::watch);

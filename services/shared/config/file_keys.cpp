@@ -10,6 +10,7 @@
 #include "core/base/text.h"
 #include "core/identity/join_token.h"
 #include "core/identity/node_validation.h"
+#include "core/model/channel_settings.h"
 #include "core/model/floating_address.h"
 #include "core/model/image_reference.h"
 #include "core/model/ipv4.h"
@@ -87,8 +88,8 @@ Status add_bundle_url(const std::string& text, Settings& to) {
   if (name.empty() || !std::ranges::all_of(name, is_allowed) || !registry::Url::parse(url).ok())
     return invalid("must be an http or https URL, or the name of its bundles, '=' and the URL");
   std::vector<std::string>& urls = to.bundle_urls[name];
-  return add_if_valid(urls.size() < 2, "two other lines have a URL for bundles of this name", url,
-                      urls);
+  return add_if_valid(urls.size() < kMaxChannelUrls,
+                      "two other lines have a URL for bundles of this name", url, urls);
 }
 
 // The name becomes a part of a path, and of a line for the firmware. The card knows which exist.

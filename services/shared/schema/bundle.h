@@ -32,6 +32,7 @@ struct BundleReport {
   // `failed`: the cluster has tried the bundle. `refused`: a manager does not accept the file.
   // `unreachable`: many attempts in a row have not come to an end. `pending`: the first board of a
   // site has not applied its bundle yet. `waiting`: the site lacks something, and tries again.
+  // `node kept`: a node that the bundle should remove was not down.
   BundleFault fault = BundleFault::kFailed;
   std::string cause;
   std::string node;  // the host name of the manager that reports it

@@ -175,6 +175,9 @@ void check_bundle(const BundleReport& bundle, std::vector<Problem>& all) {
                 "publish a corrected bundle, or: edgeswarm bundle dismiss {}");
   else if (bundle.fault == BundleFault::kWaiting)
     found.warn("bundle-waiting", bundle.cause, "remove the cause, or publish a corrected bundle");
+  else if (bundle.fault == BundleFault::kNodeKept)
+    found.warn("bundle-kept-node", bundle.cause,
+               "check the ID of --remove-node, and publish a new bundle");
   else if (bundle.fault == BundleFault::kPending)
     found.warn("site-pending", bundle.node + " has not completed the site: " + bundle.cause,
                "on " + bundle.node + ": journalctl -u edgeswarm-site");

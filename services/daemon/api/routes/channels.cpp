@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/text.h"
 #include "services/daemon/api/call.h"
 #include "services/daemon/api/routes/overview.h"
 #include "services/daemon/api/routes/routes.h"
@@ -57,6 +58,16 @@ void describe_channels(const state::Tables& tables, schema::Overview& out) {
     out.channels.push_back({channel.name, channel.running.sequence, channel.running.digest,
                             channel.last.sequence, channel.outcome, channel.cause});
     if (const auto report = outcome_report(channel)) out.bundles.push_back(*report);
+    std::vector<std::string> kept;
+    for (const NodeId id : channel.kept_nodes) {
+      if (const auto node = tables.node(id)) kept.push_back(node->description.hostname);
+    }
+    if (!kept.empty())
+      out.bundles.push_back({channel.name,
+                             BundleFault::kNodeKept,
+                             "sequence " + std::to_string(channel.configured.sequence) +
+                                 " has not removed what was not down: " + joined_with(kept, ", "),
+                             {}});
     std::vector<BundleFault> reported;
     for (const ChannelProblem& problem : channel.problems) {
       const auto node = tables.node(problem.node);
