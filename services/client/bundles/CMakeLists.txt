@@ -1,1 +1,1 @@
-es_module(bundles DEPS json images schema bundle upgrade version console engine progress compose stack linux board)
+es_module(bundles DEPS json registry config images schema bundle upgrade version console engine progress compose stack linux board)

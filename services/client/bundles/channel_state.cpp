@@ -16,8 +16,12 @@ constexpr size_t kMaxProblemBytes = 400;  // each manager may have one in each c
 
 }  // namespace
 
+Result<std::vector<Channel>> fetch_channels(EngineClient& engine) {
+  return read_as<std::vector<Channel>>(engine.get(kChannelsPath));
+}
+
 Result<Channel> fetch_channel(EngineClient& engine, const std::string& name) {
-  ES_TRY(const auto channels, read_as<std::vector<Channel>>(engine.get(kChannelsPath)));
+  ES_TRY(const auto channels, fetch_channels(engine));
   return channel_named(channels, name);
 }
 

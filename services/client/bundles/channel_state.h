@@ -7,6 +7,7 @@
 
 namespace es::client::bundles {
 
+Result<std::vector<Channel>> fetch_channels(EngineClient& engine);
 // Returns a new row if the cluster has none of this name.
 Result<Channel> fetch_channel(EngineClient& engine, const std::string& name);
 

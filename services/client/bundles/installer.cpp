@@ -13,6 +13,7 @@
 #include "platform/linux/os/file.h"
 #include "platform/linux/os/os_error.h"
 #include "platform/linux/os/process.h"
+#include "services/client/bundles/bundle_settings.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/channel_upgrade.h"
 #include "services/client/bundles/cluster_upgrade.h"
@@ -380,7 +381,8 @@ Result<schema::ReleaseRequest> Installer::read_stacks(
       request.logins[image] = text_of(login);
     if (!list.empty())
       request.origin = {id_.digest, text_at(list[0], "/User"), text_at(list[0], "/Commit"),
-                        ReleaseBundle{manifest_.name, id_.sequence, id_.key_list}};
+                        ReleaseBundle{manifest_.name, id_.sequence, id_.key_list,
+                                      manifest_.prunes && !options_.is_first}};
   }
   return request;
 }
@@ -483,6 +485,12 @@ Status Installer::apply_here(const Result<Json>& info, bool upgrades_here) {
 Status Installer::run() {
   ES_CHECK(check_own_site(engine_, options_.site_name, manifest_, bundle_.path()));
   const Result<Json> info = engine_.get("/info");
+  if (!info.ok() || !flag_at(*info, "/Swarm/ControlAvailable") || options_.is_local) {
+    if (manifest_.has_settings())
+      console_.err("WARNING: for its URLs, window and nodes, apply the bundle on a manager\n");
+  } else if (!options_.is_first) {
+    ES_CHECK(apply_settings(console_, engine_, bundle_, options_.reapply));
+  }
   if (!upgrade::has_upgrade(manifest_)) {
     if (!options_.is_local) return apply_here(info, false);
     return invalid(bundle_.path() + " has neither edgeswarm nor a system; leave out --local");

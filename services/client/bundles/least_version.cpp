@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/version_order.h"
+#include "services/client/bundles/bundle_settings.h"
 #include "services/client/progress/upgrade_progress.h"
 #include "services/shared/version/version.h"
 
@@ -37,8 +38,11 @@ Status set_least_version(es::bundle::Manifest& manifest, const std::vector<Conte
 
 Status check_own_version(const es::bundle::Header& header) {
   ES_CHECK(check_least_version(header.manifest, "this node", es::version::kVersion));
-  if (header.unknown.empty()) return {};
-  return unsupported("this version does not understand the bundle (" + header.unknown + ")" +
+  // A later version may know more time zones, for example.
+  const Status settings = check_settings(header.manifest);
+  const std::string unknown = settings.ok() ? header.unknown : settings.error().message;
+  if (unknown.empty()) return {};
+  return unsupported("this version does not understand the bundle (" + unknown + ")" +
                      kNewerProgramRemedy);
 }
 

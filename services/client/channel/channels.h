@@ -2,6 +2,7 @@
 // `bundle apply` for channels: URLs at which a web server has the newest bundle of a series
 // (docs/decisions/0071).
 
+#include <functional>
 #include <string>
 
 #include "services/client/bundles/installer.h"
@@ -10,15 +11,18 @@
 namespace es::client::channel {
 
 struct ChannelOptions {
-  config::Settings settings;  // its bundle_urls are the channels to check
+  config::Settings settings;
   std::string config_error;   // of a wrong line of its file that stops all channels
   bool is_scheduled = false;  // a run of the timer: only on a manager, and only inside the window
   bundles::InstallOptions install;
+  std::string name;           // of the only channel to check; empty: all
+  bool is_url_given = false;  // ask only settings.bundle_urls, whatever bundles have set
+  std::function<Result<std::string>()> make_report;  // returns the text for a USB stick
 };
 
 // Checks each channel, and applies its bundle if that is new: on a manager for the whole cluster,
 // and elsewhere like a file. Prints the error of each channel, and returns the exit code. Errors:
-// kUnavailable if another check runs on this node; kIo.
+// kUnavailable if another check runs on this node; kNotFound if there is nothing to check; kIo.
 Result<int> apply_channels(const Console& console, const ChannelOptions& options);
 
 }  // namespace es::client::channel

@@ -53,6 +53,10 @@ std::string insertion_of(const std::string& device) {
 Result<std::vector<std::unique_ptr<UsbStick>>> UsbStick::find(const std::string& file_name,
                                                               const std::string& directory) {
   std::vector<std::unique_ptr<UsbStick>> sticks;
+  // A new program that continues a command inherits the mounts of the old one.
+  os::DirectoryReader earlier(directory + "/usb.sticks");
+  for (const dirent* entry; earlier && (entry = earlier.next()) != nullptr;)
+    UsbStick(entry->d_name, directory).detach();
   const std::set<std::string> devices = unused_usb_devices();
   if (devices.empty()) return sticks;
   // As a slave, the namespace keeps nothing mounted that the daemon unmounts.
@@ -68,7 +72,7 @@ Result<std::vector<std::unique_ptr<UsbStick>>> UsbStick::find(const std::string&
 
 UsbStick::UsbStick(std::string device, const std::string& directory)
     : device_(std::move(device)),
-      mount_point_(directory + "/usb-stick/" + device_),
+      mount_point_(directory + "/usb.sticks/" + device_),
       insertion_(insertion_of(device_)) {}
 
 UsbStick::~UsbStick() { detach(); }

@@ -15,7 +15,7 @@ namespace es::client::channel {
 class UsbStick {
  public:
   // Returns the sticks that have a regular file of this name at their top, mounted below
-  // `directory`. Each stays mounted until it is destroyed, and no later call finds it until then.
+  // `directory`. Pre: those of an earlier call are destroyed.
   // Errors: kIo.
   static Result<std::vector<std::unique_ptr<UsbStick>>> find(const std::string& file_name,
                                                              const std::string& directory);

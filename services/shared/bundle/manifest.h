@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "core/base/id.h"
 #include "core/base/result.h"
 #include "core/base/time.h"
 #include "core/model/channel.h"
@@ -72,15 +73,23 @@ struct Manifest {
   KeyList key_list = {};
   // An older edgeswarm installs only the program and the system; empty: any version will do.
   std::string min_version = {};
+  bool prunes = false;  // remove the stacks of this series that the bundle lacks
+  // The channel's next URLs and its window (core/model/channel_settings.h); empty: unchanged.
+  std::vector<std::string> urls = {};
+  std::string window = {};
+  std::vector<NodeId> removed_nodes = {};  // each only if it is down
 
   bool has(PartKind kind) const;
+  bool has_settings() const { return !urls.empty() || !window.empty() || !removed_nodes.empty(); }
   // "NAME (sequence N)"
   std::string title() const { return name + " (sequence " + std::to_string(sequence) + ")"; }
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &Manifest::name), field(2, "Sequence", &Manifest::sequence),
       field(3, "Parts", &Manifest::parts), field(5, "MinVersion", &Manifest::min_version),
-      field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key));
+      field(8, "Site", &Manifest::site), field(9, "SiteKey", &Manifest::site_key),
+      field(13, "Prune", &Manifest::prunes), field(14, "URLs", &Manifest::urls),
+      field(15, "Window", &Manifest::window), field(16, "RemoveNodes", &Manifest::removed_nodes));
 };
 
 struct Header {

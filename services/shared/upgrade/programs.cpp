@@ -91,7 +91,8 @@ bool has_upgrade(const bundle::Manifest& manifest) {
 }
 
 bool has_only_upgrade(const bundle::Header& header) {
-  return header.unknown.empty() && check_is_upgrade(header.manifest).ok();
+  return header.unknown.empty() && !header.manifest.has_settings() &&
+         check_is_upgrade(header.manifest).ok();
 }
 
 Status check_is_upgrade(const bundle::Manifest& manifest) {

@@ -4,6 +4,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/file.h"
 #include "platform/linux/runtime/oci_runtime.h"
+#include "services/client/bundles/bundle_settings.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/image_packing.h"
 #include "services/client/bundles/installer.h"
@@ -93,6 +94,64 @@ struct SiteFlags {
   }
 };
 
+void declare_series(Syntax& syntax, bundle::Manifest& manifest) {
+  syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
+               [&manifest](const std::string& text) {
+                 manifest.name = text;
+                 return bundle::check_bundle_name(text);
+               });
+  syntax.text(manifest.min_version, "min-version", "VERSION",
+              "Least edgeswarm for the stacks (default: MAJOR.MINOR of this one)");
+  syntax.value("sequence", "N",
+               "Sequence number in the series; nodes reject older bundles (default: Unix time)",
+               [&manifest](const std::string& text) -> Status {
+                 ES_TRY(manifest.sequence, parse_count(text));
+                 return {};
+               });
+}
+
+void declare_site_changes(Syntax& syntax, bundle::Manifest& to) {
+  syntax.flag(to.prunes, "prune", "Remove the stacks of this series that the bundle lacks");
+  syntax.texts(to.urls, "url", "URL", "Move the channel to this URL once that works; up to two");
+  syntax.value("window", "HOURS", "Replace the channel's bundle-window; \"any\" removes it",
+               [&to](const std::string& text) -> Status {
+                 if ((to.window = text) != kAnyHour) ES_CHECK(config::UpdateWindow::parse(text));
+                 return {};
+               });
+  syntax.value("remove-node", "ID", "Remove this node if it is down; can be repeated",
+               [&to](const std::string& text) -> Status {
+                 const auto id = NodeId::parse(text);
+                 if (!id) return invalid("must be the whole ID of a node, as in the site's report");
+                 to.removed_nodes.push_back(*id);
+                 return {};
+               });
+}
+
+// The error of a flag would quote its value, and a URL may be secret.
+Status check_site_changes(const Console& console, const bundle::Manifest& manifest,
+                          bool has_stacks) {
+  ES_CHECK(bundles::check_settings(manifest));
+  if (manifest.prunes && !has_stacks)
+    console.err("WARNING: a bundle without stacks removes none, even with --prune\n");
+  for (const std::string& text : manifest.urls) {
+    ES_TRY(const registry::Url url, registry::Url::parse(text));
+    if (!url.user_info.empty())
+      console.err("WARNING: whoever gets this file can read the password for " + url.host + "\n");
+  }
+  return {};
+}
+
+std::string site_change_lines(const bundle::Manifest& manifest, size_t column) {
+  std::string text = manifest.prunes ? pretty_line(0, "Prune", "yes", column) : "";
+  for (const std::string& url : manifest.urls)
+    text +=
+        pretty_line(0, "Server", one_line(registry::Url::parse(url).value_or({}).origin()), column);
+  if (!manifest.window.empty()) text += pretty_line(0, "Window", one_line(manifest.window), column);
+  for (const NodeId id : manifest.removed_nodes)
+    text += pretty_line(0, "Remove", "node " + id.to_string(), column);
+  return text;
+}
+
 std::string site_line(const bundle::Manifest& manifest, size_t column) {
   if (manifest.site.empty()) return {};
   return pretty_line(0, "Site", one_line(manifest.site), column) +
@@ -126,7 +185,8 @@ std::string bundle_text(const bundle::Header& header, size_t columns) {
              0, "Name",
              header.manifest.name + ", sequence " + std::to_string(header.manifest.sequence),
              kColumn) +
-         site_line(header.manifest, kColumn) + pretty_line(0, "Digest", header.digest, kColumn) +
+         site_line(header.manifest, kColumn) + site_change_lines(header.manifest, kColumn) +
+         pretty_line(0, "Digest", header.digest, kColumn) +
          pretty_line(0, "Key", header.signer, kColumn) +
          key_list_lines(header.manifest.key_list, kColumn) + "\n" + table.render(columns) +
          (shared.empty() ? "" : "\nShared files:\n" + shared);
@@ -237,31 +297,21 @@ Result<int> bundle_create(Call& call) {
   declare_stacks(syntax, stacks);
   SiteFlags site;
   site.declare(syntax, stacks);
+  declare_site_changes(syntax, manifest);
   syntax.flag(stacks.replaces_files, kReplaceFilesFlag + 2, kReplaceFilesHelp);
   syntax.text(shared_directory, "shared", "DIR",
               "Put the images into this directory, for many bundles; publish it with them");
-  syntax.value("name", "NAME", "Name of the bundle series (default \"default\")",
-               [&manifest](const std::string& text) {
-                 manifest.name = text;
-                 return bundle::check_bundle_name(text);
-               });
-  syntax.text(manifest.min_version, "min-version", "VERSION",
-              "Least edgeswarm for the stacks (default: MAJOR.MINOR of this one)");
-  syntax.value("sequence", "N",
-               "Sequence number in the series; nodes reject older bundles (default: Unix time)",
-               [&manifest](const std::string& text) -> Status {
-                 ES_TRY(manifest.sequence, parse_count(text));
-                 return {};
-               });
+  declare_series(syntax, manifest);
   auto& paths = syntax.arguments(1, 1);
   if (const auto code = syntax.parse()) return *code;
   if (key_file.empty() && !os::exists(key_file = default_key_file()))
     return syntax.usage_error("missing key; use --key FILE, or run `edgeswarm bundle key`");
   if (archives.empty() && programs.empty() && stacks.files.empty() && systems.empty() &&
-      !site.alerts)
+      !site.alerts && !manifest.has_settings())
     return syntax.usage_error(
         "the bundle would be empty; use --images, --stack, --program or --system");
 
+  ES_CHECK(check_site_changes(call.console, manifest, !stacks.files.empty()));
   ES_TRY(const crypto::PrivateKey key, read_signing_key(key_file));
   ES_TRY(manifest.key_list, bundles::read_key_list_for(key_list_file, key));
   bundles::SharedDirectory shared;
@@ -347,7 +397,10 @@ Result<int> bundle_apply(Call& call) {
   auto& urls = options.settings.bundle_urls;
   if (!sources.empty()) urls = {{name.empty() ? "default" : name, std::vector{source}}};
   std::erase_if(urls, [&](const auto& one) { return !name.empty() && one.first != name; });
-  if (!urls.empty()) return channel::apply_channels(call.console, options);
+  options.name = name;
+  options.is_url_given = !sources.empty();
+  const Result<int> code = channel::apply_channels(call.console, options);
+  if (code.ok() || code.error().code != Errc::kNotFound || !urls.empty()) return code;
   if (options.is_scheduled) return kExitSuccess;
   return syntax.usage_error("missing FILE or URL, and edgeswarm.conf has no bundle-url" +
                             (name.empty() ? "" : " for the name " + name));

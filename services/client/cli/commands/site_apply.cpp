@@ -1,9 +1,6 @@
 // site apply: the first board of a site applies its bundle, once (docs/decisions/0074). The line
 // site-bundle says that this is still to do, so the command goes on after any power cut.
 
-#include <sched.h>
-#include <sys/mount.h>
-
 #include <algorithm>
 #include <climits>
 #include <cstdlib>
@@ -14,11 +11,10 @@
 #include "core/base/text.h"
 #include "core/membership/founding.h"
 #include "platform/linux/os/cancellation.h"
-#include "platform/linux/os/directory.h"
-#include "platform/linux/os/os_error.h"
 #include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/installer.h"
 #include "services/client/bundles/key_list_update.h"
+#include "services/client/channel/usb_stick.h"
 #include "services/client/cli/args/settings_flags.h"
 #include "services/client/cli/args/syntax.h"
 #include "services/client/cli/commands/all.h"
@@ -32,9 +28,7 @@
 namespace es::client::cli {
 namespace {
 
-// BundleFinder: looks for the bundle of a site beside edgeswarm.conf, and then on USB sticks. It
-// mounts those read-only, in a mount namespace that it gives this process. So the process must have
-// only one thread, and whatever ends it leaves no mount behind.
+// BundleFinder: looks for the bundle of a site beside edgeswarm.conf, and then on USB sticks.
 class BundleFinder {
  public:
   // `settings` must outlive this object.
@@ -43,12 +37,12 @@ class BundleFinder {
   // The file can be read until the next call. Errors: kNotFound, with the remedy; those of
   // BundleFile::open() for a file with the right name; kIo.
   Result<bundle::BundleFile> find();
+  // The timer does not look at a stick that is mounted, and the stick may have a later bundle.
+  void unmount() { sticks_.clear(); }
 
  private:
-  Status prepare_mount_point(const std::string& path);
-
   const config::Settings& settings_;
-  bool has_namespace_ = false;
+  std::vector<std::unique_ptr<channel::UsbStick>> sticks_;
 };
 
 // On the card image, /etc/edgeswarm.conf is a link into the boot partition.
@@ -58,42 +52,19 @@ std::string real_directory_of(const std::string& file) {
   return path.substr(0, path.rfind('/'));
 }
 
-bool mount_stick(const std::string& device, const std::string& target) {
-  constexpr auto kFlags = MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC | MS_SILENT;
-  for (const char* type : {"vfat", "exfat", "ext4"}) {
-    if (mount(device.c_str(), target.c_str(), type, kFlags, nullptr) == 0) return true;
-  }
-  return false;
-}
-
-// As a slave, the namespace keeps nothing mounted that the daemon unmounts.
-Status BundleFinder::prepare_mount_point(const std::string& path) {
-  if (!has_namespace_ &&
-      (unshare(CLONE_NEWNS) != 0 || mount(nullptr, "/", nullptr, MS_REC | MS_SLAVE, nullptr) != 0))
-    return os::os_error("cannot look for a USB stick");
-  has_namespace_ = true;
-  umount2(path.c_str(), MNT_DETACH);  // it fails unless an earlier stick is there
-  return os::make_directories(path, 0700);
-}
-
 Result<bundle::BundleFile> BundleFinder::find() {
   const std::string& name = settings_.site.bundle;
   const bundle::Trust trust = upgrade::read_trust(settings_, settings_.data_dir);
-  const auto open_in = [&](const std::string& directory) {
-    return bundle::BundleFile::open(directory + "/" + name, &trust);
-  };
-  auto found = open_in(real_directory_of(settings_.config_file));
-  const std::string target = settings_.run_dir + "/usb-stick";
-  os::DirectoryReader devices("/dev");
-  for (const dirent* device; !found.ok() && devices && (device = devices.next()) != nullptr;) {
-    if (!std::string_view(device->d_name).starts_with("sd")) continue;
-    ES_CHECK(prepare_mount_point(target));
-    if (!mount_stick(std::string("/dev/") + device->d_name, target)) continue;
-    auto on_stick = open_in(target);
-    if (on_stick.ok() || on_stick.error().code != Errc::kNotFound) found = std::move(on_stick);
-  }
+  sticks_.clear();
+  auto found =
+      bundle::BundleFile::open(real_directory_of(settings_.config_file) + "/" + name, &trust);
   if (found.ok()) return found;
-  if (has_namespace_) ES_CHECK(prepare_mount_point(target));
+  ES_TRY(sticks_, channel::UsbStick::find(name, settings_.run_dir));
+  for (const auto& stick : sticks_) {
+    found = bundle::BundleFile::open(stick->path_of(name), &trust);
+    if (found.ok()) return found;
+  }
+  sticks_.clear();
   if (found.error().code != Errc::kNotFound) return found;
   return not_found(name + " is not on the card; plug in a USB stick that has it");
 }
@@ -206,6 +177,7 @@ void FirstDeploy::run() {
   for (std::string last_cause;; sleep_for(pause_)) {
     pause_ = kSitePollInterval;
     const Status done = attempt();
+    finder_.unmount();
     if (done.ok()) return;
     if (std::exchange(last_cause, done.error().message) != done.error().message)
       console_.err("edgeswarm: " + one_line(last_cause) + "\n");

@@ -1,0 +1,84 @@
+#include "services/client/bundles/bundle_settings.h"
+
+#include "core/base/printable.h"
+#include "services/client/bundles/channel_state.h"
+#include "services/client/bundles/least_version.h"
+#include "services/client/console/document.h"
+#include "services/client/engine/change.h"
+#include "services/client/progress/wait.h"
+#include "services/shared/config/update_window.h"
+#include "services/shared/registry/url.h"
+#include "services/shared/upgrade/programs.h"
+#include "services/shared/upgrade/series.h"
+
+namespace es::client::bundles {
+
+namespace {
+
+// A new leader knows within this time whether a node is ready or down.
+constexpr Duration kNodeStateTimeout = minutes(2);
+
+// Returns false if the node is still there. The daemon demotes a manager, as for `node rm`.
+Result<bool> remove_if_down(const Console& console, EngineClient& engine, const std::string& id) {
+  for (Polling poll(kNodeStateTimeout); poll.next();) {
+    const Result<Json> node = engine.get("/nodes/" + id);
+    if (!node.ok() && node.error().code != Errc::kNotFound) return node.error();
+    // The daemon also finds a node by its name, which may look like an ID.
+    if (!node.ok() || text_at(*node, "/ID") != id) return true;
+    if (text_at(*node, "/Status/State") == "ready") return false;
+    if (text_at(*node, "/Status/State") != "down") continue;
+    ES_TRY(const Json response, engine.remove("/nodes/" + id));
+    print_warnings(console, parse_update_result(response, id));
+    console.out("Removed node " + one_line(text_at(*node, "/Description/Hostname")) + "\n");
+    return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+Status check_settings(const bundle::Manifest& manifest) {
+  ES_CHECK(check_channel_settings({{}, manifest.urls, manifest.window}));
+  for (const std::string& url : manifest.urls) {
+    if (!registry::Url::parse(url).ok()) return invalid("a channel needs an http or https URL");
+  }
+  if (manifest.urls.size() > 1 && manifest.urls[0] == manifest.urls[1])
+    return invalid("the two URLs of a channel must differ");
+  if (manifest.removed_nodes.size() > kMaxNodesToRemove)
+    return invalid("a bundle can remove at most 64 nodes");
+  if (manifest.window.empty() || manifest.window == kAnyHour) return {};
+  const auto window = config::UpdateWindow::parse(manifest.window);
+  return window.ok() ? Status() : window.error();
+}
+
+Status apply_settings(const Console& console, EngineClient& engine, const bundle::BundleFile& file,
+                      bool reapplies) {
+  const bundle::Manifest& manifest = file.header().manifest;
+  if (!manifest.has_settings()) return {};
+  const BundleId id = upgrade::bundle_id(file.header());
+  ES_TRY(const Channel channel, fetch_channel(engine, manifest.name));
+  if (channel.configured == id && !reapplies) return {};
+  for (const BundleId& known : {channel.last, channel.configured})
+    ES_CHECK(check_sequence(manifest.name, id, known, file.path(), "the cluster"));
+  // What this program does not understand waits for that of the bundle. The nodes cannot wait,
+  // because a dead manager would hold up the upgrade.
+  const Status understood = check_own_version(file.header());
+  const bool precedes_upgrade = upgrade::has_upgrade(manifest) && channel.last != id;
+  if (!understood.ok() && !precedes_upgrade) return {};
+  ES_CHECK(file.verify());
+  UpdateChannel command{.name = manifest.name,
+                        .action = ChannelAction::kConfigure,
+                        .bundle = id,
+                        .reapplies = true,
+                        .urls = manifest.urls,
+                        .window = manifest.window};
+  for (const NodeId node : manifest.removed_nodes) {
+    ES_TRY(const bool is_gone, remove_if_down(console, engine, node.to_string()));
+    if (is_gone) continue;
+    command.kept_nodes.push_back(node);
+    console.err("WARNING: node " + node.to_string() + " is not down, so it stays\n");
+  }
+  return understood.ok() ? update_channel(engine, command) : Status();
+}
+
+}  // namespace es::client::bundles
