@@ -6,6 +6,8 @@
 
 #include <functional>
 
+#include "core/orchestrator/revocation.h"
+
 namespace es::orchestrator {
 namespace {
 
@@ -246,6 +248,31 @@ TEST_CASE("a correction or a rollback that fails on a manager still holds the fe
     rig.draft.remove(rig.id('x'));
     CHECK(holds_feature_level(rig.draft, kNext) == is_rollback);
   }
+}
+
+TEST_CASE("a newer key list stops a roll-out, and an older one does not") {
+  UpgradeRig rig("Ab");
+  REQUIRE(adopt_key_list({2, "second"}, rig.draft).ok());
+  REQUIRE(rig.start() == "");
+  REQUIRE(adopt_key_list({1, "first"}, rig.draft).ok());
+  CHECK(rig.advance() == "AA");
+  REQUIRE(adopt_key_list({3, "third"}, rig.draft).ok());
+  CHECK(rig.run() == "");
+  CHECK(rig.upgrade().state == UpgradeState::kFailed);
+  CHECK_FALSE(check_not_revoked(rig.draft, {UINT64_MAX, rig.bundle, 2}).ok());
+  CHECK(check_not_revoked(rig.draft, {1, rig.bundle, 3}).ok());
+}
+
+TEST_CASE("after a newer key list, a new node gets no earlier bundle, but a rollback works") {
+  UpgradeRig rig("Ab");
+  REQUIRE(rig.start() == "");
+  CHECK(rig.run() == "Ab");
+  REQUIRE(adopt_key_list({1, "first"}, rig.draft).ok());
+  rig.add('c');
+  CHECK(rig.run() == "");
+  CHECK(rig.upgrade().state == UpgradeState::kCompleted);
+  REQUIRE(rig.start(true) == "");
+  CHECK(rig.run() == "Abc");
 }
 
 }  // namespace
