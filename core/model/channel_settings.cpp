@@ -11,12 +11,22 @@ std::vector<std::string> ChannelSettings::urls_to_ask(
   for (const std::string& url : next_urls) {
     if (std::ranges::count(all, url) == 0) all.push_back(url);
   }
+  for (const std::string& url : former_urls) {
+    if (is_last_resort(url, card_urls)) all.push_back(url);
+  }
   return all;
+}
+
+bool ChannelSettings::is_last_resort(const std::string& url,
+                                     const std::vector<std::string>& card_urls) const {
+  return std::ranges::count(former_urls, url) > 0 && std::ranges::count(next_urls, url) == 0 &&
+         std::ranges::count(urls.empty() ? card_urls : urls, url) == 0;
 }
 
 void ChannelSettings::confirm(const std::string& url, const std::vector<std::string>& card_urls) {
   const auto is_wanted = [&](const auto& one) { return std::ranges::count(next_urls, one) > 0; };
   const auto is_in_use = [&](const auto& one) { return std::ranges::count(urls, one) > 0; };
+  if (is_wanted(url) || std::ranges::count(card_urls, url) > 0) former_urls.clear();
   if (!is_wanted(url)) return;
   if (urls.empty()) urls = card_urls;
   urls.erase(std::unique(urls.begin(), urls.end()), urls.end());

@@ -22,15 +22,22 @@ struct ChannelSettings {
   // What the last bundle with URLs has asked for, until each has served a valid file.
   std::vector<std::string> next_urls = {};
   std::string window = {};  // as bundle-window, or `any`; empty: that of edgeswarm.conf
+  // These were in use under an older key list. They may be a thief's, or the only ones that still
+  // work, so they are asked last, and only until another URL has served a valid file.
+  std::vector<std::string> former_urls = {};
 
-  // Returns the URLs in use, and then the other next ones. `card_urls` are those of edgeswarm.conf.
+  // Returns the URLs in use, the other next ones, and the other former ones. `card_urls` are those of
+  // edgeswarm.conf.
   std::vector<std::string> urls_to_ask(const std::vector<std::string>& card_urls) const;
+  // Returns true if `url` is asked only because it is a former one.
+  bool is_last_resort(const std::string& url, const std::vector<std::string>& card_urls) const;
   // Records that `url` has served a valid file. A new URL replaces one that is no longer wanted.
   void confirm(const std::string& url, const std::vector<std::string>& card_urls);
 
-  static constexpr auto kFields = field_list(field(1, "URLs", &ChannelSettings::urls),
-                                             field(2, "NextURLs", &ChannelSettings::next_urls),
-                                             field(3, "Window", &ChannelSettings::window));
+  static constexpr auto kFields = field_list(
+      field(1, "URLs", &ChannelSettings::urls), field(2, "NextURLs", &ChannelSettings::next_urls),
+      field(3, "Window", &ChannelSettings::window),
+      field(20, "FormerURLs", &ChannelSettings::former_urls));
   bool operator==(const ChannelSettings&) const = default;
 };
 

@@ -1,5 +1,7 @@
 #include "core/orchestrator/revocation.h"
 
+#include <algorithm>
+
 namespace es::orchestrator {
 
 namespace {
@@ -17,6 +19,11 @@ void revoke_upgrade(Upgrade& upgrade) {
 // The sequence needs no reset, because bundles are ordered by their lists first.
 void revoke_channel(Channel& channel, uint64_t list_version) {
   if (channel.claim && channel.claim->bundle.key_list < list_version) channel.claim.reset();
+  if (channel.configured.key_list < list_version) {
+    std::vector<std::string> urls = channel.settings.urls_to_ask({});
+    urls.resize(std::min(urls.size(), 2 * kMaxChannelUrls));
+    channel.settings = {.former_urls = std::move(urls)};
+  }
   if (channel.last.empty() || channel.last.key_list >= list_version) return;
   if (channel.outcome != BundleOutcome::kUpgrading && !channel.needs_manager_for(channel.last))
     return;

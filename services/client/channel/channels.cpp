@@ -84,6 +84,7 @@ class ChannelCheck {
   Result<bundle::Header> accepted_header(const BundleSource& source) const;
   bool is_lost_update(const BundleSource& source, const std::string& start,
                       const Error& refusal) const;
+  bool replaces_former_urls(const BundleSource& source) const;
   Result<Survey> survey(bool asks_servers);
   Status confirm_url(const Offer& offer);
   // Whose turn it is.
@@ -144,17 +145,30 @@ bool ChannelCheck::is_lost_update(const BundleSource& source, const std::string&
   return header.ok() && upgrade::bundle_id(*header).is_newer_than(row_.last);
 }
 
+// A stick may stay plugged in, so it counts only until its bundle is applied.
+bool ChannelCheck::replaces_former_urls(const BundleSource& source) const {
+  const ChannelSettings& settings = row_.settings;
+  if (settings.former_urls.empty() || settings.is_last_resort(source.url(), places_.card_urls))
+    return false;
+  const auto header = accepted_header(source);
+  return header.ok() && (!source.url().empty() || upgrade::bundle_id(*header) != row_.last);
+}
+
 // A newer key list counts, whatever else is wrong with its file, and also against the other files.
 Result<ChannelCheck::Survey> ChannelCheck::survey(bool asks_servers) {
   Survey found;
   std::vector<Result<std::string>> starts;
   bool has_server = false;
+  bool needs_last_resort = true;
   for (const auto& source : sources_) {
     if (!source->url().empty() && !asks_servers) break;
+    // The server of a thief could hold up the owner's bundle until the run is ended.
+    if (!needs_last_resort && row_.settings.is_last_resort(source->url(), places_.card_urls)) break;
     const Result<std::string>& start = starts.emplace_back(source->check());
     if (start.ok()) {
       ES_TRY(trust_, bundles::update_trust(engine_, options_.settings, *start));
       has_server = !source->url().empty();
+      needs_last_resort = needs_last_resort && !replaces_former_urls(*source);
     } else if (found.outage.ok()) {
       found.outage = start.error();
     }
@@ -296,6 +310,8 @@ Result<ChannelCheck::Outcome> ChannelCheck::download_and_apply(const bundle::Hea
   if (source_->url().empty()) install.awaits_upgrade = true;  // A visitor waits for the report.
   bool is_still_open = true;
   install.after_fetch = [&]() -> Status {
+    trust_ = upgrade::read_trust(options_.settings, node_.data_dir);
+    ES_CHECK(source_->header());  // Its key may have been revoked during the download.
     ES_TRY(is_still_open, is_window_open());
     return is_still_open ? Status() : unavailable("the window has closed");
   };
@@ -458,6 +474,16 @@ ChannelList channels_with_urls(EngineClient& engine, const ChannelOptions& optio
   return all;
 }
 
+// A check can last until the run is ended. A channel that only a bundle has set up may be a thief's,
+// and a stick may bring the list that revokes it.
+std::vector<std::pair<std::string, ChannelPlaces>> in_order_of_trust(const ChannelList& channels) {
+  std::vector<std::pair<std::string, ChannelPlaces>> all(channels.begin(), channels.end());
+  std::ranges::stable_sort(all, {}, [](const auto& one) {
+    return std::pair(one.second.files.empty(), one.second.card_urls.empty());
+  });
+  return all;
+}
+
 Status add_sticks(SiteSticks& sticks, const std::string& only_name, ChannelList& to) {
   const std::string usual = to.empty() ? config::kSiteSeries : to.begin()->first;
   ES_TRY(const auto paths, sticks.find(only_name.empty() ? usual : only_name));
@@ -491,7 +517,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   const std::string directory = cache_directory(options);
   ES_CHECK(os::make_directories(directory, 0700));
   // This comes before the lock, whose holder may wait for the server of a thief.
-  ES_CHECK(poll_key_lists(engine, options, directory, console.now()));
+  const Status polled = poll_key_lists(engine, options, directory, console.now());
   // A claim names only the node, so a second process here would take it for its own.
   ES_TRY(const os::FileHandle lock, os::open_file(directory, O_RDONLY | O_DIRECTORY));
   if (flock(lock.get(), LOCK_EX | LOCK_NB) != 0)
@@ -504,6 +530,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
     console.err("edgeswarm: " + one_line(subject + status.error().message) + "\n");
     exit_code = exit_code_of(status.error());
   };
+  note("key list: ", polled);
   ChannelList channels = channels_with_urls(engine, options, node);
   SiteSticks sticks(engine, options, directory);
   if (takes_sticks) note("", add_sticks(sticks, options.name, channels));
@@ -511,7 +538,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
     return unavailable("no USB stick has " +
                        bundles::OwnSite::read(engine, options.settings.site_name).name +
                        ".bundle; plug one in, and do not mount it");
-  for (const auto& [name, places] : channels) {
+  for (const auto& [name, places] : in_order_of_trust(channels)) {
     note("bundle " + name + ": ",
          ChannelCheck(console, engine, options, node, name, places).run(directory));
     if (exit_code == kExitInterrupted) return exit_code;

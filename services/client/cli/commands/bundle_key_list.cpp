@@ -70,7 +70,10 @@ Result<int> bundle_key_list(Call& call) {
   const bundle::KeyList list = bundle::sign_key_list(version, std::move(keys), root_key);
   ES_CHECK(os::write_file_atomically(paths[0], list.text + "\n", 0644));
   call.console.out("Signed key list " + std::to_string(version) +
-                   ". It counts on boards with this setting:\nroot-key = " + list.root_key + "\n");
+                   ". Put it into each bundle with --key-list.\n"
+                   "Repeat --url and --window there, or sites return to those of their cards.\n"
+                   "The list counts on boards with this setting:\nroot-key = " +
+                   list.root_key + "\n");
   return kExitSuccess;
 }
 

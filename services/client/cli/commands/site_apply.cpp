@@ -118,10 +118,9 @@ Status FirstDeploy::check_boards(EngineClient& engine) {
 // Returns true if a channel has brought a key list and stacks. The list may have revoked the bundle
 // of the cards, which nobody can replace, and which the site no longer needs.
 bool has_listed_release(EngineClient& engine) {
-  const Json document = engine.get("/edgeswarm/v1/channels").value_or({});
-  return std::ranges::any_of(
-      read_as<std::vector<Channel>>(document).value_or({}),
-      [](const Channel& one) { return one.has_deployed && one.last.key_list != 0; });
+  return std::ranges::any_of(bundles::fetch_channels(engine).value_or({}), [](const Channel& one) {
+    return one.has_deployed && one.last.key_list != 0;
+  });
 }
 
 // The bundle comes first, so that whoever is at the site hears of a missing stick at once.
