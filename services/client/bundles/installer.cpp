@@ -412,11 +412,10 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
     const std::vector<const Part*> images = images_to_load(archives, is_manager);
     ES_CHECK(fetch_images(engine_, bundle_, images));
     ES_CHECK(options_.after_fetch());
-    // A bundle that the cluster would refuse loads no image.
+    // A bundle that the cluster would refuse loads no image, and creates no network or config.
     const Console silent{[](std::string_view) {}, [](std::string_view) {}, console_.now};
     request.is_dry_run = true;
-    if (cluster_needs_apply && !archives.empty())
-      ES_CHECK(submit_release(silent, engine_, "", request));
+    if (cluster_needs_apply) ES_CHECK(submit_release(silent, engine_, "", request));
     request.is_dry_run = false;
     for (const Part* part : images) ES_CHECK(load_images(*part));
     ES_TRY(request.pins, is_manager ? name_images(engine_, loaded_) : Labels());

@@ -265,6 +265,9 @@ Status ChannelCheck::claim(const BundleId& id) {
 }
 
 Result<ChannelCheck::Outcome> ChannelCheck::give_up_claim(Outcome outcome) {
+  // A server that shows an error page for a while must not cost the download of a bundle that waits.
+  const bool is_bad_header = outcome.kind == Outcome::Kind::kRefused && source_ == nullptr;
+  if (is_bad_header && has_claim() && row_.claim->bundle == row_.last) return outcome;
   for (const auto& source : sources_) source->discard();
   if (has_claim()) ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kUnclaim}));
   return outcome;
@@ -281,8 +284,9 @@ Result<ChannelCheck::Outcome> ChannelCheck::record_error(const BundleId& id, con
   const Outcome fault{Outcome::Kind::kNewFault, error.message};
   if (row_.last == id && row_.outcome == BundleOutcome::kUpgrading) return fault;
   if (!has_claim() || !row_.needs_manager_for(id)) return give_up_claim(fault);
-  // How much room the images need shows only after the claim. Another manager may have it.
-  if (error.code == kIo && row_.last != id)
+  // How much room the images need shows only after the claim. Another manager may have it. The
+  // claim is given up only once, because each run would otherwise write twice.
+  if (error.code == kIo && row_.last != id && cache_.failure_count == 0)
     ES_CHECK(bundles::update_channel(engine_, {name_, ChannelAction::kUnclaim}));
   if (error.code == kUnavailable || error.code == kTimeout || error.code == kOutOfSequence ||
       error.code == kIo)
