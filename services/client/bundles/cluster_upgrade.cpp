@@ -87,6 +87,8 @@ Result<bool> check_bundle_fits(const Console& console, EngineClient& engine,
   const es::bundle::Manifest& manifest = file.header().manifest;
   if (const Status fits = upgrade::check_is_upgrade(manifest); !fits.ok())
     return about_file(file, fits.error());
+  if (manifest.has_settings())
+    return about_file(file, invalid("changes its channel or nodes; use `edgeswarm bundle apply`"));
   for (const schema::UpgradeNode& node : nodes) {
     const Platform platform{node.architecture, "linux", node.variant};
     if (const auto found = upgrade::programs_for(manifest, platform); !found.ok())
