@@ -292,7 +292,7 @@ def test_usb_stick_and_a_dead_board(lab, laptop):
         os.mknod(f"/proc/{first._init}/root/dev/sda1", stat.S_IFBLK | 0o600, os.stat(device).st_rdev)
         wait_serving(laptop, ["e1", "e2"])
         first.wait_until_used()
-        assert "usb-stick" not in first.sh("cat /proc/mounts")
+        assert "usb.sticks" not in first.sh("cat /proc/mounts")
     finally:
         subprocess.run(["losetup", "--detach", device], check=True)
 
