@@ -122,6 +122,19 @@ void add_table_metrics(const state::Tables& tables, MetricList& all) {
   }
 }
 
+void add_channel_metrics(const state::Tables& tables, MetricList& all) {
+  if (!tables.cluster()) return;
+  for (const Channel& channel : tables.cluster()->channels) {
+    if (!channel.running.empty())
+      all.gauge("edgeswarm_bundle_sequence", "Sequence of the bundle that the cluster runs",
+                channel.running.sequence, {{"channel", channel.name}});
+    if (!channel.last.empty())
+      all.gauge("edgeswarm_bundle_last_sequence", "Sequence of the last bundle that was tried",
+                channel.last.sequence,
+                {{"channel", channel.name}, {"outcome", std::string(to_string(channel.outcome))}});
+  }
+}
+
 }  // namespace
 
 http::Response metrics_response(const Backends& backends) {
@@ -139,6 +152,7 @@ http::Response metrics_response(const Backends& backends) {
     add_node_state_metrics(backends.cluster, all);
     add_service_metrics(backends, all);
     add_table_metrics(*backends.cluster.tables(), all);
+    add_channel_metrics(*backends.cluster.tables(), all);
   }
   return {200, {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}}, all.text()};
 }

@@ -163,6 +163,10 @@ std::string versions_text(const schema::Overview& overview) {
   for (const schema::NodeOverview& node : overview.nodes) versions.insert(node.version);
   std::string text =
       "edgeswarm " + one_line(shortened(joined_with({versions.begin(), versions.end()}, ", ")));
+  for (const schema::ChannelOverview& channel : overview.channels) {
+    if (channel.digest.empty() || text.size() >= kMaxAlertTextBytes) continue;
+    text += "; bundle " + channel.name + ", sequence " + std::to_string(channel.sequence);
+  }
   for (const schema::ServiceOverview& service : overview.services) {
     if (text.size() < kMaxAlertTextBytes) text += "\n" + service.name + ": " + service.image;
   }

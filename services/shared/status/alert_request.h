@@ -26,7 +26,7 @@ AlertPost heartbeat_post(const AlertReceiver& receiver,
                          const std::vector<schema::HistoryEntry>& problems,
                          const std::string& versions, bool is_silenced);
 
-// Returns "edgeswarm 1.2.0", and a line with the image of each service.
+// Returns "edgeswarm 1.2.0; bundle shop, sequence 7", and a line with the image of each service.
 std::string versions_text(const schema::Overview& overview);
 
 }  // namespace es::status
