@@ -19,6 +19,7 @@ namespace es {
 // Each change of the cluster writes all channels.
 constexpr size_t kMaxChannels = 64;
 constexpr size_t kMaxChannelCauseBytes = 1'200;
+constexpr size_t kMaxChannelOutputBytes = 2'000;
 // A program may itself be the cause of a power cut or a crash, so this many fail its bundle.
 constexpr uint32_t kMaxTrialInterruptions = 3;
 // The sequence of the bundle on the cards of a new site, which is older than any other.
@@ -143,6 +144,8 @@ struct Channel {
   ChannelSettings settings = {};
   BundleId configured = {};  // the last bundle that has changed settings or removed nodes
   std::vector<NodeId> kept_nodes = {};  // which that bundle has not removed
+  // The last lines of the task that has failed the last bundle; only with the setting report-logs.
+  std::string output = {};
 
   // Returns true unless `bundle` has its verdict, or is in the hands of the leader.
   bool needs_manager_for(const BundleId& bundle) const {
@@ -157,7 +160,8 @@ struct Channel {
       field(7, "Interruptions", &Channel::interruption_count), field(8, "Claim", &Channel::claim),
       field(9, "Problems", &Channel::problems), field(10, "Upgrade", &Channel::upgrade),
       field(11, "Deployed", &Channel::has_deployed), field(25, "Settings", &Channel::settings),
-      field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes));
+      field(26, "Configured", &Channel::configured), field(27, "KeptNodes", &Channel::kept_nodes),
+      field(35, "Output", &Channel::output));
   bool operator==(const Channel&) const = default;
 };
 
@@ -165,15 +169,16 @@ struct Channel {
 Channel channel_named(const std::vector<Channel>& channels, const std::string& name);
 
 enum class ChannelAction : uint8_t {
-  kClaim = 0,      // The node is going to download the bundle.
-  kUnclaim = 1,    // The node's source no longer has the bundle that it has claimed.
-  kUpgrade = 2,    // The leader must roll out the programs of the bundle, which a manager has.
-  kWait = 3,       // The bundle could not be applied, for a cause that may pass.
-  kFinish = 4,     // The bundle is applied, and has no stacks whose releases would say so.
-  kReport = 5,     // The node has a problem, or none if the cause is empty.
-  kDismiss = 6,    // The user ends the claim and all problems.
-  kConfigure = 7,  // The bundle asks for other URLs or another window, or has removed its nodes.
-  kConfirm = 8,    // A URL has served the bundle.
+  kClaim = 0,       // The node is going to download the bundle.
+  kUnclaim = 1,     // The node's source no longer has the bundle that it has claimed.
+  kUpgrade = 2,     // The leader must roll out the programs of the bundle, which a manager has.
+  kWait = 3,        // The bundle could not be applied, for a cause that may pass.
+  kFinish = 4,      // The bundle is applied, and has no stacks whose releases would say so.
+  kReport = 5,      // The node has a problem, or none if the cause is empty.
+  kDismiss = 6,     // The user ends the claim and all problems.
+  kConfigure = 7,   // The bundle asks for other URLs or another window, or has removed its nodes.
+  kConfirm = 8,     // A URL has served the bundle.
+  kKeepOutput = 9,  // A task of the bundle has failed, and may be removed with its output.
 };
 constexpr auto enum_names(ChannelAction) {
   using enum ChannelAction;
@@ -181,7 +186,7 @@ constexpr auto enum_names(ChannelAction) {
                     EnumName{kUpgrade, "upgrade"}, EnumName{kWait, "wait"},
                     EnumName{kFinish, "finish"},   EnumName{kReport, "report"},
                     EnumName{kDismiss, "dismiss"}, EnumName{kConfigure, "configure"},
-                    EnumName{kConfirm, "confirm"}};
+                    EnumName{kConfirm, "confirm"}, EnumName{kKeepOutput, "keep output"}};
 }
 
 // The body of POST /channels, and the command for the leader.
@@ -200,6 +205,7 @@ struct UpdateChannel {
   std::string window = {};              // for `configure`; it and the URLs are empty if they stay
   std::vector<NodeId> kept_nodes = {};  // for `configure`
   std::string url = {};                 // for `confirm`
+  std::string output = {};              // for `keep output`
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &UpdateChannel::name), field(2, "Action", &UpdateChannel::action),
@@ -208,7 +214,8 @@ struct UpdateChannel {
       field(7, "Again", &UpdateChannel::reapplies), field(8, "Overdue", &UpdateChannel::overdue),
       field(9, "Node", &UpdateChannel::node), field(25, "URLs", &UpdateChannel::urls),
       field(26, "Window", &UpdateChannel::window),
-      field(27, "KeptNodes", &UpdateChannel::kept_nodes), field(28, "URL", &UpdateChannel::url));
+      field(27, "KeptNodes", &UpdateChannel::kept_nodes), field(28, "URL", &UpdateChannel::url),
+      field(35, "Output", &UpdateChannel::output));
   bool operator==(const UpdateChannel&) const = default;
 };
 

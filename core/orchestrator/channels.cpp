@@ -68,6 +68,7 @@ void mark_applied(Channel& channel) {
 void make_last(Channel& channel, const BundleId& bundle) {
   if (bundle != channel.last || channel.outcome == BundleOutcome::kFailed)
     channel.interruption_count = 0;
+  channel.output.clear();
   if (std::exchange(channel.last, bundle) == bundle) return;
   if (bundle.is_newer_than(channel.configured)) channel.kept_nodes.clear();
   std::erase_if(channel.problems,
@@ -168,6 +169,12 @@ Status change_channel(const UpdateChannel& command, Channel& channel, state::Dra
     case ChannelAction::kReport:
       note_problem(command, channel, draft);
       return {};
+    case ChannelAction::kKeepOutput:
+      if (command.output.size() > kMaxChannelOutputBytes) return invalid("the output is too long");
+      if (channel.last.empty() || command.bundle != channel.last)
+        return conflict("the bundle is not the last one that was tried");
+      channel.output = command.output;
+      return {};
     case ChannelAction::kConfigure:
     case ChannelAction::kConfirm:
       ES_CHECK(check_bundle_is_due(command, channel));
@@ -179,6 +186,7 @@ Status change_channel(const UpdateChannel& command, Channel& channel, state::Dra
                          " have no problem; see `edgeswarm status`");
       channel.claim.reset();
       channel.cause.clear();
+      channel.output.clear();
       channel.problems.clear();
       channel.kept_nodes.clear();
       return {};

@@ -27,6 +27,7 @@
 #include "services/client/engine/archives.h"
 #include "services/client/engine/engine_client.h"
 #include "services/client/engine/loaded_images.h"
+#include "services/client/engine/task_output.h"
 #include "services/client/progress/release_watch.h"
 #include "services/client/progress/upgrade_progress.h"
 #include "services/client/progress/wait.h"
@@ -424,7 +425,8 @@ Result<Installer::Outcome> Installer::load_and_deploy(const std::vector<const Pa
   if (!is_manager) return Outcome::kNeedsManager;
   if (cluster_needs_apply)
     ES_CHECK(submit_release(console_, engine_, options_.endpoint, std::move(request)));
-  ES_CHECK(await_stacks(console_, engine_, bundle_.header(), !cluster_needs_apply));
+  ES_CHECK(await_stacks(console_, engine_, bundle_.header(), !cluster_needs_apply,
+                        options_.keeps_output));
   if (!cluster_needs_apply) return Outcome::kNothingToDeploy;
   return Outcome::kDeployed;
 }
@@ -517,11 +519,22 @@ Status install(const Console& console, EngineClient& engine, const BundleFile& b
   return Installer(console, engine, bundle, options).run();
 }
 
-Status await_stacks(const Console& console, EngineClient& engine, const Header& header,
-                    bool quiet) {
-  const Status watched = watch_release(
-      console, engine,
-      {.request_id = header.digest, .stack = {}, .quiet = quiet, .fault_timeout = std::nullopt});
+Status await_stacks(const Console& console, EngineClient& engine, const Header& header, bool quiet,
+                    bool keeps_output) {
+  const auto keep_output = [&](const std::vector<std::string>& lines) {
+    if (!keeps_output || lines.empty()) return;
+    // The verdict matters more than its explanation, so a failure is ignored.
+    (void)update_channel(engine, {.name = header.manifest.name,
+                                  .action = ChannelAction::kKeepOutput,
+                                  .bundle = upgrade::bundle_id(header),
+                                  .output = last_lines_within(lines, kMaxChannelOutputBytes)});
+  };
+  const Status watched = watch_release(console, engine,
+                                       {.request_id = header.digest,
+                                        .stack = {},
+                                        .quiet = quiet,
+                                        .fault_timeout = std::nullopt,
+                                        .on_failed_task = keep_output});
   return !watched.ok() && watched.error().code == Errc::kNotFound ? Status() : watched;
 }
 

@@ -23,6 +23,7 @@ struct InstallOptions {
   std::string site_name = {};     // from the board's settings
   // Called between a download, which may take hours, and its use. An error ends the installation.
   std::function<Status()> after_fetch = [] { return Status(); };
+  bool keeps_output = false;  // of a task that fails, in the channel's row
 };
 
 // The error for a bundle that is not of the series `name`. The message begins with `subject`.
@@ -43,6 +44,7 @@ Status install(const Console& console, EngineClient& engine, const BundleFile& b
 
 // Waits for the verdict on the stacks of a bundle, if the cluster still has their releases. Errors:
 // those of watch_release().
-Status await_stacks(const Console& console, EngineClient& engine, const Header& header, bool quiet);
+Status await_stacks(const Console& console, EngineClient& engine, const Header& header, bool quiet,
+                    bool keeps_output = false);
 
 }  // namespace es::client::bundles

@@ -6,7 +6,7 @@
 #include "core/base/text.h"
 #include "platform/linux/os/cancellation.h"
 #include "services/client/console/document.h"
-#include "services/client/engine/stream_decoder.h"
+#include "services/client/engine/task_output.h"
 #include "services/client/progress/display.h"
 #include "services/client/progress/interrupt_scope.h"
 #include "services/client/progress/wait.h"
@@ -19,25 +19,6 @@ namespace {
 // How long the client stays with a release that waits, or that no manager can show.
 constexpr Duration kReleaseWaitTimeout = minutes(1);
 constexpr int kSilenceTimeoutMs = 15'000;  // the stream has a line each second
-
-// The message of an error may be far above the end of its stack trace.
-std::string last_output_of(EngineClient& engine, TaskId task) {
-  http::ClientRequest request;
-  request.target = "/tasks/" + task.to_string() + "/logs?stdout=1&stderr=1&tail=40";
-  request.timeout_ms = kSilenceTimeoutMs;
-  const std::string body = engine.request(std::move(request)).value_or({}).body;
-  std::string text;
-  const Status decoded = StreamDecoder().feed(body, [&](const StreamFrame& frame) {
-    text += frame.text;
-    return Status();
-  });
-  if (!decoded.ok()) text = body;  // the output of a terminal has no frames
-  std::string lines;
-  for (const std::string_view line : split_nonempty(text, '\n'))
-    lines +=
-        "  | " + ellipsis(one_line(line.substr(0, line.find_last_not_of('\r') + 1)), 400) + "\n";
-  return lines;
-}
 
 class ReleaseWatcher {
  public:
@@ -58,8 +39,7 @@ class ReleaseWatcher {
       const Status followed = engine_.follow("GET", target, on_line, kSilenceTimeoutMs);
       const Error error = followed.ok() ? unavailable("the stream has ended") : followed.error();
       if (scope.was_interrupted()) outcome_ = going_on("interrupted", Reason::kInterrupted);
-      if (needs_output() && !scope.was_interrupted())
-        output_ = last_output_of(engine_, progress_.failed_task);
+      if (needs_output() && !scope.was_interrupted()) read_output();
       if (outcome_) break;
       if (error.code == Errc::kNotFound) return error;
       if (os::steady_now() - last_response > kReleaseWaitTimeout) return going_on(error.message);
@@ -80,6 +60,13 @@ class ReleaseWatcher {
  private:
   // The output is read at once, because a service that the release has added does not stay.
   bool needs_output() const { return !progress_.failed_task.empty() && !output_; }
+
+  void read_output() {
+    const std::vector<std::string> lines = last_output_of(engine_, progress_.failed_task);
+    if (options_.on_failed_task) options_.on_failed_task(lines);
+    output_.emplace();
+    for (const std::string& line : lines) *output_ += "  | " + line + "\n";
+  }
 
   Error going_on(const std::string& why, Reason reason = Reason::kNone) const {
     const std::string what =

@@ -13,6 +13,8 @@ struct ReleaseWatch {
   Duration timeout = minutes(10);  // while no service shows anything new
   // After the success, a service that does not run for this long is an error. Nothing: it is none.
   std::optional<Duration> fault_timeout = seconds(6);
+  // Gets the last output of the task that has failed the release; may be empty.
+  std::function<void(const std::vector<std::string>& lines)> on_failed_task = {};
 };
 
 // Returns when the release has succeeded, and no service is starting. Prints the cause of a failure
