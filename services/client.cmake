@@ -31,7 +31,7 @@ client_library(shared services/shared
   json/* http/* schema/* status/* config/* registry/url images/reference images/image_config images/platform_match
   bundle/bundle_file bundle/key_list bundle/manifest upgrade/board_trust bundle/sealing upgrade/programs upgrade/systems upgrade/transfer)
 client_library(cli services/client console/* engine/* spec/* progress/* compose/* stack/* backup/* bundles/* doctor/report doctor/site
-  dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|network_adoption|installer|directory_source|scheduled_run|site_apply")
+  fleet/* dashboard/* cli/* EXCEPT "cli/shutdown|provision|adoption|network_adoption|installer|directory_source|scheduled_run|site_apply")
 
 add_subdirectory(services/shared/version)
 add_subdirectory(services/client/dashboard/page)

@@ -54,6 +54,7 @@ inline constexpr Kind kKinds[] = {
     {"data-path-failed", kNode, "the traffic of tasks does not reach another node"},
     {"address-kept", kNode, "a board gets no DHCP lease, and keeps its last address"},
     {"settings-invalid", kNode, "edgeswarm.conf has an unknown key or a wrong line"},
+    {"report-failing", kNode, "four reports in a row have not reached report-url"},
     {"port-in-use", kNode, "another program uses a published port"},
     {"kernel-incomplete", kNode, "the kernel cannot limit memory, or connect tasks"},
     {"reboot-pending", kNode, "a board that is down will reboot for a new system"},

@@ -205,6 +205,7 @@ struct NodeReadings {
   std::string kept_address = {};
   // The wrong lines of edgeswarm.conf, without their values.
   std::vector<std::string> settings_errors = {};
+  std::string report_error = {};  // why several reports in a row have not reached report-url
 
   static constexpr auto kFields = field_list(
       field(1, "Board", &NodeReadings::board),
@@ -230,6 +231,7 @@ struct NodeReadings {
       field(27, "CardWrites", &NodeReadings::card_writes),
       field(35, "KeptAddress", &NodeReadings::kept_address),
       field(36, "SettingsErrors", &NodeReadings::settings_errors),
+      field(37, "ReportError", &NodeReadings::report_error),
       field(33, "SilentNFSServers", &NodeReadings::silent_nfs_servers));
   bool operator==(const NodeReadings&) const = default;
 };

@@ -58,7 +58,8 @@ CLIENT = {
     "stack": {"console", "engine", "spec", "progress", "compose"},
     "backup": {"console", "engine", "progress"},
     "bundles": {"console", "engine", "progress", "compose", "stack"},
-    "channel": {"console", "engine", "progress", "bundles"},
+    "fleet": {"console", "engine", "bundles"},
+    "channel": {"console", "engine", "progress", "bundles", "fleet"},
     "doctor": {"console", "engine"},
     "dashboard": {"console", "engine"},
 }

@@ -109,6 +109,7 @@ void Download::set_options() {
   set_option(easy_, CURLOPT_USERAGENT, "edgeswarm");
   set_option(easy_, CURLOPT_HTTPHEADER, headers_.get());
   if (!request_.form.empty()) set_option(easy_, CURLOPT_POSTFIELDS, request_.form.c_str());
+  if (request_.is_put) set_option(easy_, CURLOPT_CUSTOMREQUEST, "PUT");
   // Empty strings keep libcurl from reading the environment.
   set_option(easy_, CURLOPT_PROXY, request_.proxy ? origin_of(*request_.proxy).c_str() : "");
   set_option(easy_, CURLOPT_NOPROXY, "");

@@ -34,6 +34,7 @@ struct Request {
   // of it, and the lookup of the name a quarter.
   Duration timeout;
   dns::Resolver resolver = {};
+  bool is_put = false;  // `form` is the body of a PUT
 };
 
 }  // namespace es::http_client

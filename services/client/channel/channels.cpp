@@ -17,6 +17,7 @@
 #include "services/client/bundles/own_site.h"
 #include "services/client/channel/bundle_source.h"
 #include "services/client/channel/key_list_poll.h"
+#include "services/client/channel/report_upload.h"
 #include "services/client/channel/site_sticks.h"
 #include "services/client/console/document.h"
 #include "services/client/console/exit_code.h"
@@ -451,12 +452,12 @@ Status ChannelCheck::apply_and_report() {
 }
 
 // The socket is in the run directory of the daemon that is meant, whatever the settings say.
-std::string cache_directory(const ChannelOptions& options) {
+std::string run_directory(const ChannelOptions& options) {
   char resolved[PATH_MAX];
   if (realpath(options.install.endpoint.c_str(), resolved) == nullptr)
-    return options.settings.run_dir + "/channels";
+    return options.settings.run_dir;
   const std::string socket = resolved;
-  return socket.substr(0, socket.rfind('/')) + "/channels";
+  return socket.substr(0, socket.rfind('/'));
 }
 
 using ChannelList = std::map<std::string, ChannelPlaces>;
@@ -497,9 +498,7 @@ Status add_sticks(SiteSticks& sticks, const std::string& only_name, ChannelList&
   return {};
 }
 
-}  // namespace
-
-Result<int> apply_channels(const Console& console, const ChannelOptions& options) {
+Result<int> check_channels(const Console& console, const ChannelOptions& options) {
   EngineClient engine(options.install.endpoint);
   // Without a daemon, a bundle can still repair the program.
   const Result<Json> info = engine.get("/info");
@@ -518,7 +517,7 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
       channels_with_urls(engine, options, node).empty())
     return not_found("this node has no channel");
 
-  const std::string directory = cache_directory(options);
+  const std::string directory = run_directory(options) + "/channels";
   ES_CHECK(os::make_directories(directory, 0700));
   // This comes before the lock, whose holder may wait for the server of a thief.
   const Status polled = poll_key_lists(engine, options, directory, console.now());
@@ -549,6 +548,20 @@ Result<int> apply_channels(const Console& console, const ChannelOptions& options
   }
   note("", sticks.write_reports(console));
   return exit_code;
+}
+
+}  // namespace
+
+Result<int> apply_channels(const Console& console, const ChannelOptions& options) {
+  if (!options.is_scheduled) return check_channels(console, options);
+  // The second upload meets the same fault, and a report must never keep an update from a site.
+  (void)upload_report(options, run_directory(options), UploadTime::kBeforeChannels);
+  Result<int> code = check_channels(console, options);
+  if (code.ok() && *code == kExitInterrupted) return code;
+  const Status sent = upload_report(options, run_directory(options), UploadTime::kAfterChannels);
+  if (sent.ok() || (!code.ok() && code.error().code != Errc::kNotFound)) return code;
+  console.err("edgeswarm: " + one_line(sent.error().message) + "\n");
+  return kExitFailure;
 }
 
 }  // namespace es::client::channel

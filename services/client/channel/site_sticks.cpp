@@ -3,10 +3,9 @@
 #include "platform/linux/layers/byte_source.h"
 #include "platform/linux/os/atomic_file.h"
 #include "platform/linux/os/file.h"
-#include "services/client/bundles/channel_state.h"
 #include "services/client/bundles/key_list_update.h"
 #include "services/client/bundles/own_site.h"
-#include "services/shared/json/write.h"
+#include "services/client/fleet/site_report.h"
 
 namespace es::client::channel {
 
@@ -24,16 +23,14 @@ Result<std::multimap<std::string, std::string>> SiteSticks::find(const std::stri
 
 // A stick that stays in the board must not wear, or be written when somebody happens to pull it.
 Status SiteSticks::write_reports(const Console& console) {
-  if (sticks_.empty() || !options_.make_report) return {};
+  if (sticks_.empty()) return {};
   const std::string name = site_ + ".json";
-  const std::string channels =
-      json::print(json::write(bundles::fetch_channels(engine_).value_or({})));
+  ES_TRY(const auto report, fleet::fetch_report(options_.install.endpoint, options_.settings));
   for (const auto& stick : sticks_) {
     const std::string note_path = directory_ + "/reported." + stick->device();
-    const std::string note = layers::digest_of(stick->insertion() + channels);
+    const std::string note = layers::digest_of(stick->insertion() + fleet::report_digest(report));
     if (stick->has_file(name) && os::read_small_file(note_path).value_or("") == note) continue;
-    ES_TRY(const std::string report, options_.make_report());
-    ES_CHECK(stick->write(name, report));
+    ES_CHECK(stick->write(name, fleet::report_text(report)));
     ES_CHECK(os::write_file_atomically(note_path, note, 0600));
     console.out("Wrote " + name + " to the USB stick, which can be pulled now.\n");
   }

@@ -230,6 +230,8 @@ constexpr std::array kCommands{
             "Prepare cards that form a cluster and run a stack", site_create, false},
     Command{"site key", "", "[OPTIONS]", "Print the site's name and public key, or change them",
             site_key},
+    Command{"site report", "", "[OPTIONS]", "Print the site's bundles, nodes and problems as JSON",
+            site_report},
     Command{"site apply", "", "[OPTIONS]", "Apply the bundle of a new site (run by systemd)",
             site_apply, false},
     Command{"provision", "", "[OPTIONS]", "Set up host name, network and SSH keys at boot",

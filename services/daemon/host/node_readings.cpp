@@ -78,6 +78,9 @@ wire::NodeReadings read_node(const Resources& node, bool with_tasks) {
   node.time.add_readings(readings);
   readings.board = node.host.read_board();
   readings.settings_errors = node.host.settings_check().errors(node.settings.config_file);
+  readings.report_error = os::read_small_file(config::report_error_in(node.settings.run_dir),
+                                              wire::kMaxReadingsErrorBytes)
+                              .value_or("");
   read_processor_times(machine, readings);
   const std::string memory = machine.text("/proc/meminfo");
   readings.memory_total_bytes = scaled_number(board::value_of(memory, "MemTotal"), 1'024);

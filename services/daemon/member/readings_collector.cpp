@@ -36,6 +36,7 @@ wire::NodeReadings without_impossible_values(wire::NodeReadings readings) {
       std::min(readings.settings_errors.size(), wire::kMaxSettingsErrors));
   for (std::string& text : readings.settings_errors)
     text = shortened(text, wire::kMaxReadingsErrorBytes);
+  readings.report_error = shortened(readings.report_error, wire::kMaxReadingsErrorBytes);
   readings.clock.error = shortened(readings.clock.error, wire::kMaxReadingsErrorBytes);
   readings.tasks.resize(std::min(readings.tasks.size(), wire::kMaxTaskReadings));
   for (wire::TaskReadings& task : readings.tasks) {

@@ -176,6 +176,12 @@ constexpr std::array kFileKeys{
     Setting{"bundle-url", add_bundle_url},
     Setting{"bundle-usb", set_parsed<&Settings::allows_usb_bundles, parse_yes_or_no>},
     Setting{"bundle-window", set_parsed<&Settings::bundle_window, UpdateWindow::parse>},
+    Setting{"report-url",
+            [](const std::string& text, Settings& to) {
+              return set_if_valid(registry::Url::parse(text).ok(), "must be an http or https URL",
+                                  text, to.report_url);
+            }},
+    Setting{"report-logs", set_parsed<&Settings::reports_logs, parse_yes_or_no>},
     Setting{"wifi-ssid",
             [](const std::string& text, Settings& to) {
               return set_if_valid(!text.empty() && text.size() <= 32, "must have 1 to 32 bytes",

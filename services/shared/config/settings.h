@@ -26,6 +26,8 @@ constexpr const char* kDefaultSocketGroup = "edgeswarm";
 
 // Returns the path of the API socket.
 inline std::string socket_in(const std::string& run_dir) { return run_dir + "/docker.sock"; }
+// Returns the path of the file in which the timer tells the daemon why its reports do not arrive.
+inline std::string report_error_in(const std::string& run_dir) { return run_dir + "/report.error"; }
 
 // How a board reaches its network, and who can log in. `edgeswarm provision` applies these.
 struct BoardSettings {
@@ -103,6 +105,8 @@ struct Settings {
   std::map<std::string, std::vector<std::string>> bundle_urls;
   bool allows_usb_bundles = false;
   std::optional<UpdateWindow> bundle_window;  // empty: at any hour
+  std::string report_url;                     // may be secret; empty: none
+  bool reports_logs = false;
   BoardSettings board;
 };
 

@@ -44,7 +44,8 @@ Result<std::unique_ptr<Download>> WebClient::send_once(const WebRequest& request
                                 .headers = request.headers,
                                 .form = request.form,
                                 .timeout = settings_.timeout,
-                                .resolver = settings_.resolver};
+                                .resolver = settings_.resolver,
+                                .is_put = request.is_put};
   if (!request.authorization.empty())
     outgoing.headers.push_back("Authorization: " + request.authorization);
   if (proxy) outgoing.proxy = endpoint_of(*proxy);

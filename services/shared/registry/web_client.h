@@ -19,6 +19,7 @@ struct WebRequest {
   // Only the origin of `url` gets these two.
   std::string authorization = {};
   std::string form = {};  // the body of a POST; empty: GET
+  bool is_put = false;    // `form` is the body of a PUT; only for send_once()
 };
 
 class WebClient {

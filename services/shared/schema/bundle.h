@@ -18,12 +18,14 @@ struct ChannelOverview {
   uint64_t last_sequence = 0;  // of the last bundle that was tried
   BundleOutcome outcome = BundleOutcome::kNone;  // of the last bundle
   std::string cause = {};                        // why it waits or has failed
+  uint64_t key_list = 0;  // the version of the list in the bundle that runs; 0: none
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &ChannelOverview::name), field(2, "Sequence", &ChannelOverview::sequence),
       field(3, "Digest", &ChannelOverview::digest),
       field(4, "LastSequence", &ChannelOverview::last_sequence),
-      field(5, "Outcome", &ChannelOverview::outcome), field(6, "Cause", &ChannelOverview::cause));
+      field(5, "Outcome", &ChannelOverview::outcome), field(6, "Cause", &ChannelOverview::cause),
+      field(7, "KeyList", &ChannelOverview::key_list));
 };
 
 // Why the cluster does not run the bundle of a channel.

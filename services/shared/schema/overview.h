@@ -265,6 +265,7 @@ struct StackOverview {
   // The services that the release has kept stopped for a minute.
   std::vector<std::string> long_stopped = {};
   std::vector<std::string> slow_steps = {};  // steps that have run for ten minutes
+  std::optional<TaskId> failed_task = {};    // whose output explains the failure
 
   static constexpr auto kFields = field_list(
       field(1, "Name", &StackOverview::name), field(2, "Release", &StackOverview::release),
@@ -273,7 +274,8 @@ struct StackOverview {
       field(7, "Cause", &StackOverview::cause), field(8, "Kept", &StackOverview::kept),
       field(9, "Trial", &StackOverview::trial), field(10, "First", &StackOverview::is_first),
       field(11, "LongStopped", &StackOverview::long_stopped),
-      field(12, "SlowSteps", &StackOverview::slow_steps));
+      field(12, "SlowSteps", &StackOverview::slow_steps),
+      field(13, "FailedTask", &StackOverview::failed_task));
 };
 
 // A network that has addresses of a LAN.

@@ -236,6 +236,9 @@ void check_node(const Overview& overview, const NodeOverview& node, std::vector<
     found.warn("settings-invalid",
                "edgeswarm.conf: " + joined_with(node.readings->settings_errors, "; "),
                "on {}: sudo edgeswarm doctor");
+  if (node.readings && !node.readings->report_error.empty())
+    found.warn("report-failing", node.readings->report_error,
+               "check the server, and report-url in edgeswarm.conf on {}");
   check_hardware(node, found);
   check_clock(overview, node, found);
   if (node.readings) check_capacity(*node.readings, found);

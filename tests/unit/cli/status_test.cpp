@@ -155,6 +155,7 @@ TEST_CASE("status finds each kind of problem") {
       {R"({"/Nodes/0/Readings/Error": "the disk hangs"})", "!node-error", "the disk hangs"},
       {R"({"/Nodes/0/DataPath": "no data path to pi-2"})", "!data-path-failed", "pi-2", "doctor"},
       {R"({"/Nodes/0/Readings/SettingsErrors": ["line 3: x"]})", "settings-invalid", "line 3"},
+      {R"({"/Nodes/0/Readings/ReportError": "status 403"})", "report-failing", "403"},
       {R"({"/Nodes/0/Readings/KeptAddress": "10.1.1.7 on eth0"})", "address-kept", "10.1.1.7"},
       {R"({"/Nodes/0/RefusedPorts": ["80/tcp"]})", "!port-in-use", "80/tcp"},
       {R"({"/Nodes/0/Readings/Board": {"Undervoltage": true, "Throttled": true}})",

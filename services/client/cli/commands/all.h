@@ -117,6 +117,7 @@ Result<int> system_dial_stdio(Call& call);
 Result<int> doctor(Call& call);
 Result<int> provision(Call& call);
 Result<int> site_key(Call& call);
+Result<int> site_report(Call& call);
 Result<int> site_create(Call& call);
 Result<int> site_apply(Call& call);
 

@@ -391,6 +391,7 @@ Result<int> bundle_apply(Call& call) {
   install.data_directory = options.settings.data_dir;
   call.endpoint = configured_endpoint(call.endpoint, options.settings);
   install.endpoint = call.endpoint;
+  install.keeps_output = options.settings.reports_logs;
   install.site_name = options.settings.site_name;
   bundles::adopt_site_name(call.endpoint, options.settings.site_name);
   if (!sources.empty() && !is_url(source)) return apply_file(call, source, name, options);

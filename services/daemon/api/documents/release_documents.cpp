@@ -200,6 +200,7 @@ std::vector<schema::StackOverview> stack_overviews(const Backends& backends) {
                           : release->cause});
     stacks.back().trial = release->trial.state;
     stacks.back().is_first = release->is_first;
+    if (!release->failed_task.empty()) stacks.back().failed_task = release->failed_task;
     if (is_under_way(release->phase))
       find_stalls(draft, *release, backends.system.now(), stacks.back());
     if (release->phase == ReleasePhase::kFailed)

@@ -56,7 +56,8 @@ void describe_channels(const state::Tables& tables, schema::Overview& out) {
         (channel.outcome == BundleOutcome::kNone || channel.outcome == BundleOutcome::kReplaced);
     if (is_unused) continue;
     out.channels.push_back({channel.name, channel.running.sequence, channel.running.digest,
-                            channel.last.sequence, channel.outcome, channel.cause});
+                            channel.last.sequence, channel.outcome, channel.cause,
+                            channel.running.key_list});
     if (const auto report = outcome_report(channel)) out.bundles.push_back(*report);
     std::vector<std::string> kept;
     for (const NodeId id : channel.kept_nodes) {

@@ -1,0 +1,1 @@
+es_module(fleet DEPS json config schema bundle console engine bundles linux)
