@@ -232,6 +232,8 @@ constexpr std::array kCommands{
             site_key},
     Command{"site report", "", "[OPTIONS]", "Print the site's bundles, nodes and problems as JSON",
             site_report},
+    Command{"site ls", "site list", "[OPTIONS] DIRECTORY",
+            "List sites from their reports, the worst first", site_ls, false},
     Command{"site apply", "", "[OPTIONS]", "Apply the bundle of a new site (run by systemd)",
             site_apply, false},
     Command{"provision", "", "[OPTIONS]", "Set up host name, network and SSH keys at boot",

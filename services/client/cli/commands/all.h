@@ -118,6 +118,7 @@ Result<int> doctor(Call& call);
 Result<int> provision(Call& call);
 Result<int> site_key(Call& call);
 Result<int> site_report(Call& call);
+Result<int> site_ls(Call& call);
 Result<int> site_create(Call& call);
 Result<int> site_apply(Call& call);
 
