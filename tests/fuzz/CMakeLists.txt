@@ -67,6 +67,7 @@ es_fuzz(settings
                 services/shared/config/site_secret.cpp services/shared/config/update_window.cpp services/shared/http/message.cpp
         LIBS es_identity es_json es_linux_os es_linux_crypto)
 es_fuzz(text_template LIBS es_json es_text_template)
+es_fuzz(site_report SOURCES services/client/fleet/site_report.cpp services/client/fleet/site_list.cpp LIBS es_json es_linux_layers)
 es_fuzz(key_list SOURCES services/shared/bundle/key_list.cpp LIBS es_json es_linux_layers)
 es_fuzz(bundle SOURCES services/shared/bundle/manifest.cpp services/shared/bundle/key_list.cpp LIBS es_json es_linux_layers)
 set(backup_sources backup_reader backup_writer image_writer saved_tree saved_volumes sealed_stream snapshot_replay snapshot_writer

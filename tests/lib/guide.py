@@ -1,10 +1,9 @@
 """Runs the commands of a page of docs/guide on the boards of a lab, as its reader would.
 
 A block marked `console` has commands after a prompt, such as `pi-1$ `. The lines below a command are a part of its output; a
-command must fail if they begin with "edgeswarm: " or a number of problems, or have a WRONG of `doctor`, and otherwise succeed.
-A block marked `yaml` whose
-first line is a comment with a file name is saved on pi-1. In a command, "…" stands for the rest of a word that an earlier command
-has printed. /media/usb is one directory on all machines.
+command must fail if they begin with "edgeswarm: ", a number of problems or a site in trouble, or have a WRONG of `doctor`, and
+otherwise succeed. A block of code has a comment with a file name in its first line, and is saved. In a command, "…" stands for
+the rest of a word that an earlier command has printed. /media/usb is one directory on all machines.
 """
 import fcntl
 import os
@@ -25,7 +24,9 @@ MAX_BOARDS = 9
 # What differs from run to run, and its replacement: IDs, ages, the board that the scheduler chooses for a task, and so the
 # number of problems when a board is lost.
 VARIABLE = ((r"\b[0-9a-z]{25}\b|^[0-9a-z]{12}\b", "ID"), (r"\b\d+[sm]$", "AGE"), (r"pi-\d(?= Running)", "NODE"),
-            (r"^\d+ problems?", "PROBLEMS"))
+            (r"^\d+ problems?", "PROBLEMS"),
+            (r"^(\S+ [a-z]+) \d+[smh]\w* (\d+) \S+ (\d+/\d+)", r"\1 AGE \2 VERSION \3"))  # a row of `site ls`
+FAILURE = re.compile(r"edgeswarm: |PROBLEMS|\S+ (silent|broken) AGE")
 
 
 def normalized(line):
@@ -56,8 +57,10 @@ def run_in_terminal(command, typed, environment):
 class Reader:
     """Has a shell on each board of a lab, and on "laptop", which is another machine on their LAN."""
 
-    def __init__(self, lab):
+    def __init__(self, lab, file_host="pi-1"):
         self.lab = lab
+        self.file_host = file_host  # where the files of a page are saved
+        self.before_command = lambda command: None  # for what happens while the reader waits
         self.transcript = ""
         self.replacements = {}  # of texts in commands, such as the URLs of examples
         self.followed = set()  # (page, heading)
@@ -86,10 +89,11 @@ class Reader:
         """Runs the commands of a section, and returns the output of each. `typed`: what the reader enters if one asks."""
         outputs = []
         for language, block in self.sections(page)[heading]:
-            if language == "yaml":
-                (self.home("pi-1") / re.match(r"# (\S+)\n", block)[1]).write_text(block)
+            if language not in ("console", "text"):
+                (self.home(self.file_host) / re.match(r"# (\S+)\n", block)[1]).write_text(block)
                 continue
             for host, command, shown in re.findall(r"^([\w-]+)\$ (.*)\n((?:(?![\w-]+\$ ).*\n)*)", block, re.M):
+                self.before_command(command)
                 outputs.append(self._run(host, command, shown, typed))
         self.followed.add((page, heading))
         return outputs
@@ -114,7 +118,7 @@ class Reader:
         status, output = run_in_terminal(machine.inside("unshare", "--mount", "bash", "-c", script), typed, environment)
         self.transcript += output
         print(f"{host}$ {command}\n{output}", end="")
-        if (status != 0) != (normalized(shown).startswith(("edgeswarm: ", "PROBLEMS")) or "\nWRONG " in shown):
+        if (status != 0) != (bool(FAILURE.match(normalized(shown))) or "\nWRONG " in shown):
             raise Failed(f"`{command}` on {host} ended with {status}: {output[-600:]}")
         lines = [normalized(one) for one in output.splitlines()]
         for expected in shown.splitlines():

@@ -113,6 +113,11 @@ def test_guide(lab, services):
     """The guide lists what the daemons have. Only sensors and the card image may be missing here; the sources show their names."""
     def served():
         return {name for board in lab.boards.values() for name in re.findall(r"^# TYPE (\w+)", board.get("/metrics"), re.M)}
+    key, bundle = f"{lab.directory}/key", f"{lab.directory}/a.bundle"
+    settings = lab.write("bundle.conf", lab["m1"].es("bundle", "key", key))
+    lab["m1"].es("bundle", "create", "-k", key, "--sequence", "1798761600", "-i", lab.image(), bundle)
+    lab["m1"].on_board("bundle", "apply", "--config", settings, bundle).check_returncode()
+    assert 'edgeswarm_bundle_sequence{channel="default"} 1798761600\n' in lab.leader().get("/metrics")
     seen = served()
     lab["m1"].es("service", "create", "-d", "--name", "mirrored", "--constraint", "node.hostname==m1",
                  *mount("mirrored", "volume-label=edgeswarm.volume.mirror=3s"), *SLEEPER)
