@@ -25,6 +25,7 @@ void revoke_channel(Channel& channel, uint64_t list_version) {
     channel.settings = {.former_urls = std::move(urls)};
   }
   if (channel.last.empty() || channel.last.key_list >= list_version) return;
+  channel.upgrade.is_complete = false;  // Boards that come later need it from a newer bundle.
   if (channel.outcome != BundleOutcome::kUpgrading && !channel.needs_manager_for(channel.last))
     return;
   channel.outcome = BundleOutcome::kWaiting;

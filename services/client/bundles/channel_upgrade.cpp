@@ -15,8 +15,9 @@ namespace es::client::bundles {
 namespace {
 
 // The signer counts, because a board that comes later refuses a stored bundle whose key is revoked.
+// With key lists, the leader knows of that, and marks the roll-out as incomplete.
 std::string upgrade_contents(const es::bundle::Header& header) {
-  std::string digests = header.signer;
+  std::string digests = header.manifest.key_list.version == 0 ? header.signer : "";
   for (const es::bundle::Part& part : header.manifest.parts) {
     if (part.is_upgrade()) digests += part.digest;
   }
