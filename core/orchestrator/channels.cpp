@@ -45,6 +45,8 @@ void put_channel(state::Draft& draft, Channel channel) {
   if (supersedes_upgrade(draft, channel, cluster.upgrade)) cluster.upgrade.is_superseded = true;
   const auto row = std::ranges::find(cluster.channels, channel.name, &Channel::name);
   (row == cluster.channels.end() ? cluster.channels.emplace_back() : *row) = std::move(channel);
+  // A mistyped name must not take one of the rows for good.
+  std::erase_if(cluster.channels, [](const Channel& one) { return one == Channel{one.name}; });
   draft.put(std::move(cluster));
 }
 
