@@ -92,6 +92,11 @@ struct SiteFlags {
                  });
     declare_alerts_file(syntax, alerts);
   }
+
+  void warn_if_unsealed(const Console& console, const bundles::StackOptions& stacks) const {
+    if (recipient.name.empty() || stacks.is_sealed || stacks.files.empty()) return;
+    console.err("WARNING: anybody can read the stacks; to seal them, use --site SITE.pub\n");
+  }
 };
 
 void declare_series(Syntax& syntax, bundle::Manifest& manifest) {
@@ -327,6 +332,7 @@ Result<int> bundle_create(Call& call) {
   }
   ES_CHECK(bundles::check_images_of_stacks(call.console, contents));
   ES_CHECK(bundles::set_least_version(manifest, contents));
+  site.warn_if_unsealed(call.console, stacks);
   if (site.alerts) contents.push_back(bundles::pack_alerts(*site.alerts));
   ES_CHECK(bundles::address_to_site(site.recipient, key, manifest, contents));
   ES_CHECK(bundles::write_bundle(paths[0], std::move(manifest), contents, key));
