@@ -14,9 +14,14 @@ namespace {
 
 using LayersQuery = std::vector<std::pair<std::string, std::string>>;
 
-// Has no timeout: the node may have to copy images, and to read all its layers.
-Result<Json> ask_for_layers(EngineClient& engine, const LayersQuery& parameters) {
+// A copy only saves bytes, so a node that stalls it must not stop the channel.
+constexpr int kBaseCopyTimeoutMs = 20 * 60 * 1000;
+
+// Has no timeout by default, because the node may have to read all its layers.
+Result<Json> ask_for_layers(EngineClient& engine, const LayersQuery& parameters,
+                            int timeout_ms = -1) {
   http::ClientRequest request;
+  request.timeout_ms = timeout_ms;
   request.method = "POST";
   request.target = kLayersTarget + query(parameters);
   ES_TRY(const http::Response response, engine.request(std::move(request)));
@@ -51,11 +56,13 @@ Result<bool> copy_from_cluster(EngineClient& engine, const layers::BlockArchive&
   for (const std::string_view text : archive.documents()) add_document(std::string(text), contents);
   bool has_bases = !contents.names.empty();
   for (const std::string& name : contents.names) {
-    ES_TRY(const Json copied, ask_for_layers(engine, {{"copy", "1"}, {"names", name}}));
-    has_bases = has_bases && flag_at(copied, "/HasBase");
+    const auto copied =
+        ask_for_layers(engine, {{"copy", "1"}, {"names", name}}, kBaseCopyTimeoutMs);
+    if (!copied.ok()) return true;
+    has_bases = has_bases && flag_at(*copied, "/HasBase");
   }
   // An image of a new name may have the layers of any other.
-  if (!has_bases) ES_CHECK(ask_for_layers(engine, {{"copy", "1"}, {"used", "1"}}));
+  if (!has_bases) (void)ask_for_layers(engine, {{"copy", "1"}, {"used", "1"}}, kBaseCopyTimeoutMs);
   return lacks_layers(engine, archive);
 }
 

@@ -86,6 +86,8 @@ class BundleDownload::Body {
 
   // Reads the end of the response, so that its connection can serve the next request.
   void finish() { static_cast<void>(response_->next().ok()); }
+  // A small server may answer no other request while this one is open.
+  void close() { response_.reset(); }
 
  private:
   const RemoteBundle* remote_;
@@ -234,8 +236,17 @@ Status BundleDownload::try_blocks(const bundle::Part& part, uint64_t offset,
     ES_TRY(Body body, request(part, offset, at, run.back().end()));
     if (body.is_whole_file()) return receive_whole_file(part, body);
     for (const layers::Block& block : run) {
-      ES_TRY(const std::string bytes, body.take(block.offset - at, block.size_bytes));
-      if (!block.matches(bytes)) return mismatch(part, body);
+      ES_TRY(std::string bytes, body.take(block.offset - at, block.size_bytes));
+      if (!block.matches(bytes)) {
+        // One fault on the way must not make the site refuse the bundle.
+        body.close();
+        ES_TRY(body, request(part, offset, block.offset, block.end()));
+        ES_TRY(bytes, body.take(0, block.size_bytes));
+        if (!block.matches(bytes)) return mismatch(part, body);
+        ES_CHECK(store(file, block.offset, bytes));
+        rest = rest.subspan(1);
+        return remote_.server_error(unavailable("bytes were changed on their way"));
+      }
       ES_CHECK(store(file, block.offset, bytes));
       at = block.end();
       rest = rest.subspan(1);

@@ -131,6 +131,10 @@ Result<bool> RemoteBundle::check_start(size_t size_bytes) {
   const std::string size = response->status() == kPartialContent
                                ? std::string(cut_at(response->header("Content-Range"), '/').second)
                                : response->header("Content-Length");
+  // With its ETag, a header that was cut off would stay in the cache.
+  if (response->is_ok() && std::ranges::count(*lines, '\n') < 3 &&
+      lines->size() < std::min<uint64_t>(size_bytes, parse_count(size).value_or(0)))
+    return server_error(unavailable("the response has ended early"));
   const std::string etag = response->header("ETag");
   const std::string modified = response->header("Last-Modified");
   if (*lines != cache_.header || etag != cache_.etag || modified != cache_.modified)
