@@ -27,8 +27,11 @@ Result<bool> remove_if_down(const Console& console, EngineClient& engine, const 
     if (!node.ok() || text_at(*node, "/ID") != id) return true;
     if (text_at(*node, "/Status/State") == "ready") return false;
     if (text_at(*node, "/Status/State") != "down") continue;
-    ES_TRY(const Json response, engine.remove("/nodes/" + id));
-    print_warnings(console, parse_update_result(response, id));
+    const Result<Json> response = engine.remove("/nodes/" + id);
+    // The node has just returned, or is still being demoted. Neither may stop the rest of the bundle.
+    if (!response.ok() && response.error().code != Errc::kUnavailable) continue;
+    if (!response.ok()) return response.error();
+    print_warnings(console, parse_update_result(*response, id));
     console.out("Removed node " + one_line(text_at(*node, "/Description/Hostname")) + "\n");
     return true;
   }
