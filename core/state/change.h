@@ -98,10 +98,13 @@ struct Change {
   ChangeId id;
   WallTime stamped_at;  // the proposer's clock; becomes created_at and updated_at
   std::vector<Action> actions;
+  // The proposer's commit index. A manager that restarts applies its log up to there without a
+  // leader, and the disk needs no write of its own for that.
+  uint64_t commit_index = 0;
 
-  static constexpr auto kFields =
-      field_list(field(1, "ID", &Change::id), field(2, "StampedAt", &Change::stamped_at),
-                 field(3, "Actions", &Change::actions));
+  static constexpr auto kFields = field_list(
+      field(1, "ID", &Change::id), field(2, "StampedAt", &Change::stamped_at),
+      field(3, "Actions", &Change::actions), field(4, "CommitIndex", &Change::commit_index));
 };
 
 // Decodes the change in a log entry. `level`: the feature level of the manager that reads it.

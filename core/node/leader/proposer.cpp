@@ -48,6 +48,7 @@ bool Proposer::propose_parts(Step& step, WallTime min_stamp) {
     // term.
     change->id = {step.self, (term_ << 32) | ++last_change_};
     change->stamped_at = std::max(step.wall, min_stamp);
+    change->commit_index = replica_.raft().commit_index();
     const auto proposed = replica_.propose(*change);
     if (proposed.ok()) {
       batch_->proposed();

@@ -1,5 +1,6 @@
 #include "core/node/manager/replica.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "core/model/ipv4.h"
@@ -34,6 +35,20 @@ std::vector<std::string> interface_ips(const Node& node) {
   return ips;
 }
 
+// Returns the last entry that the log itself shows to be committed, or null. A log that holds a
+// change equals the proposer's log up to that change (Raft §5.3), even if the change is never
+// committed.
+const raft::Entry* last_committed(const std::vector<raft::Entry>& entries) {
+  const auto last = std::ranges::find(entries.rbegin(), entries.rend(), raft::EntryType::kData,
+                                      &raft::Entry::type);
+  if (last == entries.rend()) return nullptr;
+  const auto change = wire::decode<state::Change>(last->data);
+  if (!change.ok()) return nullptr;  // Replica::apply reports it
+  const auto committed =
+      std::ranges::find(std::next(last), entries.rend(), change->commit_index, &raft::Entry::index);
+  return committed == entries.rend() ? nullptr : &*committed;
+}
+
 Result<raft::Restored> restored_from(const ports::Loaded& loaded) {
   raft::Restored restored;
   restored.hard_state.term = loaded.hard_state.term;
@@ -58,6 +73,10 @@ Result<raft::Restored> restored_from(const ports::Loaded& loaded) {
   for (const ports::StoredEntry& entry : loaded.entries) {
     restored.entries.push_back(
         {entry.index, entry.term, static_cast<raft::EntryType>(entry.type), entry.data});
+  }
+  if (const raft::Entry* committed = last_committed(restored.entries)) {
+    restored.commit = committed->index;
+    restored.commit_term = committed->term;
   }
   return restored;
 }

@@ -231,5 +231,8 @@ def test_without_a_quorum(lab):
     assert manager.es("exec", "web", "hostname").startswith("w1-")
     assert "does not have a leader" in manager.docker("node", "ls", check=False).stderr
     manager.expect_refusal("does not have a leader", "service", "scale", "web=3")
+    manager.power_off()
+    manager.power_on()
+    assert "web" in manager.es("service", "ls"), "the local copy must outlive a restart"
     lab["m2"].power_on()
     wait_for("a current answer", manager.has_leader, 30)

@@ -109,6 +109,28 @@ TEST_CASE(
   CHECK(started().ok());
 }
 
+TEST_CASE("a manager that restarts applies what its log shows to be committed, without a leader") {
+  struct Row {
+    const char* what;
+    raft::Index named;  // by the change at index 4
+    raft::Index applied;
+  };
+  for (const Row& row : {Row{"the entry before the change", 3, 3}, Row{"an earlier entry", 2, 2},
+                         Row{"an entry of the snapshot", 1, 1}, Row{"no entry", 0, 1},
+                         Row{"a change cannot prove its own commit", 4, 1}}) {
+    CAPTURE(row.what);
+    ports::Loaded loaded = three_managers({1, 1, 1, 2});
+    state::Change change;
+    change.commit_index = row.named;
+    loaded.entries[2] = {4, 1, static_cast<uint8_t>(raft::EntryType::kData), wire::encode(change)};
+    auto replica = node::Replica::start(1, 1, loaded);
+    REQUIRE(replica.ok());
+    Writes writes;
+    CHECK(writes.of(**replica).empty());
+    CHECK((*replica)->applied_index() == row.applied);
+  }
+}
+
 TEST_CASE("a leader of two that lost its vote keeps working until the other one knows") {
   ports::Loaded loaded = three_managers({1});
   raft::Configuration both, other;
