@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "core/base/printable.h"
+#include "core/base/redaction.h"
 #include "core/base/utf8.h"
 #include "core/model/limits.h"
 
@@ -52,7 +53,7 @@ std::string last_output(const Health& health) {
         std::min(output.find(' ', output.size() - kMaxOutputBytes / 2), output.size());
     output = shortened(output, kMaxOutputBytes - (output.size() - tail)) + output.substr(tail);
   }
-  return output.empty() ? "" : ": " + output;
+  return output.empty() ? "" : ": " + redactable(output);
 }
 
 void HealthChecks::watch(TaskId task, HealthCheck check, bool is_advisory) {

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "core/base/printable.h"
+#include "core/base/redaction.h"
 #include "core/base/text.h"
 #include "core/model/key_list.h"
 #include "platform/linux/layers/byte_source.h"
@@ -39,13 +40,9 @@ std::string without_url_secrets(std::string_view text) {
   return out.append(text);
 }
 
-// The agent appends the output of a health check to these words, and other causes quote the result.
-std::string reported_cause(std::string_view cause, bool with_logs) {
-  for (const std::string_view words : {"unhealthy container:", "its health check fails:"}) {
-    const size_t at = cause.find(words);
-    if (!with_logs && at != cause.npos) cause = cause.substr(0, at + words.size() - 1);
-  }
-  return shortened(without_url_secrets(one_line(cause)), kMaxReportedCauseBytes);
+std::string reported_cause(const std::string& cause, bool with_logs) {
+  return shortened(without_url_secrets(one_line(with_logs ? cause : redacted(cause))),
+                   kMaxReportedCauseBytes);
 }
 
 // A task that its node restarts in place is not in the state `failed`.

@@ -2,6 +2,7 @@
 
 #include "services/client/fleet/site_report.h"
 
+#include "core/base/redaction.h"
 #include "doctest/doctest.h"
 #include "services/shared/status/alert_request.h"
 
@@ -14,8 +15,9 @@ TEST_CASE("a report has only the server of a URL, and no output of a health chec
       {"\"postgres://me:hus@h@db\" and http://b?hush", "\"postgres://db\" and http://b"},
       {"http://a.org/me@hush", "http://"},
       {"://", "://"},
-      {"a: unhealthy container: hush", "a: unhealthy container"},
-      {"a: its health check fails: hush", "a: its health check fails"},
+      {"a: " + redactable("hush") + " (on b)", "a: «redacted» (on b)"},
+      {redactable("» hush «") + ", " + redactable("http://hush"), "«redacted», «redacted»"},
+      {redactable("hush hush").substr(0, 7) + "...", "«redacted»"},
   };
   for (const auto& one : cases) {
     schema::Overview overview;
