@@ -75,6 +75,12 @@ def test_site_forms_after_a_power_cut(lab, laptop):
         board.power_off()
 
 
+def test_a_failed_download_writes_no_cards(laptop):
+    line = f"EDGESWARM_RELEASE_URL=http://{SWITCH_ADDRESS}:9 edgeswarm site create --ssh-key key.pub -o shed"
+    assert "--package none" in laptop.error_of(f"{line} shed a")
+    assert "Flash the card image" in laptop.sh(f"{line} --package none shed a")
+
+
 def test_wifi_and_a_late_package(lab, laptop):
     """A card without a package says so. NetworkManager gets the Wi-Fi, and cloud-init keeps no copy of its password."""
     create(laptop, "-o barn barn no=192.168.7.2/24", f"wifi-ssid = Café 1\nwifi-password = {PASSWORD}\nwifi-country = no\ndns = 9.9.9.9\n")

@@ -1,6 +1,5 @@
 #include "services/client/cli/site/cloud_init.h"
 
-#include "core/base/printable.h"
 #include "core/base/text.h"
 #include "core/base/utf8.h"
 #include "platform/linux/os/file.h"
@@ -108,7 +107,6 @@ Result<BootFiles> packages_at(const std::string& path) {
 }
 
 Result<BootFiles> published_packages(const Console& console) {
-  if (!has_release_url()) return not_found("this build is not part of a release");
   console.out("Downloading edgeswarm " + std::string(version::kVersion) + ".\n");
   PublishedRelease release;
   ES_TRY(const std::string number, release.open(version::kVersion));
@@ -134,12 +132,19 @@ Result<BootFiles> cloud_init_files(const std::string& settings) {
 }
 
 Result<BootFiles> package_files(const Console& console, const std::string& path) {
+  if (path == "none") return BootFiles();
   if (!path.empty()) return packages_at(path);
+  if (!has_release_url()) {
+    console.err(
+        "WARNING: the cards get no package, because this build is not part of a release.\n"
+        "For Raspberry Pi OS, copy edgeswarm_ARCH.deb to each card, or use --package.\n");
+    return BootFiles();
+  }
   auto files = published_packages(console);
   if (files.ok()) return files;
-  console.err("WARNING: the cards get no package: " + one_line(files.error().message) +
-              ".\nFor Raspberry Pi OS, copy edgeswarm_ARCH.deb to each card, or use --package.\n");
-  return BootFiles();
+  return Error{
+      files.error().code,
+      files.error().message + "; use --package FILE, or --package none for the card image"};
 }
 
 }  // namespace es::client::cli::site

@@ -15,8 +15,9 @@ using BootFiles = std::map<std::string, std::string>;  // contents by file name
 // which must be valid. They have no secret of the cluster. Errors: kInvalid.
 Result<BootFiles> cloud_init_files(const std::string& settings);
 
-// Returns the Debian packages at `path`, a file or a directory. If that is empty, returns those of
-// this version, or warns and returns none: the card image needs none. Errors: kNotFound, kInvalid, kIo.
+// Returns the Debian packages at `path`, a file or a directory. "none" is for the card image. If
+// `path` is empty, downloads those of this version; a build that is not part of a release warns and
+// returns none. Errors: kNotFound, kInvalid, kIo, and those of the download.
 Result<BootFiles> package_files(const Console& console, const std::string& path);
 
 }  // namespace es::client::cli::site
